@@ -208,6 +208,7 @@ func (a *app) boots(ctx context.Context, cfg *schema.Config, f *drillFlags, targ
 			told = text
 			fmt.Fprintf(a.err, "%s %s …\n", text, target.Name)
 		}
+		drillReached(p.Stage)
 	})
 	if name, unnamed := os.Hostname(); f.on == "" && unnamed == nil {
 		d.Node = name // the manifest is read elsewhere, too
@@ -217,6 +218,9 @@ func (a *app) boots(ctx context.Context, cfg *schema.Config, f *drillFlags, targ
 	}
 	return d, err
 }
+
+// drillReached does nothing. The program of the end-to-end tests waits there.
+var drillReached = func(_ string) {}
 
 var drillStages = map[string]string{
 	"fetch":              "Reading the backup for",

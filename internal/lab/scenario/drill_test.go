@@ -3,10 +3,10 @@
 package scenario
 
 import (
+	"bufio"
 	"fmt"
-	"os"
+	"io"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -67,7 +67,7 @@ func (s *swarm) drills() {
 	s.does("backup", "drill", "-on", "w1")
 	same("the second drill")
 
-	requeen := s.drillUnderWay()
+	requeen, _ := s.drillUnderWay()
 	must(s.t, requeen.Process.Kill())
 	_ = requeen.Wait()
 	same("the kill")
@@ -85,32 +85,36 @@ func (s *swarm) drills() {
 	}
 }
 
-// drillUnderWay starts a drill on the worker's host, and gives requeen once the second engine runs there.
-func (s *swarm) drillUnderWay() *exec.Cmd {
+// drillUnderWay starts a drill on the worker's host, and gives requeen once the second engine leads there.
+// requeen waits then, and that engine runs, until held is closed.
+func (s *swarm) drillUnderWay() (requeen *exec.Cmd, held io.Closer) {
 	s.t.Helper()
-	out, err := os.Create(filepath.Join(s.dir, "said"))
+	requeen = s.command([]string{"RQ_TESTONLY_PAUSE_IN_DRILL=1"}, "backup", "drill", "-on", "w1")
+	held, err := requeen.StdinPipe()
 	must(s.t, err)
-	defer out.Close()
-	cmd := s.command(nil, "backup", "drill", "-on", "w1")
-	cmd.Stderr = out
-	must(s.t, cmd.Start())
-	bus := ""
-	s.eventually(time.Minute, "the second engine to run", func() (bool, error) {
-		bus = s.on("w1", `pid=$(pgrep -of '[-]-data-root=/run/requeen-drill') || exit 0
-			if [ -S "/proc/$pid/root/run/dbus/system_bus_socket" ]; then echo reached; else echo apart; fi`)
-		return bus != "", nil
-	})
+	s.t.Cleanup(func() { _ = held.Close() })
+	out, err := requeen.StderrPipe()
+	must(s.t, err)
+	must(s.t, requeen.Start())
+	for said, lines := "", bufio.NewScanner(out); !strings.Contains(said, "testonly: paused"); said += lines.Text() + "\n" {
+		if !lines.Scan() {
+			s.t.Fatalf("the drill ended before its engine led: %v\n%s", requeen.Wait(), said)
+		}
+	}
+	bus := s.on("w1", `pid=$(pgrep -of '[-]-data-root=/run/requeen-drill') && cd "/proc/$pid/root/run" || exit
+		if [ -S dbus/system_bus_socket ]; then echo reached; else echo apart; fi`)
 	if bus != "apart" {
 		s.t.Errorf("the second engine and the host's bus, by which a firewall is changed: %s", bus)
 	}
-	return cmd
+	return requeen, held
 }
 
 // rebootedMeanwhile has the worker's host lose its power during a drill: requeen says so, nothing is left there,
 // and nothing is held against the backup.
 func (s *swarm) rebootedMeanwhile() {
-	requeen := s.drillUnderWay()
+	requeen, held := s.drillUnderWay()
 	must(s.t, s.lab.Break(s.ctx, "w1", lab.Crash, lab.BreakOptions{}))
+	must(s.t, held.Close())
 	if err := requeen.Wait(); err == nil {
 		s.t.Error("a drill whose host lost its power has succeeded")
 	}
