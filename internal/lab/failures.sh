@@ -21,7 +21,7 @@ told > 0 { last[++tail % 12] = $0 }
 /^ *--- FAIL: / { failed[++n] = $3 }
 END {
 	if (n) print "\nWhat failed:"
-	for (i = n; i > 0; i--) { # a story before its test, which tells of the whole lab
+	for (i = 1; i <= n; i++) { # a test tells of the whole lab; its stories, which tell the cause, come last
 		lines = split(said[failed[i]], line, "\n")
 		printf "--- FAIL: %s\n", failed[i]
 		for (l = (lines > 60 ? lines - 60 : 1); l < lines; l++) print line[l]
