@@ -154,7 +154,7 @@ func (p *planner) bringBack(n *cluster.Node, runs []state.HostRun) bool {
 		p.unlockLeft(n, last)
 	case NodeStopped, NodeDamaged:
 		run, down := p.cluster.StoppedBy(n, runs)
-		if !down || n.Host.Service.Runs() || p.cluster.RecoveredWithout(n) || n.FencedBy() != "" || p.splitOnHosts() {
+		if !down || n.Host.Service.Runs() || p.cluster.RecoveredWithout(n) || n.FencedBy() != "" || p.holdsOneOfTwo() {
 			return true // a host that a recovery holds is started by that alone, and one of two versions by a person
 		}
 		if n.State.State == NodeDamaged {

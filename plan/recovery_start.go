@@ -79,7 +79,7 @@ func (p *recovering) rungStart() bool {
 	if len(start)+len(locked) == 0 || have < need {
 		return false // also where a quorum runs and elects no leader, for whom others wait
 	}
-	if list := slices.Concat(start, locked, up); ofSeveralEpochs(list) || p.splitOnHosts() {
+	if list := slices.Concat(start, locked, up); ofSeveralEpochs(list) || p.holdsOneOfTwo() {
 		_, one := p.ofNewestEpoch(list)
 		return !one // two swarms would come up
 	}
@@ -143,6 +143,9 @@ func (p *recovering) startsLater(list []*cluster.Node) {
 // leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
 func (p *recovering) leftQuorum(old []*cluster.Node) {
+	if p.chooseVersion() {
+		return
+	}
 	l := p.cluster.Lineage()
 	var newer []string
 	for _, epoch := range l.Newest() {

@@ -140,61 +140,6 @@ func (p *recovering) unfencedHazards(step int) {
 	}
 }
 
-// ofSeveralEpochs tells whether managers hold state of more than one.
-func ofSeveralEpochs(list []*cluster.Node) bool {
-	seen := map[string]bool{}
-	for _, n := range list {
-		if epoch, known := n.Epoch(); known {
-			seen[epoch] = true
-		}
-	}
-	return len(seen) > 1
-}
-
-// splitOnHosts tells whether hosts hold states of the swarm of which none contains another. Those of one alone may be a
-// quorum, as where each of two managers was made a new cluster while the other one was out of reach.
-func (p *planner) splitOnHosts() bool {
-	l, cut, held := p.cluster.Lineage(), p.cluster.Cut(), 0
-	for _, epoch := range l.Newest() {
-		if len(l.Holders[epoch]) > 0 && !cut[epoch] {
-			held++
-		}
-	}
-	return held > 1
-}
-
-// ofNewestEpoch leaves the survivors that are of the newest epoch that anything
-// shows, and says so of the others. It is false where the history was split, so
-// that nobody but a person can choose.
-func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
-	l := p.cluster.Lineage()
-	newest := l.Newest()
-	if len(newest) > 1 {
-		var seen []string
-		for _, e := range newest {
-			on := l.Where[e]
-			if names := l.Holders[e]; len(names) > 0 {
-				on = words.List(names)
-			}
-			seen = append(seen, fmt.Sprintf("%s on %s", cluster.EpochName(e), on))
-		}
-		p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(),
-			Reason: words.Sentence("There are two versions of the swarm, and neither contains the other: " + words.List(seen)),
-			Remedy: "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."})
-		return nil, false
-	}
-	var kept []*cluster.Node
-	for _, n := range list {
-		r := n.Host.SwarmDir.Raft
-		if cluster.Opened(r) && len(newest) == 1 && r.Epoch != newest[0] {
-			p.hazard(diag.SurvivorBehind, 0, n.Declared.Name, "%s has only old state, from %s, and can't be used: %s is from %s", n.Declared.Name, cluster.EpochName(r.Epoch), l.Where[newest[0]], cluster.EpochName(newest[0]))
-			continue
-		}
-		kept = append(kept, n)
-	}
-	return kept, true
-}
-
 // mostTerm is the highest raft term that is believed of a manifest: elections come to a
 // few million a year. What a repository says is not proved before it is opened, and a
 // term near the largest number would leave no room for the elections to come. A wrong

@@ -61,14 +61,14 @@ func (c *Cluster) Lineage() Lineage {
 func Opened(r *state.RaftReport) bool { return r != nil && len(r.Members) > 0 }
 
 // Newest are the epochs that none of the others follows: one, unless the swarm's
-// history was split. One that a host holds follows the first, also where nothing shows those between
+// history was split. One that a host shows follows the first, also where nothing shows those between
 // any more; of one that only backups show, a person has to decide.
 func (l Lineage) Newest() []string {
 	followed := map[string]bool{}
 	for epoch := range l.Where {
 		if epoch != "" {
 			followed[l.parent[epoch]] = true
-			followed[""] = followed[""] || len(l.Holders[epoch]) > 0
+			followed[""] = followed[""] || l.Shown(epoch)
 		}
 	}
 	var list []string
@@ -89,7 +89,22 @@ func (l Lineage) Newest() []string {
 // of its backups, and then another.
 func (l Lineage) replaced(epoch, later string) bool {
 	since := BegunAt(later).Add(clocksApart)
-	return l.shown[epoch] == "" && later > epoch && !l.last[epoch].After(since) && (l.shown[later] != "" || l.last[later].After(since))
+	return !l.Shown(epoch) && later > epoch && !l.last[epoch].After(since) && (l.Shown(later) || l.last[later].After(since))
+}
+
+// Shown tells whether a host is in an epoch, by its log or by what its engine says.
+func (l Lineage) Shown(epoch string) bool { return l.shown[epoch] != "" }
+
+// Rivals are the epochs that may be the real swarm in the place of one: the other ends of a history that
+// was split, and older ones on the hosts where only backups show this one, which may be those of a trial.
+func (l Lineage) Rivals(of string) (list []string) {
+	newest := l.Newest()
+	for _, epoch := range slices.Sorted(maps.Keys(l.Where)) {
+		if epoch != of && len(newest) > 1 && slices.Contains(newest, epoch) || epoch < of && l.Shown(epoch) && !l.Shown(of) {
+			list = append(list, epoch)
+		}
+	}
+	return list
 }
 
 // Epoch is that of the state that a host holds, where its log was read.
@@ -201,10 +216,13 @@ func (c *Cluster) Manifests() []state.Backup {
 }
 
 // Prefers tells whether a backup is the better one to restore: of the newest epoch
-// before another, then the newer. Of a safety copy only its log tells how new its state is: the
-// manager may have been off for long when it was saved.
+// before another, then the newer. Where the history was split, the swarm that answers counts as the newest.
+// Of a safety copy only its log tells how new its state is: the manager may have been off for long when it was saved.
 func (c *Cluster) Prefers(a, b *state.Backup) bool {
 	newest := c.Lineage().Newest()
+	if s := c.Observed.Swarm; s != nil && s.ID == c.Identity.ID && slices.Contains(newest, s.Epoch) {
+		newest = []string{s.Epoch}
+	}
 	if of := func(b *state.Backup) bool { return len(newest) == 1 && b.Epoch == newest[0] }; of(a) != of(b) {
 		return of(a)
 	}

@@ -1,0 +1,107 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// ofSeveralEpochs tells whether managers hold state of more than one.
+func ofSeveralEpochs(list []*cluster.Node) bool {
+	seen := map[string]bool{}
+	for _, n := range list {
+		if epoch, known := n.Epoch(); known {
+			seen[epoch] = true
+		}
+	}
+	return len(seen) > 1
+}
+
+// holdsOneOfTwo tells whether a host holds one of several versions of the swarm. Those of one alone may be a quorum, as
+// where each of two managers was made a new cluster while the other one was out of reach. A version that only
+// backups show counts while no swarm answers: its hosts may be out of reach, and alive.
+func (p *planner) holdsOneOfTwo() bool {
+	l, cut := p.cluster.Lineage(), p.cluster.Cut()
+	held, all := 0, 0
+	for _, epoch := range l.Newest() {
+		if cut[epoch] {
+			continue
+		}
+		all++
+		if len(l.Holders[epoch]) > 0 {
+			held++
+		}
+	}
+	return held > 1 || held == 1 && all > 1 && p.cluster.Observed.Swarm == nil
+}
+
+// chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
+func (p *recovering) chooseVersion() bool {
+	l := p.cluster.Lineage()
+	var seen []string
+	for _, epoch := range l.Newest() {
+		on := "in " + l.Where[epoch]
+		if names := l.Holders[epoch]; len(names) > 0 {
+			on = "on " + words.List(names)
+		} else if l.Shown(epoch) {
+			on = "on " + l.Where[epoch]
+		}
+		seen = append(seen, cluster.EpochName(epoch)+" "+on)
+	}
+	if len(seen) < 2 {
+		return false
+	}
+	p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(),
+		Reason: words.Sentence("There are two versions of the swarm, and nothing shows that one came from the other: " + strings.Join(seen, "; ")),
+		Remedy: "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."})
+	return true
+}
+
+// ofNewestEpoch leaves the survivors that are of the newest epoch that anything
+// shows, and says so of the others. It is false where the history was split, so
+// that nobody but a person can choose.
+func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
+	if p.chooseVersion() {
+		return nil, false
+	}
+	l := p.cluster.Lineage()
+	newest := l.Newest()
+	var kept []*cluster.Node
+	for _, n := range list {
+		epoch, known := n.Epoch()
+		if !known || len(newest) != 1 || epoch == newest[0] {
+			kept = append(kept, n)
+			continue
+		}
+		h := Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
+			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.", n.Declared.Name, cluster.EpochName(epoch), l.Where[newest[0]], cluster.EpochName(newest[0]))}
+		if !l.Shown(newest[0]) {
+			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial on other machines, move its backups out of the repository, then plan again."
+		}
+		p.plan.Hazards = append(p.plan.Hazards, h)
+	}
+	return kept, true
+}
+
+// otherVersion names the newest backup of another version of the swarm, where requeen has picked b
+// and can't know that this is of the real one; "" where there is none.
+func (p *planner) otherVersion(b *state.Backup) string {
+	if p.in.Restore != "" && p.in.Restore != "latest" {
+		return ""
+	}
+	rivals := p.cluster.Lineage().Rivals(b.Epoch)
+	if s := p.cluster.Observed.Swarm; s != nil && s.ID == b.SwarmID && s.Epoch == b.Epoch { // it has come in the place of older ones
+		rivals = slices.DeleteFunc(rivals, func(epoch string) bool { return epoch < b.Epoch })
+	}
+	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
+	if other == nil {
+		return ""
+	}
+	return fmt.Sprintf(". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is %s old. To restore that instead: %s",
+		words.Span(p.in.Now.Sub(other.Backup.TakenAt)), p.restoreCommand(other.Backup.ID, p.in.Onto))
+}

@@ -1,0 +1,129 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Three recoveries, one after the other.
+const epochA, epochB, epochC = "20250301T010000Z-aaaaaa", "20250309T010000Z-bbbbbb", "20250310T010000Z-cccccc"
+
+func ofEpoch(age time.Duration, epoch, parent string) state.Backup {
+	b := backedUp(age, epoch)
+	b.ParentEpoch, b.Raft.ParentEpoch = parent, parent
+	return b
+}
+
+// warns tells whether a hazard of a code has a text in its own or in its remedy.
+func warns(p *plan.Plan, code, text string) bool {
+	return slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == code && strings.Contains(h.Text+" "+h.Remedy, text) })
+}
+
+// TestAVersionInBackupsAloneCounts: after a power cut the managers that are there hold one version of the swarm, and
+// backups show a later one. Its hosts may be out of reach, and alive. A version that was given up keeps nobody down.
+func TestAVersionInBackupsAloneCounts(t *testing.T) {
+	for name, c := range map[string]struct {
+		held, parent string
+		backups      []state.Backup
+		starts       bool
+	}{
+		"another was restored from the same epoch": {held: epochA, backups: []state.Backup{ofEpoch(time.Hour, epochB, ""), ofEpoch(9*24*time.Hour, epochA, "")}},
+		"nothing shows the epoch between":          {held: epochA, backups: []state.Backup{ofEpoch(time.Hour, epochC, epochB)}},
+		"the first epoch has the newest backup":    {backups: []state.Backup{ofEpoch(10*time.Minute, "", ""), ofEpoch(time.Hour, epochC, epochB)}},
+		"the hosts hold the later restore":         {held: epochB, backups: []state.Backup{ofEpoch(9*24*time.Hour, epochA, "")}, starts: true},
+		"old backups are kept":                     {held: epochC, parent: epochB, backups: []state.Backup{ofEpoch(5*24*time.Hour, epochA, ""), ofEpoch(30*24*time.Hour, "", "")}, starts: true},
+	} {
+		cfg, st := powerCut(3)
+		for _, m := range []string{"m1", "m2", "m3"} {
+			r := st.Host(m).SwarmDir.Raft
+			r.Epoch, r.ParentEpoch = c.held, c.parent
+		}
+		keep(st, c.backups...)
+		p := build(t, cfg, st)
+		if (len(started(p)) == 3) != c.starts || says(p, diag.NotHealthy, "There are two versions of the swarm") == c.starts {
+			t.Errorf("%s: started are %v; %s", name, started(p), unmetText(p))
+		}
+	}
+}
+
+// TestAnotherVersionKeepsNoManagerOfALivingSwarmDown, which a backup's run has left so.
+func TestAnotherVersionKeepsNoManagerOfALivingSwarmDown(t *testing.T) {
+	cfg, st := literal(3, "state"), observed(3)
+	down(st, "m2")
+	h, r := st.Host("m2"), cutRun(2*time.Hour)
+	h.SwarmDir.Raft = log("m2", 7, 960)
+	st.Swarm.Epoch, h.SwarmDir.Raft.Epoch = epochA, epochA
+	r.StartedAt = time.Time{}
+	h.Runs, h.Service.ExitedAt = []state.HostRun{r}, r.StoppedAt
+	keep(st, ofEpoch(time.Hour, epochB, ""))
+	p := build(t, cfg, st)
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start && s.Node == "m2" }) {
+		t.Errorf("m2 is left down: %s; %s", p.Summary, unmetText(p))
+	}
+}
+
+// TestARestoreOverASurvivorTellsOfTrials: m1 holds the first epoch, and only backups show a recovery.
+func TestARestoreOverASurvivorTellsOfTrials(t *testing.T) {
+	cfg, st := powerCut(3)
+	cfg.Repositories[0].Identity = "/root/identity.txt"
+	wiped(st, "m2")
+	wiped(st, "m3")
+	own := ofEpoch(30*time.Hour, "", "")
+	keep(st, ofEpoch(time.Hour, epochC, epochB), ofEpoch(25*time.Hour, epochB, ""), own)
+	p := build(t, cfg, st)
+	if !warns(p, diag.SurvivorBehind, "only a trial") || !warns(p, diag.StateGoesBack, "requeen plan -restore="+own.ID) {
+		t.Errorf("%s; %+v", p.Summary, p.Hazards)
+	}
+}
+
+// TestLatestAmongVersions: the swarm that answers gets its own backup, and the plan names a version that it passes over.
+func TestLatestAmongVersions(t *testing.T) {
+	older, newer := 90*time.Minute, 10*time.Minute
+	for name, c := range map[string]struct {
+		answers      bool
+		epoch        string
+		takes, other state.Backup
+		tells        bool
+	}{
+		"a trial has the newest backup":       {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
+		"the swarm that was left has":         {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
+		"no host has either":                  {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
+		"one recovery, and no host has state": {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+	} {
+		cfg, st := allAllowed(3), observed(3)
+		if st.Swarm.Epoch = c.epoch; !c.answers {
+			cfg, st = powerCut(3)
+			for _, m := range []string{"m1", "m2", "m3"} {
+				wiped(st, m)
+			}
+		}
+		keep(st, c.takes, c.other)
+		p := restoring(t, cfg, st, "latest", "")
+		if p.Recovery == nil || p.Recovery.Backup != c.takes.ID || warns(p, diag.StateGoesBack, "-restore="+c.other.ID) != c.tells {
+			t.Errorf("%s: %s; %+v", name, p.Summary, p.Hazards)
+		}
+		if p := restoring(t, cfg, st, c.takes.ID, ""); warns(p, diag.StateGoesBack, "two versions") {
+			t.Errorf("%s: who names a backup has chosen: %+v", name, p.Hazards)
+		}
+	}
+}
+
+// TestTheSideToStopIsNamed: two swarms run, and one of them was recovered twice.
+func TestTheSideToStopIsNamed(t *testing.T) {
+	cfg, st := literal(3, "state"), observed(3)
+	st.Host("m1").Account = &state.Account{Leader: idOf("m1"), Epoch: epochC, ParentEpoch: epochB}
+	for _, m := range []string{"m2", "m3"} {
+		st.Host(m).Account = &state.Account{Leader: idOf("m2")}
+	}
+	member(st, "m1").Leader, member(st, "m2").Leader = true, true
+	if got := cluster.ByHand(cfg, st); !strings.Contains(got, "Leave the newer one running: m1") {
+		t.Error(got)
+	}
+}
