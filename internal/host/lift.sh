@@ -14,7 +14,8 @@ if ! [ -e "$hold" ] && active && { ! [ -f "$rec/meta" ] || reached "$rec" lifted
 	exit 0
 fi
 active || guard_certificate # one that ran on while it was held may have been joined by hand since
-same_recovery
+# A host that is in a swarm again, and that nothing holds, may have another data root or unit by now.
+{ ! [ -e "$hold" ] && active && [ -e "$swarm/docker-state.json" ] && [ "$(meta "$rec" cluster)" = "$cluster" ]; } || same_recovery
 other_hold "$id"
 [ -e "$swarm/docker-state.json" ] || half_done fencing fenced # it goes first, so nothing was moved yet
 half_done swapping swapped
