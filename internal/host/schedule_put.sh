@@ -53,6 +53,7 @@ said=$(umask 022 && mkdir -p "$units" 2>&1) || refuse 105 "no unit can be put th
 # systemd asks whether a timer was due since it ran last. At a new time it may have been: the backup would begin now,
 # and stop services by day. So the timer counts from now on, unless a run is at work, which begins again after a power cut.
 if [ "$(due "$units/$unit.timer")" != "$(due "$base/files/unit.timer")" ] && ! running "$unit.service"; then
+	! running "$unit.timer" || trap 'systemctl start "$unit.timer" 2>/dev/null' EXIT # backups go on where what follows fails
 	systemctl stop "$unit.timer" 2>/dev/null # else it begins as soon as systemd reads it
 	touch "${stamps_dir:-/var/lib/systemd/timers}/stamp-$unit.timer" 2>/dev/null # a host without the directory knows of no run
 fi

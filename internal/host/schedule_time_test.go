@@ -53,3 +53,21 @@ func TestANewTimeBeginsNoBackupAtOnce(t *testing.T) {
 		})
 	}
 }
+
+// TestANewTimeThatFailsLeavesTheTimerRunning: the disk with the units is full, and the nightly backups go on.
+func TestANewTimeThatFailsLeavesTheTimerRunning(t *testing.T) {
+	f, s := newScheduleHost(t), theSchedule()
+	s.Units.At = "03:10"
+	f.scheduled(s)
+	const unit = "requeen-schedule-prod:state"
+	if err := os.Symlink("/dev/full", f.path("etc/."+unit+".target.new")); err != nil {
+		t.Fatal(err)
+	}
+	s.Units.At = "04:10"
+	if err := f.host.PutSchedule(t.Context(), s); err == nil || !strings.Contains(err.Error(), "can't be written") {
+		t.Fatalf("the schedule was put there: %v", err)
+	}
+	if is := read(t, f.path("units/"+unit+".timer")); is != "active\n" {
+		t.Errorf("the timer is %s", is)
+	}
+}
