@@ -24,8 +24,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	} else if len(parts) == 1 {
 		parts = []string{"1 backup: " + parts[0]}
 	}
-	if text := p.recoverySummary(); text != "" {
-		parts = append(parts, text)
+	if text := p.recoverySummary(); text != "" { // the backups are those of the swarm that is back
+		parts = slices.Insert(parts, 0, text)
 	}
 	if text := p.dataSummary(); text != "" {
 		parts = append(parts, text)
