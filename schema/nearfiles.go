@@ -7,10 +7,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/savedtext"
 )
 
 // ourBlock begins a block that only a configuration of this program has.
 var ourBlock = regexp.MustCompile(`(?m)^\s*(cluster|node|repository|backup)\s+"[^"]*"\s*\{|^\s*recovery\s*\{`)
+
+// nearConfig and nearValues match endings that were mistyped, or are those of Terraform.
+var (
+	nearConfig = regexp.MustCompile(`\.(rq|rq\.?[hcl]+|hcl?|hlc|tf)(\.txt)?$`)
+	nearValues = regexp.MustCompile(`^(requeen|.+\.auto)\.(rq\.?|tf)?vars?$`)
+)
 
 // putAside are the endings by which people keep a file from being read.
 var putAside = []string{"~", ".bak", ".old", ".orig", ".save", ".off", ".disabled", ".example", ".sample", ".tmpl", ".swp", ".rej", ".dist"}
@@ -26,6 +34,7 @@ func (l *loader) meantFor(name string) string {
 	}
 	at := strings.Index(lower, configSuffix)
 	auto := strings.Index(lower, autoSuffix)
+	values := nearValues.FindStringSubmatch(lower)
 	switch {
 	case at > 0:
 		return name[:at] + configSuffix
@@ -33,11 +42,11 @@ func (l *loader) meantFor(name string) string {
 		return name[:auto] + autoSuffix
 	case strings.HasPrefix(lower, ownVarFile), lower == "terraform.tfvars" && !l.besideTerraform():
 		return ownVarFile
-	case strings.HasSuffix(lower, ".auto.tfvars") && !l.besideTerraform():
-		return name[:len(name)-len(".auto.tfvars")] + autoSuffix
-	case strings.HasSuffix(lower, ".hcl"), strings.HasSuffix(lower, ".hcl.txt"), strings.HasSuffix(lower, ".tf"):
+	case values != nil && (values[2] != "tf" || !l.besideTerraform()):
+		return values[1] + varsSuffix
+	case nearConfig.MatchString(lower):
 		data, err := readRegular(os.Stat, openPlain, filepath.Join(l.dir, name), maxFile)
-		if err == nil && ourBlock.Match(data) {
+		if err == nil && ourBlock.Match(savedtext.Plain(data)) {
 			stem, _, _ := strings.Cut(name, ".")
 			return stem + configSuffix
 		}
@@ -62,8 +71,13 @@ func (l *loader) named(name string) bool {
 
 // nearlyNamed warns of files that are not read for their names.
 func (l *loader) nearlyNamed(names []string) {
+	anyNamed := slices.ContainsFunc(l.inputs, func(in Input) bool { return in.File != "" })
 	for _, name := range names {
 		meant := l.meantFor(name)
+		if stem, values := strings.CutSuffix(name, varsSuffix); meant == "" && values && !anyNamed {
+			l.warnFile(name, "File that is not read", fmt.Sprintf("No -var-file names %q, so nothing in it counts.", name),
+				fmt.Sprintf("Add -var-file=%s, or rename it to %q. If you need it only now and then, move it into a subdirectory.", name, stem+autoSuffix))
+		}
 		if meant == "" || l.named(name) {
 			continue
 		}
