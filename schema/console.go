@@ -61,8 +61,9 @@ func (c *Console) Eval(text string) (value string, ds diag.Diagnostics) {
 	if syntax.HasErrors() {
 		return "", l.finish()
 	}
+	l.admit(consoleFile, expr)
 	v, ok := l.eval(expr, scope{})
-	if !ok {
+	if !ok || l.diags.HasErrors() {
 		return "", l.finish()
 	}
 	return written(v), nil

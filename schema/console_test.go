@@ -31,7 +31,7 @@ locals {
 	for expr, want := range map[string]string{
 		`1 + 2`: "3", `local.name`: `"m1.fra"`, `var.key`: "(sensitive)", `[var.key]`: "(sensitive)",
 		`upper(var.dc)`: `"FRA"`, `cidrhost("10.0.0.0/24", 5)`: `"10.0.0.5"`, `toset(["b", "a"])`: `["a", "b"]`, `null`: "null",
-		`env("NOT_SET")`: "(sensitive)",
+		`env("NOT_SET")`: "(sensitive)", `{ h = 1, x = 2 }[substr(var.key, 0, 1)]`: "(sensitive)",
 	} {
 		if got, ds := c.Eval(expr); got != want || len(ds) > 0 {
 			t.Errorf("%s gives %s, want %s; %v", expr, got, want, ds)
@@ -39,7 +39,7 @@ locals {
 	}
 	for expr, says := range map[string]string{
 		`local.nane`: `"name"`, `uper("x")`: "upper", `1 +`: "", `each.key`: "for_each", `timestamp()`: "",
-		`"${var.key}" == 3 ? file("x") : upper(var.key, 1)`: "",
+		`"${var.key}" == 3 ? file("x") : upper(var.key, 1)`: "", `{ a = 1, a = 2 }`: "stands twice",
 	} {
 		_, ds := c.Eval(expr)
 		if !ds.HasErrors() || !strings.Contains(ds.Error(), says) {

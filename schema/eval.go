@@ -50,24 +50,34 @@ func (l *loader) eval(expr hclsyntax.Expression, sc scope) (cty.Value, bool) {
 	if sc.each != nil {
 		ctx.Variables["each"] = cty.ObjectVal(map[string]cty.Value{"key": sc.each.key, "value": sc.each.value})
 	}
-	v, ds := l.limited(expr, ctx)
-	if l.meter.over || !ds.HasErrors() && !fitsLimit(v) {
-		l.meter = meter{}
-		l.err(expr.Range(), "Value that is too large", "The result of this expression is too large for a configuration.", tooLargeRemedy)
+	v, ds, fits := l.limited(expr, ctx)
+	if !fits {
+		l.tooLarge(expr)
 		return cty.DynamicVal, false
 	}
 	l.addEval(ds, expr, ctx)
 	return v, !ds.HasErrors()
 }
 
-// limited is the value of an expression, or nothing once too much was made on the way.
-func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty.Value, ds hcl.Diagnostics) {
+// limited is the value of an expression. It does not fit where it is too large, or too much was made on the way.
+func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty.Value, ds hcl.Diagnostics, fits bool) {
+	if writesHugeNumber(expr) {
+		return v, ds, false
+	}
 	defer func() {
 		if r := recover(); r != nil && !l.meter.over {
 			panic(r)
 		}
+		if fits = !l.meter.over && (ds.HasErrors() || fitsLimit(v)); !fits {
+			l.meter = meter{}
+		}
 	}()
-	return expr.Value(ctx)
+	v, ds = expr.Value(ctx)
+	return v, ds, true
+}
+
+func (l *loader) tooLarge(expr hclsyntax.Expression) {
+	l.err(expr.Range(), "Value that is too large", "The result of this expression is too large for a configuration.", tooLargeRemedy)
 }
 
 // resolve finds what one reference refers to.

@@ -154,10 +154,15 @@ func (l *loader) parse(name string, data []byte) *hclsyntax.Body {
 	if !ok {
 		return &hclsyntax.Body{}
 	}
-	l.keysTwice(name, body)
-	l.meter.meterAll(body)
-	keepKeyMarks(body)
+	l.admit(name, body)
 	return body
+}
+
+// admit makes ready what was parsed, be it of a file, a flag, the environment or the console.
+func (l *loader) admit(name string, node hclsyntax.Node) {
+	l.meter.meterAll(node)
+	keepKeyMarks(node)
+	l.keysTwice(name, node)
 }
 
 // tooDeep finds where more brackets are open than the parser should recurse on.

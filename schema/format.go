@@ -28,6 +28,9 @@ func MayHoldSecrets(name string) bool { return strings.HasSuffix(name, varsSuffi
 
 const varsSuffix = ".rqvars"
 
+// MaxFile is the largest file that a configuration reads, and that Format takes, in bytes of UTF-8.
+const MaxFile = maxFile
+
 // Format brings a file into its canonical form, which Format leaves as it is:
 // indented and aligned by HCL's own rules, in UTF-8, lines that end in \n, none blank at
 // either end. Nothing but white space between the tokens is changed. Source

@@ -21,6 +21,7 @@ const (
 
 	perItem = 16
 	perTurn = 512 // of a for: its time counts, too
+	perTest = 256 // of the condition of a for, which may drop every turn: a thousand by a thousand still fit
 )
 
 const tooLargeRemedy = "Use fewer or smaller parts. If it is a text, such as a hash, put it in quotes."
@@ -74,6 +75,9 @@ func (m *meter) meterAll(node hclsyntax.Node) {
 	})
 	for _, x := range loops {
 		x.ValExpr = &metered{parenthesis(x.ValExpr), m, perTurn}
+		if x.CondExpr != nil {
+			x.CondExpr = &metered{parenthesis(x.CondExpr), m, perTest}
+		}
 	}
 	for _, x := range texts {
 		for i, part := range x.Parts {
@@ -106,6 +110,29 @@ func hugeNumber(v cty.Value) bool {
 	}
 	e := new(big.Float).Copy(v.AsBigFloat()).MantExp(nil)
 	return max(e, -e) > maxDigits*10/3
+}
+
+// writesHugeNumber tells whether such a number stands in an expression. HCL makes a text of it wherever one is
+// wanted, before any meter sees it.
+func writesHugeNumber(expr hclsyntax.Expression) (found bool) {
+	_ = hclsyntax.VisitAll(expr, func(n hclsyntax.Node) hcl.Diagnostics {
+		var steps hcl.Traversal
+		switch x := n.(type) {
+		case *hclsyntax.LiteralValueExpr:
+			found = found || hugeNumber(x.Val)
+		case *hclsyntax.ScopeTraversalExpr:
+			steps = x.Traversal
+		case *hclsyntax.RelativeTraversalExpr:
+			steps = x.Traversal
+		}
+		for _, step := range steps {
+			if index, is := step.(hcl.TraverseIndex); is {
+				found = found || hugeNumber(index.Key)
+			}
+		}
+		return nil
+	})
+	return found
 }
 
 // fitsLimit tells whether a value is one that can be worked with. It looks at no more of it

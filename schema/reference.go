@@ -186,4 +186,7 @@ requeen refuses what is larger than this, and says where it is:
 | a number | %d digits |
 | the value of an expression | about %d MiB |
 | all values together | about %d MiB |
+
+These limits are on size. An expression within them can still take minutes, such as distinct() of a very long
+list. Give a CI job that plans the changes of strangers a time limit.
 `

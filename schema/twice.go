@@ -2,34 +2,32 @@ package schema
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
+	"github.com/zclconf/go-cty/cty/convert"
 )
 
 // keysTwice tells of keys that stand twice in one { … }: HCL takes the last one, and a line that was
 // copied and not renamed would make a node vanish.
-func (l *loader) keysTwice(file string, body *hclsyntax.Body) {
-	_ = hclsyntax.VisitAll(body, func(n hclsyntax.Node) hcl.Diagnostics {
+func (l *loader) keysTwice(file string, node hclsyntax.Node) {
+	_ = hclsyntax.VisitAll(node, func(n hclsyntax.Node) hcl.Diagnostics {
 		object, is := n.(*hclsyntax.ObjectConsExpr)
 		if !is {
 			return nil
 		}
 		lines := map[string]int{}
 		for _, item := range object.Items {
-			key, plain := writtenKey(item.KeyExpr)
-			if !plain {
-				continue
-			}
-			at := item.KeyExpr.Range()
+			key, at := l.writtenKey(file, item.KeyExpr), item.KeyExpr.Range()
 			if first := lines[key]; first > 0 {
 				report := l.err
 				if !strings.HasSuffix(file, configSuffix) {
 					report = l.errHidden // a value beside it may be secret
 				}
-				report(at, "Key that stands twice", fmt.Sprintf("%q is already set on line %d, and only one of the two values can count.", key, first), "Rename or remove one of them.")
+				report(at, "Key that stands twice", fmt.Sprintf("%s is already set on line %d, and only one of the two values can count.", key, first), "Rename or remove one of them.")
 				continue
 			}
 			lines[key] = at.Start.Line
@@ -38,17 +36,17 @@ func (l *loader) keysTwice(file string, body *hclsyntax.Body) {
 	})
 }
 
-// writtenKey is a key that is written out, not made by an expression.
-func writtenKey(e hclsyntax.Expression) (string, bool) {
+// writtenKey is a key in quotes, or the expression that makes it: two that are written alike make the same one.
+func (l *loader) writtenKey(file string, e hclsyntax.Expression) string {
 	if word := hcl.ExprAsKeyword(e); word != "" {
-		return word, true
+		return strconv.Quote(word)
 	}
-	if len(e.Variables()) > 0 {
-		return "", false
+	if len(e.Variables()) == 0 {
+		if v, ds, fits := l.limited(e, nil); fits && !ds.HasErrors() && !v.IsNull() && v.IsKnown() {
+			if text, err := convert.Convert(v, cty.String); err == nil {
+				return strconv.Quote(text.AsString())
+			}
+		}
 	}
-	v, ds := e.Value(nil)
-	if ds.HasErrors() || v.IsNull() || !v.IsKnown() || v.Type() != cty.String {
-		return "", false
-	}
-	return v.AsString(), true
+	return string(e.Range().SliceBytes(l.src[file]))
 }

@@ -82,6 +82,7 @@ func (l *loader) textValue(v *variable, text, from string) func() {
 		if l.addHCL(ds); ds.HasErrors() {
 			return
 		}
+		l.admit(from, expr)
 		if val, ok := l.constant(expr); ok {
 			l.assign(v, val, whole)
 		}
@@ -93,7 +94,11 @@ func (l *loader) constant(expr hclsyntax.Expression) (cty.Value, bool) {
 	if l.unquotedAt[expr.Range()] != "" {
 		return cty.DynamicVal, false
 	}
-	v, ds := expr.Value(nil)
+	v, ds, fits := l.limited(expr, nil)
+	if !fits {
+		l.tooLarge(expr)
+		return cty.DynamicVal, false
+	}
 	l.addHCL(ds)
 	return v, !ds.HasErrors()
 }

@@ -109,10 +109,19 @@ func sources(args []string, recursive bool) ([]string, error) {
 	return slices.Compact(files), nil
 }
 
+// readSource reads no more than shows that a text is too large, also in UTF-16 with the line ends of Windows.
+func readSource(r io.Reader) ([]byte, error) {
+	return io.ReadAll(io.LimitReader(r, 4*(schema.MaxFile+2)))
+}
+
 // fmtFile brings one file into its form, and tells whether it had another.
 func (a *app) fmtFile(path string, f fmtFlags) (bool, error) {
-	old, err := os.ReadFile(path)
+	file, err := os.Open(path)
 	if err != nil {
+		return false, err
+	}
+	old, err := readSource(file)
+	if err = errors.Join(err, file.Close()); err != nil {
 		return false, err
 	}
 	text, ds := schema.Format(path, old)
@@ -148,7 +157,7 @@ func (a *app) showDiff(path string, old, text []byte) {
 }
 
 func (a *app) fmtInput(f fmtFlags) error {
-	old, err := io.ReadAll(a.in)
+	old, err := readSource(a.in)
 	if err != nil {
 		return err
 	}
