@@ -89,8 +89,8 @@ If the swarm is lost: requeen explain recovery`,
 		Version:       version,
 	}
 	root.PersistentFlags().StringVar(&a.chdir, "chdir", "", "work in `DIR`: use its configuration, and read file names from there")
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := errors.Join(checkEmpty(cmd), checkPaths(cmd)); err != nil {
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd)); err != nil {
 			return err
 		}
 		if err := a.enter(); err != nil {

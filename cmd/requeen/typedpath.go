@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -11,25 +12,50 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// checkEmpty refuses a flag whose value is empty, as a variable of a shell is that nobody set: the command
-// would do something else than was meant, such as plan without the restore.
-func checkEmpty(cmd *cobra.Command) error {
+// checkEmpty refuses an argument or a flag's value that is empty, as a variable of a shell is that nobody set: the
+// command would do something else than was meant, such as plan without the restore. Without quotes such a
+// variable leaves nothing, and the next flag passes for the value.
+func checkEmpty(cmd *cobra.Command, args []string) error {
+	const maybe = "Maybe a variable of your shell is empty. Nothing was done."
+	passesOn := cmd.Name() == "ssh" || cmd.Name() == cobra.ShellCompRequestCmd // the words of another command line
+	if slices.Contains(args, "") && !passesOn {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "An argument of " + cmd.CommandPath() + " is empty", Detail: maybe,
+			Remedy: "to see what it takes: " + cmd.CommandPath() + " -help"}
+	}
 	var wrong error
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if _, inputs := f.Value.(*inputFlag); inputs || mayBeEmpty(cmd.Name(), f.Name) || wrong != nil {
+		if _, inputs := f.Value.(*inputFlag); inputs || wrong != nil {
 			return
 		}
-		empty := f.Value.Type() == "string" && f.Value.String() == ""
+		var values []string
 		if list, is := f.Value.(pflag.SliceValue); is {
-			empty = len(list.GetSlice()) == 0 || slices.Contains(list.GetSlice(), "")
+			if values = list.GetSlice(); len(values) == 0 {
+				values = []string{""}
+			}
+		} else if f.Value.Type() == "string" {
+			values = []string{f.Value.String()}
 		}
-		if empty {
-			wrong = diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("-%s has no value", f.Name),
-				Detail: "Maybe a variable of your shell is empty. Nothing was done.",
-				Remedy: fmt.Sprintf("add the value, or remove -%s", f.Name)}
+		d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("-%s has no value", f.Name), Detail: maybe,
+			Remedy: fmt.Sprintf("add the value, or remove -%s", f.Name)}
+		for _, value := range values {
+			if name := flagIn(cmd, value); name != "" {
+				d.Detail = fmt.Sprintf("The flag -%s stands in its place. %s", name, maybe)
+				wrong = d
+			} else if value == "" && !mayBeEmpty(cmd.Name(), f.Name) {
+				wrong = d
+			}
 		}
 	})
 	return wrong
+}
+
+// flagIn is the name of the command's flag that a word is, "" where it is none.
+func flagIn(cmd *cobra.Command, word string) string {
+	name, _, _ := strings.Cut(strings.TrimLeft(word, "-"), "=")
+	if !strings.HasPrefix(word, "-") || cmd.Flags().Lookup(name) == nil {
+		return ""
+	}
+	return name
 }
 
 // mayBeEmpty tells whether an empty value does what the command does without the flag, and was taken by the first
@@ -60,6 +86,10 @@ func checkPaths(cmd *cobra.Command) error {
 		for _, value := range values {
 			if words.Unexpanded(value) != "" {
 				wrong = unexpanded(f.Name, value)
+			}
+			if value == "-" && f.Name == "out" && cmd.Name() != "files" {
+				wrong = diag.Diagnostic{Severity: diag.Error, Summary: "-out can't be the standard output",
+					Detail: `It would make a file or directory with the name "-". Nothing was done.`, Remedy: "give -out a name"}
 			}
 		}
 	})
