@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -12,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -124,6 +126,16 @@ func (f copyFlags) check() error {
 		return refuse("-to and -to-url can't be used together", "Both name the repository for the copy.", "remove one of them")
 	case f.to != "" && f.to == f.from:
 		return refuse("-from and -to name the same repository", "A copy needs a second repository.", "use two different repositories")
+	}
+	u, wrong := repourl.Parse(f.toURL)
+	for _, p := range wrong {
+		if !p.Odd {
+			continue
+		}
+		if _, err := os.Stat(u.Path); err != nil { // the first release made such directories, and copies go on into them
+			return refuse("-to-url may name another directory than you mean", words.Capital(p.Text)+". Nothing was done.",
+				"if you mean that directory, create it first. Otherwise write the path as it is on this machine")
+		}
 	}
 	return nil
 }

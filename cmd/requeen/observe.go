@@ -59,6 +59,9 @@ func (a *app) observe(cmd *cobra.Command, f observeFlags) error {
 		return err
 	}
 	defer s.close()
+	if err := s.checkOut(f.out, "", f.inputs); err != nil {
+		return err
+	}
 	// The containers are looked at in any case: a plan of the file may be asked
 	// for a restore.
 	_, st, planErr := s.settled(ctx, wish{}, observe.Options{Containers: true}, false)

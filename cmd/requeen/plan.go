@@ -147,6 +147,9 @@ func (a *app) plan(cmd *cobra.Command, f planFlags) error {
 	ctx, stop := interruptible(cmd)
 	defer stop()
 	s.noLock = !f.lock
+	if err := s.checkOut(f.out, f.state, f.inputs); err != nil {
+		return err
+	}
 	if err := f.wish.fits(s.cfg); err != nil {
 		return err
 	}
