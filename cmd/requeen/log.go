@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/runlog"
@@ -11,10 +12,10 @@ import (
 // logs begins the log that RQ_LOG asks for. It ends with the program.
 func (a *app) logs() error {
 	name := os.Getenv("RQ_LOG")
-	switch name {
-	case "":
+	switch strings.ToLower(name) {
+	case "", "0", "false", "off":
 		return nil
-	case "-", "1":
+	case "-", "1", "true", "on", "trace", "debug", "info", "warn", "error": // levels, as other programs take them
 		runlog.To(a.err, func(error) {})
 		return nil
 	}
