@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -52,7 +53,7 @@ func (a *app) console(f configFlags) error {
 			text = ""
 			prompt("> ")
 			continue
-		case schema.Incomplete(text):
+		case schema.Incomplete(text), keyBegins.MatchString(text) && !strings.Contains(text, "-----END "):
 			prompt("  ")
 			continue
 		}
@@ -70,7 +71,15 @@ func (a *app) console(f configFlags) error {
 	return consoleStatus(failed && !person)
 }
 
+// keyBegins matches the first line of a private key that has more. Each of the others would be shown as a mistake.
+var keyBegins = regexp.MustCompile(`-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----\s*\n`)
+
 func (a *app) evaluate(c *schema.Console, text string) bool {
+	if keyBegins.MatchString(text) {
+		screenOf(a.err).Diagnostics(diag.Diagnostics{{Severity: diag.Error, Summary: "That is a private key, not an expression",
+			Remedy: `to read a file, type: file("NAME")`}})
+		return false
+	}
 	value, ds := c.Eval(strings.TrimSpace(text))
 	if len(ds) > 0 {
 		screenOf(a.err).Diagnostics(ds)

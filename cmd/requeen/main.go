@@ -90,7 +90,7 @@ If the swarm is lost: requeen explain recovery`,
 	}
 	root.PersistentFlags().StringVar(&a.chdir, "chdir", "", "work in `DIR`: use its configuration, and read file names from there")
 	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
-		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd)); err != nil {
+		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd), checkEnvironment()); err != nil {
 			return err
 		}
 		if err := a.enter(); err != nil {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,17 @@ func checkKeys(root *cobra.Command, args []string) error {
 		}
 		if diag.HasSecret(flag) || diag.HasSecret(value) {
 			return keyTyped(reader.current, flag)
+		}
+	}
+	return nil
+}
+
+// checkEnvironment refuses a key in the place of a file's name: ssh would print it, and the log be named after it.
+func checkEnvironment() error {
+	for _, name := range []string{"RQ_SSH_CONFIG", "RQ_HELPER", "RQ_LOG"} {
+		if diag.HasSecret(os.Getenv(name)) {
+			return diag.Diagnostic{Severity: diag.Error, Summary: name + " holds a private key or a token",
+				Detail: "It takes the name of a file. Nothing was done.", Remedy: "set it to such a name, or: unset " + name}
 		}
 	}
 	return nil

@@ -17,7 +17,7 @@ import (
 // variable leaves nothing, and the next flag passes for the value.
 func checkEmpty(cmd *cobra.Command, args []string) error {
 	const maybe = "Maybe a variable of your shell is empty. Nothing was done."
-	passesOn := cmd.Name() == "ssh" || cmd.Name() == cobra.ShellCompRequestCmd // the words of another command line
+	passesOn := cmd.Annotations["passes-on"] == "true" || cmd.Name() == cobra.ShellCompRequestCmd // the words of another command line
 	if slices.Contains(args, "") && !passesOn {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "An argument of " + cmd.CommandPath() + " is empty", Detail: maybe,
 			Remedy: "to see what it takes: " + cmd.CommandPath() + " -help"}
