@@ -256,17 +256,24 @@ func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
 }
 
 // newestUsable is the newest backup of this cluster that has something and is in doubt by
-// nothing, whatever its epoch; no safety copy, which has no data.
+// nothing, whatever its epoch; no safety copy, which has no data. Those of a later version than the swarm that answers come last.
 func (p *planner) newestUsable(has func(*state.Backup) bool) (best *cluster.Candidate) {
 	return p.newestOf([]string{state.KindRegular}, has)
 }
 
 // newestOf is newestUsable among backups of these kinds.
 func (p *planner) newestOf(kinds []string, has func(*state.Backup) bool) (best *cluster.Candidate) {
+	later := p.cluster.OfLaterVersion()
+	better := func(a, b *state.Backup) bool {
+		if later(a) != later(b) {
+			return later(b)
+		}
+		return a.TakenAt.After(b.TakenAt)
+	}
 	for _, r := range p.cluster.PlacesFirst() {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if r.Looked == state.Present && slices.Contains(kinds, b.Kind) && p.cluster.Made(b) && p.passedOver(b) == "" && has(b) && (best == nil || b.TakenAt.After(best.Backup.TakenAt)) {
+			if r.Looked == state.Present && slices.Contains(kinds, b.Kind) && p.cluster.Made(b) && p.passedOver(b) == "" && has(b) && (best == nil || better(b, best.Backup)) {
 				best = &cluster.Candidate{Backup: b, Repository: r.Name}
 			}
 		}

@@ -143,10 +143,10 @@ func (p *recovering) startsLater(list []*cluster.Node) {
 // leftQuorum leaves it to a person whether a quorum starts that was left, as backups alone
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
 func (p *recovering) leftQuorum(old []*cluster.Node) {
-	if p.chooseVersion() {
+	l := p.cluster.Lineage()
+	if slices.ContainsFunc(l.Newest(), l.Shown) && p.chooseVersion() {
 		return
 	}
-	l := p.cluster.Lineage()
 	var newer []string
 	for _, epoch := range l.Newest() {
 		newer = append(newer, fmt.Sprintf("%s is from %s", l.Where[epoch], cluster.EpochName(epoch)))

@@ -24,20 +24,23 @@ func ofSeveralEpochs(list []*cluster.Node) bool {
 
 // holdsOneOfTwo tells whether a host holds one of several versions of the swarm. Those of one alone may be a quorum, as
 // where each of two managers was made a new cluster while the other one was out of reach. A version that only
-// backups show counts while no swarm answers: its hosts may be out of reach, and alive.
+// backups show counts while no swarm answers, unless it has long made none: its hosts may be out of reach, and alive.
 func (p *planner) holdsOneOfTwo() bool {
 	l, cut := p.cluster.Lineage(), p.cluster.Cut()
-	held, all := 0, 0
+	var held, others []string
 	for _, epoch := range l.Newest() {
-		if cut[epoch] {
-			continue
-		}
-		all++
-		if len(l.Holders[epoch]) > 0 {
-			held++
+		switch {
+		case cut[epoch]:
+		case len(l.Holders[epoch]) > 0:
+			held = append(held, epoch)
+		default:
+			others = append(others, epoch)
 		}
 	}
-	return held > 1 || held == 1 && all > 1 && p.cluster.Observed.Swarm == nil
+	if len(held) != 1 || p.cluster.Observed.Swarm != nil {
+		return len(held) > 1
+	}
+	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
 }
 
 // chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
@@ -94,10 +97,7 @@ func (p *planner) otherVersion(b *state.Backup) string {
 	if p.in.Restore != "" && p.in.Restore != "latest" {
 		return ""
 	}
-	rivals := p.cluster.Lineage().Rivals(b.Epoch)
-	if s := p.cluster.Observed.Swarm; s != nil && s.ID == b.SwarmID && s.Epoch == b.Epoch { // it has come in the place of older ones
-		rivals = slices.DeleteFunc(rivals, func(epoch string) bool { return epoch < b.Epoch })
-	}
+	rivals := p.cluster.Rivals(b.Epoch)
 	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
 	if other == nil {
 		return ""

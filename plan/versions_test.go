@@ -37,6 +37,7 @@ func TestAVersionInBackupsAloneCounts(t *testing.T) {
 		"another was restored from the same epoch": {held: epochA, backups: []state.Backup{ofEpoch(time.Hour, epochB, ""), ofEpoch(9*24*time.Hour, epochA, "")}},
 		"nothing shows the epoch between":          {held: epochA, backups: []state.Backup{ofEpoch(time.Hour, epochC, epochB)}},
 		"the first epoch has the newest backup":    {backups: []state.Backup{ofEpoch(10*time.Minute, "", ""), ofEpoch(time.Hour, epochC, epochB)}},
+		"a trial has long made no backup":          {held: epochA, backups: []state.Backup{ofEpoch(0, epochA, ""), ofEpoch(25*time.Hour, epochB, "")}, starts: true},
 		"the hosts hold the later restore":         {held: epochB, backups: []state.Backup{ofEpoch(9*24*time.Hour, epochA, "")}, starts: true},
 		"old backups are kept":                     {held: epochC, parent: epochB, backups: []state.Backup{ofEpoch(5*24*time.Hour, epochA, ""), ofEpoch(30*24*time.Hour, "", "")}, starts: true},
 	} {
@@ -87,15 +88,17 @@ func TestARestoreOverASurvivorTellsOfTrials(t *testing.T) {
 func TestLatestAmongVersions(t *testing.T) {
 	older, newer := 90*time.Minute, 10*time.Minute
 	for name, c := range map[string]struct {
-		answers      bool
-		epoch        string
-		takes, other state.Backup
-		tells        bool
+		answers, anew bool
+		epoch         string
+		takes, other  state.Backup
+		tells         bool
 	}{
-		"a trial has the newest backup":       {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
-		"the swarm that was left has":         {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
-		"no host has either":                  {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
-		"one recovery, and no host has state": {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+		"a trial has the newest backup":        {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
+		"a trial follows the swarm directly":   {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
+		"a manager began anew without its log": {answers: true, anew: true, takes: ofEpoch(older, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+		"the swarm that was left has":          {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
+		"no host has either":                   {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
+		"one recovery, and no host has state":  {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
 	} {
 		cfg, st := allAllowed(3), observed(3)
 		if st.Swarm.Epoch = c.epoch; !c.answers {
@@ -103,6 +106,9 @@ func TestLatestAmongVersions(t *testing.T) {
 			for _, m := range []string{"m1", "m2", "m3"} {
 				wiped(st, m)
 			}
+		}
+		if c.anew {
+			st.Swarm.CreatedAt = observedAt.Add(-time.Minute)
 		}
 		keep(st, c.takes, c.other)
 		p := restoring(t, cfg, st, "latest", "")
@@ -112,6 +118,31 @@ func TestLatestAmongVersions(t *testing.T) {
 		if p := restoring(t, cfg, st, c.takes.ID, ""); warns(p, diag.StateGoesBack, "two versions") {
 			t.Errorf("%s: who names a backup has chosen: %+v", name, p.Hazards)
 		}
+	}
+}
+
+// TestLatestDataIsNotATrials: a trial has made the newest backup of a volume.
+func TestLatestDataIsNotATrials(t *testing.T) {
+	g := heldCase("trial", "", []string{"volume.pgdata"}, nil)
+	own, trial := heldData(90*time.Minute), heldData(10*time.Minute)
+	trial.Epoch, trial.ParentEpoch = epochC, epochB
+	keep(g.state, trial, own)
+	p, err := plan.Build(given(t, g))
+	if err != nil {
+		t.Fatal(err)
+	}
+	restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
+	if !slices.ContainsFunc(p.Steps, restores) || !warns(p, diag.DataReplaced, "-restore="+trial.ID+" -only=volume.pgdata") {
+		t.Errorf("%+v; %+v", p.Steps, p.Hazards)
+	}
+}
+
+// TestTwoTrialsAreNotTheChoice: each left a backup, and then the power failed for the real managers.
+func TestTwoTrialsAreNotTheChoice(t *testing.T) {
+	cfg, st := powerCut(3)
+	keep(st, ofEpoch(time.Hour, "", ""), ofEpoch(25*time.Hour, epochB, ""), ofEpoch(9*24*time.Hour, epochA, ""))
+	if p := build(t, cfg, st); !says(p, diag.NotHealthy, "m1, m2 and m3 are down") || !says(p, diag.NotHealthy, "only a trial") {
+		t.Error(unmetText(p))
 	}
 }
 
