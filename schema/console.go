@@ -61,6 +61,7 @@ func (c *Console) Eval(text string) (value string, ds diag.Diagnostics) {
 	if syntax.HasErrors() {
 		return "", l.finish()
 	}
+	l.meter = meter{} // nothing of the lines before is kept
 	l.admit(consoleFile, expr)
 	v, ok := l.eval(expr, scope{})
 	if !ok || l.diags.HasErrors() {

@@ -72,6 +72,7 @@ func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty
 			l.meter = meter{}
 		}
 	}()
+	l.meter.tests = 0
 	v, ds = expr.Value(ctx)
 	return v, ds, true
 }

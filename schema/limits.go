@@ -18,10 +18,11 @@ const (
 	maxMade  = 256 << 20
 	// maxDigits bounds a number. An unquoted hash such as 7e12345 is one of many thousand digits.
 	maxDigits = 512
+	// maxTests bounds how often one expression asks the conditions of its loops, which may drop every turn and make nothing.
+	maxTests = 1_100_000
 
 	perItem = 16
 	perTurn = 512 // of a for: its time counts, too
-	perTest = 256 // of the condition of a for, which may drop every turn: a thousand by a thousand still fit
 )
 
 const tooLargeRemedy = "Use fewer or smaller parts. If it is a text, such as a hash, put it in quotes."
@@ -30,23 +31,25 @@ var errTooLarge = errors.New("what it would make is too large")
 
 // meter counts what is made while expressions are evaluated.
 type meter struct {
-	made int
-	over bool
+	made  int
+	tests int // of the expression that is evaluated now
+	over  bool
 }
 
 // spend ends the evaluation once too much was made: HCL goes on after an error.
 func (m *meter) spend(n int) {
-	if m.made += n; m.made > maxMade {
+	if m.made += n; m.made > maxMade || m.tests > maxTests {
 		m.over = true
 		panic(errTooLarge)
 	}
 }
 
-// metered is an expression whose value is counted: the body of a for, or a part of a text.
+// metered is an expression whose value is counted: the body or the condition of a for, or a part of a text.
 type metered struct {
 	*hclsyntax.ParenthesesExpr
 	meter *meter
 	costs int // beside the value itself
+	tests int // 1 for a condition
 }
 
 // Value implements hcl.Expression.
@@ -56,6 +59,7 @@ func (m *metered) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 		m.meter.over = true
 		panic(errTooLarge)
 	}
+	m.meter.tests += m.tests
 	m.meter.spend(m.costs + width(v))
 	return v, ds
 }
@@ -74,15 +78,15 @@ func (m *meter) meterAll(node hclsyntax.Node) {
 		return nil
 	})
 	for _, x := range loops {
-		x.ValExpr = &metered{parenthesis(x.ValExpr), m, perTurn}
+		x.ValExpr = &metered{parenthesis(x.ValExpr), m, perTurn, 0}
 		if x.CondExpr != nil {
-			x.CondExpr = &metered{parenthesis(x.CondExpr), m, perTest}
+			x.CondExpr = &metered{parenthesis(x.CondExpr), m, 0, 1}
 		}
 	}
 	for _, x := range texts {
 		for i, part := range x.Parts {
 			if _, plain := part.(*hclsyntax.LiteralValueExpr); !plain {
-				x.Parts[i] = &metered{parenthesis(part), m, perItem}
+				x.Parts[i] = &metered{parenthesis(part), m, perItem, 0}
 			}
 		}
 	}

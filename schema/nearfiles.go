@@ -14,10 +14,11 @@ import (
 // ourBlock begins a block that only a configuration of this program has.
 var ourBlock = regexp.MustCompile(`(?m)^\s*(cluster|node|repository|backup)\s+"[^"]*"\s*\{|^\s*recovery\s*\{`)
 
-// nearConfig and nearValues match endings that were mistyped, or are those of Terraform.
+// Endings that were mistyped, or are those of Terraform. One of nearConfig may be another program's.
 var (
-	nearConfig = regexp.MustCompile(`\.(rq|rq\.?[hcl]+|hcl?|hlc|tf)(\.txt)?$`)
-	nearValues = regexp.MustCompile(`^(requeen|.+\.auto)\.(rq\.?|tf)?vars?$`)
+	mistypedConfig = regexp.MustCompile(`\.rq\.?[hcl]+(\.txt)?$`)
+	nearConfig     = regexp.MustCompile(`\.(rq|hcl?|hlc|tf)(\.txt)?$`)
+	nearValues     = regexp.MustCompile(`^(requeen|.+\.auto)\.(rq\.?|tf)?vars?$`)
 )
 
 // putAside are the endings by which people keep a file from being read.
@@ -44,6 +45,10 @@ func (l *loader) meantFor(name string) string {
 		return ownVarFile
 	case values != nil && (values[2] != "tf" || !l.besideTerraform()):
 		return values[1] + varsSuffix
+	case strings.HasSuffix(lower, ".rqvar"):
+		return name[:len(name)-len(".rqvar")] + varsSuffix
+	case mistypedConfig.MatchString(lower):
+		return name[:mistypedConfig.FindStringIndex(lower)[0]] + configSuffix
 	case nearConfig.MatchString(lower):
 		data, err := readRegular(os.Stat, openPlain, filepath.Join(l.dir, name), maxFile)
 		if err == nil && ourBlock.Match(savedtext.Plain(data)) {

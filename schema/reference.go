@@ -185,6 +185,7 @@ requeen refuses what is larger than this, and says where it is:
 | brackets in brackets | %d |
 | a number | %d digits |
 | the value of an expression | about %d MiB |
+| turns of the loops with an if, in one expression | about a million |
 | all values together | about %d MiB |
 
 These limits are on size. An expression within them can still take minutes, such as distinct() of a very long

@@ -27,6 +27,9 @@ func (l *loader) keysTwice(file string, node hclsyntax.Node) {
 				if !strings.HasSuffix(file, configSuffix) {
 					report = l.errHidden // a value beside it may be secret
 				}
+				if l.hidden[file] {
+					key = "This key"
+				}
 				report(at, "Key that stands twice", fmt.Sprintf("%s is already set on line %d, and only one of the two values can count.", key, first), "Rename or remove one of them.")
 				continue
 			}
