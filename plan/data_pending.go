@@ -256,20 +256,16 @@ func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
 }
 
 // newestUsable is the newest backup of this cluster that has something and is in doubt by
-// nothing, whatever its epoch; no safety copy, which has no data. Those of a later version than the swarm that answers come last.
+// nothing, whatever its epoch; no safety copy, which has no data.
+// Of two versions of the swarm, the one that answers comes first.
 func (p *planner) newestUsable(has func(*state.Backup) bool) (best *cluster.Candidate) {
 	return p.newestOf([]string{state.KindRegular}, has)
 }
 
 // newestOf is newestUsable among backups of these kinds.
 func (p *planner) newestOf(kinds []string, has func(*state.Backup) bool) (best *cluster.Candidate) {
-	later := p.cluster.OfLaterVersion()
-	better := func(a, b *state.Backup) bool {
-		if later(a) != later(b) {
-			return later(b)
-		}
-		return a.TakenAt.After(b.TakenAt)
-	}
+	byVersion := p.cluster.ByVersion()
+	better := func(a, b *state.Backup) bool { return cmp.Or(byVersion(a, b), b.TakenAt.Compare(a.TakenAt)) < 0 }
 	for _, r := range p.cluster.PlacesFirst() {
 		for i := range r.Backups {
 			b := &r.Backups[i]

@@ -201,9 +201,9 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 		unseen := ""
 		if p.in.Restore == "latest" {
 			unseen = p.unseenRepositories()
-		}
-		if p.plan.Recovery == nil { // else the swarm's own restore tells of it
-			unseen += p.otherVersion(b)
+			if p.plan.Recovery == nil { // else the swarm's own restore tells of it
+				unseen += p.otherVersion(b, d.held.ID())
+			}
 		}
 		p.hazard(diag.DataReplaced, id, d.cfg.Node, "The current data of %s on %s are replaced by those of %s ago (%s). They are moved aside, not deleted%s",
 			where, d.cfg.Node, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), unseen)

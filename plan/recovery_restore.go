@@ -124,6 +124,7 @@ func (p *planner) newestBackup(safety bool) (*cluster.Candidate, string) {
 	var best *cluster.Candidate
 	var passed *state.Backup
 	why := "no repository that could be read has a backup of it"
+	prefers := p.cluster.Prefers()
 	for _, r := range p.cluster.PlacesFirst() {
 		if r.Looked != state.Present {
 			why = "repository " + r.Name + " can't be read now"
@@ -145,7 +146,7 @@ func (p *planner) newestBackup(safety bool) (*cluster.Candidate, string) {
 				why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
 				continue
 			}
-			if best == nil || p.cluster.Prefers(b, best.Backup) {
+			if best == nil || prefers(b, best.Backup) {
 				best = &cluster.Candidate{Backup: b, Repository: r.Name}
 			}
 		}
@@ -364,7 +365,7 @@ func (p *recovering) restoreHazards(b *state.Backup, target *cluster.Node) {
 	p.readmitted(step, b.Opening.Content())
 	o := b.Raft.Objects
 	p.hazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
-		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherVersion(b))
+		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherVersion(b, ""))
 }
 
 // movedByHand says which managers have a swarm's state beside its place that was written after a

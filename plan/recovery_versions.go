@@ -92,13 +92,15 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 }
 
 // otherVersion names the newest backup of another version of the swarm, where requeen has picked b
-// and can't know that this is of the real one; "" where there is none.
-func (p *planner) otherVersion(b *state.Backup) string {
+// and can't know that this is of the real one; "" where there is none. With a source, it is one that holds that.
+func (p *planner) otherVersion(b *state.Backup, source string) string {
 	if p.in.Restore != "" && p.in.Restore != "latest" {
 		return ""
 	}
 	rivals := p.cluster.Rivals(b.Epoch)
-	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
+	other := p.newestUsable(func(o *state.Backup) bool {
+		return slices.Contains(rivals, o.Epoch) && (source == "" || o.HoldsAny(source))
+	})
 	if other == nil {
 		return ""
 	}

@@ -96,6 +96,7 @@ func TestLatestAmongVersions(t *testing.T) {
 		"a trial has the newest backup":        {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
 		"a trial follows the swarm directly":   {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
 		"a manager began anew without its log": {answers: true, anew: true, takes: ofEpoch(older, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+		"old managers answer, days after it":   {answers: true, takes: ofEpoch(older, epochA, ""), other: ofEpoch(10*24*time.Hour, "", ""), tells: true},
 		"the swarm that was left has":          {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
 		"no host has either":                   {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
 		"one recovery, and no host has state":  {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
@@ -121,19 +122,50 @@ func TestLatestAmongVersions(t *testing.T) {
 	}
 }
 
-// TestLatestDataIsNotATrials: a trial has made the newest backup of a volume.
-func TestLatestDataIsNotATrials(t *testing.T) {
-	g := heldCase("trial", "", []string{"volume.pgdata"}, nil)
-	own, trial := heldData(90*time.Minute), heldData(10*time.Minute)
-	trial.Epoch, trial.ParentEpoch = epochC, epochB
-	keep(g.state, trial, own)
-	p, err := plan.Build(given(t, g))
-	if err != nil {
-		t.Fatal(err)
+// TestLatestDataIsOfTheSwarmThatAnswers: another version has made the newest backup. The plan names that one where it
+// may be the real one, and holds the volume.
+func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
+	for name, c := range map[string]struct {
+		own, other   string
+		empty, tells bool
+	}{
+		"a trial":                 {own: epochA, other: epochC, tells: true},
+		"a trial without data":    {own: epochA, other: epochC, empty: true},
+		"the swarm that was left": {own: epochC},
+	} {
+		g := heldCase("versions", "", []string{"volume.pgdata"}, nil)
+		own, other := heldData(90*time.Minute), heldData(10*time.Minute)
+		g.state.Swarm.Epoch, own.Epoch, other.Epoch = c.own, c.own, c.other
+		if c.empty {
+			other.Data = nil
+		}
+		keep(g.state, other, own)
+		p, err := plan.Build(given(t, g))
+		if err != nil {
+			t.Fatal(err)
+		}
+		restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
+		if !slices.ContainsFunc(p.Steps, restores) || warns(p, diag.DataReplaced, "-restore="+other.ID+" -only=volume.pgdata") != c.tells {
+			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
+		}
 	}
-	restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
-	if !slices.ContainsFunc(p.Steps, restores) || !warns(p, diag.DataReplaced, "-restore="+trial.ID+" -only=volume.pgdata") {
-		t.Errorf("%+v; %+v", p.Steps, p.Hazards)
+}
+
+// TestLatestOfManyBackups: what it takes to choose does not grow by their square.
+func TestLatestOfManyBackups(t *testing.T) {
+	takes := func(n int) uint64 {
+		cfg, st := allAllowed(3), observed(3)
+		cfg.Repositories[0].Identity = "/root/identity.txt"
+		list := make([]state.Backup, n)
+		for i := range list {
+			list[i] = backedUp(time.Duration(i+1)*time.Hour, "")
+		}
+		keep(st, list...)
+		_, bytes := cost(t, plan.Input{Config: cfg, State: st, Now: observedAt, Restore: "latest"}, 1, 0)
+		return bytes
+	}
+	if few, many := takes(200), takes(2000); many > 25*few {
+		t.Errorf("200 backups take %d bytes, and 2000 take %d", few, many)
 	}
 }
 

@@ -100,40 +100,6 @@ func (l Lineage) Outlived(epoch, by string) bool {
 	return !l.Shown(epoch) && l.last[by].After(l.last[epoch].Add(clocksApart))
 }
 
-// Answering is the epoch of the swarm that answers. One that was begun after a backup of it has none: a manager
-// started without its log, and what the swarm was is in the backups alone.
-func (c *Cluster) Answering() (epoch string, answers bool) {
-	s := c.Observed.Swarm
-	if s == nil || s.ID != c.Identity.ID {
-		return "", false
-	}
-	return s.Epoch, !slices.ContainsFunc(c.Manifests(), func(b state.Backup) bool {
-		return b.Problem == nil && b.Kind == state.KindRegular && s.CreatedAt.After(b.TakenAt.Add(MaxSkew))
-	})
-}
-
-// OfLaterVersion tells which backups are of a version that began after that of the swarm that answers, as a trial does.
-func (c *Cluster) OfLaterVersion() func(*state.Backup) bool {
-	own, answers := c.Answering()
-	return func(b *state.Backup) bool { return answers && b.Epoch > own && b.Epoch != c.Observed.Swarm.ParentEpoch }
-}
-
-// Rivals are the epochs that may be the real swarm in the place of one. Of the swarm that answers these are later ones.
-// Else they are the other ends of a history that was split, and older ones on the hosts where only backups show this one.
-func (c *Cluster) Rivals(of string) []string {
-	l := c.Lineage()
-	newest := l.Newest()
-	own, answers := c.Answering()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Where)), func(epoch string) bool {
-		if answers && own == of {
-			return epoch <= of || !slices.Contains(newest, epoch)
-		}
-		end := epoch != of && len(newest) > 1 && slices.Contains(newest, epoch)
-		onHosts := epoch < of && !l.Shown(of) && (l.Shown(epoch) || answers && epoch == own)
-		return !end && !onHosts
-	})
-}
-
 // Epoch is that of the state that a host holds, where its log was read.
 func (n *Node) Epoch() (epoch string, known bool) {
 	if r := n.Host.SwarmDir.Raft; r != nil && Opened(r) {
@@ -240,26 +206,4 @@ func (c *Cluster) Manifests() []state.Backup {
 		}
 	}
 	return list
-}
-
-// Prefers tells whether a backup is the better one to restore: of the newest epoch
-// before another, then the newer. One of a later version than the swarm that answers comes last.
-// Of a safety copy only its log tells how new its state is: the manager may have been off for long when it was saved.
-func (c *Cluster) Prefers(a, b *state.Backup) bool {
-	if later := c.OfLaterVersion(); later(a) != later(b) {
-		return later(b)
-	}
-	newest := c.Lineage().Newest()
-	if own, answers := c.Answering(); answers && slices.Contains(newest, own) {
-		newest = []string{own}
-	}
-	if of := func(b *state.Backup) bool { return len(newest) == 1 && b.Epoch == newest[0] }; of(a) != of(b) {
-		return of(a)
-	}
-	if x, y := &a.Raft, &b.Raft; (a.Kind == state.KindSafety || b.Kind == state.KindSafety) && a.Epoch == b.Epoch && x.Index > 0 && y.Index > 0 {
-		if order := cmp.Or(cmp.Compare(x.Term, y.Term), cmp.Compare(x.Index, y.Index)); order != 0 {
-			return order > 0
-		}
-	}
-	return a.TakenAt.After(b.TakenAt)
 }
