@@ -61,20 +61,11 @@ func (l *loader) eval(expr hclsyntax.Expression, sc scope) (cty.Value, bool) {
 
 // limited is the value of an expression. It does not fit where it is too large, or too much was made on the way.
 func (l *loader) limited(expr hclsyntax.Expression, ctx *hcl.EvalContext) (v cty.Value, ds hcl.Diagnostics, fits bool) {
-	if writesHugeNumber(expr) {
-		return v, ds, false
-	}
-	defer func() {
-		if r := recover(); r != nil && !l.meter.over {
-			panic(r)
-		}
-		if fits = !l.meter.over && (ds.HasErrors() || fitsLimit(v)); !fits {
-			l.meter = meter{}
-		}
-	}()
-	l.meter.tests = 0
-	v, ds = expr.Value(ctx)
-	return v, ds, true
+	fits = l.meter.within(expr, func() bool {
+		v, ds = expr.Value(ctx)
+		return ds.HasErrors() || fitsLimit(v)
+	})
+	return v, ds, fits
 }
 
 func (l *loader) tooLarge(expr hclsyntax.Expression) {

@@ -44,6 +44,23 @@ func (m *meter) spend(n int) {
 	}
 }
 
+// within has an expression evaluated, and tells whether that kept to the limits, as evaluate tells it of the result.
+func (m *meter) within(expr hclsyntax.Expression, evaluate func() bool) (fits bool) {
+	if writesHugeNumber(expr) {
+		return false
+	}
+	defer func() {
+		if r := recover(); r != nil && !m.over {
+			panic(r)
+		}
+		if fits = fits && !m.over; !fits {
+			*m = meter{}
+		}
+	}()
+	m.tests = 0
+	return evaluate()
+}
+
 // metered is an expression whose value is counted: the body or the condition of a for, or a part of a text.
 type metered struct {
 	*hclsyntax.ParenthesesExpr

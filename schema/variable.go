@@ -91,11 +91,17 @@ func (l *loader) readVariable(c *content) *variable {
 	v.sensitive = l.bool(c, "sensitive", scope{noRefs: true}).val
 	bad := false
 	if a := c.attrs["type"]; a != nil {
-		t, opt, ds := typeexpr.TypeConstraintWithDefaults(a.Expr)
-		l.addHCL(ds)
-		if bad = ds.HasErrors(); !bad {
-			v.typ, v.optional, v.typed = t, opt, true
+		fits := l.meter.within(a.Expr, func() bool { // optional() evaluates its default
+			t, opt, ds := typeexpr.TypeConstraintWithDefaults(a.Expr)
+			if l.addHCL(ds); !ds.HasErrors() {
+				v.typ, v.optional, v.typed = t, opt, true
+			}
+			return true
+		})
+		if !fits {
+			l.tooLarge(a.Expr)
 		}
+		bad = !v.typed
 	}
 	a := c.attrs["default"]
 	if a == nil || bad {
