@@ -16,7 +16,7 @@ import (
 // keyFileSize is more than any file of keys has.
 const keyFileSize = 64 << 10
 
-// checkOut refuses a file for -out that requeen needs as it is: one key too many in a shell's completion would
+// checkOut refuses a file for -out that requeen needs as it is: a name that the shell completed wrongly would
 // replace the identity, and no backup could be opened any more. state is the observation that the command reads.
 func (s *session) checkOut(out, state string, inputs []schema.Input) error {
 	needed := []string{state}
