@@ -195,15 +195,18 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	if !r.recovers && !back {
 		p.findsNot(id, d)
 	}
+	other := ""
+	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
+		other = p.otherVersion(b, d.held.ID())
+	}
 	switch {
-	case gone || back:
+	case back:
+	case gone:
+		p.usesOneVersion(b, other)
 	case r.replace:
 		unseen := ""
 		if p.in.Restore == "latest" {
-			unseen = p.unseenRepositories()
-			if p.plan.Recovery == nil { // else the swarm's own restore tells of it
-				unseen += p.otherVersion(b, d.held.ID())
-			}
+			unseen = p.unseenRepositories() + other
 		}
 		p.hazard(diag.DataReplaced, id, d.cfg.Node, "The current data of %s on %s are replaced by those of %s ago (%s). They are moved aside, not deleted%s",
 			where, d.cfg.Node, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), unseen)
@@ -243,6 +246,10 @@ func (p *planner) restoreDataAsked() {
 	}
 	if repo := p.cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
 		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository), Remedy: diag.Remedy(diag.BackupUnfit)})
+		return
+	}
+	if is := p.cluster.Condition; is.Name == Forked || is.Name == Split {
+		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
 		return
 	}
 	through := p.cluster.Through()

@@ -107,3 +107,10 @@ func (p *planner) otherVersion(b *state.Backup, source string) string {
 	return fmt.Sprintf(". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is %s old. To restore that instead: %s",
 		words.Span(p.in.Now.Sub(other.Backup.TakenAt)), p.restoreCommand(other.Backup.ID, p.in.Onto))
 }
+
+// usesOneVersion tells what otherVersion has found, in a plan that replaces nothing.
+func (p *planner) usesOneVersion(b *state.Backup, other string) {
+	if other != "" {
+		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old)%s", b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), other)
+	}
+}

@@ -93,13 +93,15 @@ func TestLatestAmongVersions(t *testing.T) {
 		takes, other  state.Backup
 		tells         bool
 	}{
-		"a trial has the newest backup":        {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
-		"a trial follows the swarm directly":   {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
-		"a manager began anew without its log": {answers: true, anew: true, takes: ofEpoch(older, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
-		"old managers answer, days after it":   {answers: true, takes: ofEpoch(older, epochA, ""), other: ofEpoch(10*24*time.Hour, "", ""), tells: true},
-		"the swarm that was left has":          {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
-		"no host has either":                   {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
-		"one recovery, and no host has state":  {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+		"a trial has the newest backup":              {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
+		"a trial follows the swarm directly":         {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
+		"a manager began anew without its log":       {answers: true, anew: true, takes: ofEpoch(older, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
+		"old managers answer, days after it":         {answers: true, takes: ofEpoch(older, epochA, ""), other: ofEpoch(10*24*time.Hour, "", ""), tells: true},
+		"the first epoch went on long after a trial": {takes: ofEpoch(8*24*time.Hour, epochA, ""), other: ofEpoch(newer, "", ""), tells: true},
+		"the swarm that answers has no backup yet":   {answers: true, epoch: epochB, takes: ofEpoch(30*time.Hour, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
+		"the swarm that was left has":                {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
+		"no host has either":                         {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
+		"one recovery, and no host has state":        {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
 	} {
 		cfg, st := allAllowed(3), observed(3)
 		if st.Swarm.Epoch = c.epoch; !c.answers {
@@ -126,10 +128,11 @@ func TestLatestAmongVersions(t *testing.T) {
 // may be the real one, and holds the volume.
 func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
-		own, other   string
-		empty, tells bool
+		own, other         string
+		empty, gone, tells bool
 	}{
 		"a trial":                 {own: epochA, other: epochC, tells: true},
+		"the volume is gone":      {own: epochA, other: epochC, gone: true, tells: true},
 		"a trial without data":    {own: epochA, other: epochC, empty: true},
 		"the swarm that was left": {own: epochC},
 	} {
@@ -139,14 +142,53 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 		if c.empty {
 			other.Data = nil
 		}
+		code := diag.DataReplaced
+		if c.gone {
+			g.state.Host("w1").Volumes, code = []state.Volume{{Name: "db_pgdata", Looked: state.Absent}}, diag.OlderHoldsData
+		}
 		keep(g.state, other, own)
 		p, err := plan.Build(given(t, g))
 		if err != nil {
 			t.Fatal(err)
 		}
 		restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
-		if !slices.ContainsFunc(p.Steps, restores) || warns(p, diag.DataReplaced, "-restore="+other.ID+" -only=volume.pgdata") != c.tells {
+		if !slices.ContainsFunc(p.Steps, restores) || warns(p, code, "-restore="+other.ID+" -only=volume.pgdata") != c.tells {
 			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
+		}
+	}
+}
+
+// TestAnObjectOfOneVersionNamesTheOther, and a swarm that is forked says so where data is asked for.
+func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
+	planned := func(part, parent string) (*plan.Plan, state.Backup) {
+		g := heldCase("versions", "", []string{part}, nil)
+		own, other := heldData(90*time.Minute), heldData(10*time.Minute)
+		g.state.Swarm.Epoch, own.Epoch, other.Epoch, other.ParentEpoch = epochA, epochA, epochC, parent
+		keep(g.state, other, own)
+		in := given(t, g)
+		in.State.Parts = []state.Parts{{Repository: g.state.Repositories[0].Name, Backup: own.ID, Held: shop(), Live: alsoNode(nil)}}
+		p, err := plan.Build(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p, other
+	}
+	if p, other := planned("network.shop_net", ""); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, "-restore="+other.ID) {
+		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
+	}
+	if p, _ := planned("volume.pgdata", epochA); len(p.Steps) > 0 || !says(p, diag.NotHealthy, "only a trial") || says(p, diag.NotHealthy, "No manager answers") {
+		t.Errorf("%s; %s", p.Summary, unmetText(p))
+	}
+}
+
+// TestABackupOfBeforeARecoveryIsNoOtherVersion: an object was deleted before it, and an older backup holds it.
+func TestABackupOfBeforeARecoveryIsNoOtherVersion(t *testing.T) {
+	cfg, st := allAllowed(3), observed(3)
+	st.Swarm.Epoch, st.Swarm.ParentEpoch = epochB, epochA
+	keep(st, ofEpoch(time.Hour, epochB, epochA), ofEpoch(5*24*time.Hour, epochA, ""), ofEpoch(20*24*time.Hour, "", ""))
+	for _, epoch := range []string{"", epochA, epochB} {
+		if rivals := cluster.Join(cfg, st).Rivals(epoch); len(rivals) > 0 {
+			t.Errorf("%q has the rivals %q", epoch, rivals)
 		}
 	}
 }

@@ -77,18 +77,20 @@ func (c *Cluster) Prefers() func(a, b *state.Backup) bool {
 	}
 }
 
-// Rivals are the epochs that may be the real swarm in the place of one. Of the swarm that answers these are later ones.
-// Else they are the other ends of a history that was split, and older ones on the hosts where only backups show this one.
+// Rivals are the epochs that may be the real swarm in the place of one. Of the swarm that answers, and of what came
+// before it, these are later ones. Else they are the other ends of a history that was split, and older ones on the hosts
+// where only backups show this one. An older epoch that has made the newer backup is one, but not of the swarm that answers.
 func (c *Cluster) Rivals(of string) []string {
 	l := c.Lineage()
 	newest := l.Newest()
 	own, answers := c.answering()
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Where)), func(epoch string) bool {
-		if answers && own == of {
-			return epoch <= of || !slices.Contains(newest, epoch)
+		end := epoch != of && slices.Contains(newest, epoch)
+		wentOn := epoch < of && l.last[epoch].After(l.last[of])
+		if answers && of <= own {
+			return (!end || epoch <= own) && (!wentOn || of == own)
 		}
-		end := epoch != of && len(newest) > 1 && slices.Contains(newest, epoch)
 		onHosts := epoch < of && !l.Shown(of) && (l.Shown(epoch) || answers && epoch == own)
-		return !end && !onHosts
+		return (!end || len(newest) == 1) && !onHosts && !wentOn
 	})
 }
