@@ -197,7 +197,7 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	}
 	other := ""
 	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
-		other = p.otherVersion(b, d.held.ID())
+		other = p.otherVersion(b, func(o *state.Backup) bool { return o.HoldsAny(d.held.ID()) })
 	}
 	switch {
 	case back:
@@ -248,8 +248,7 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository), Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
-	if is := p.cluster.Condition; is.Name == Forked || is.Name == Split {
-		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
+	if p.refusesTwoVersions(goal) {
 		return
 	}
 	through := p.cluster.Through()

@@ -148,7 +148,7 @@ func (p *planner) restorePartsAsked() {
 	goal := cluster.Goal{Value: "bring back " + words.Some(p.in.Only) + " from backup " + p.in.Restore}
 	through := p.cluster.Through()
 	switch {
-	case p.in.Restore == "latest" && p.behind(goal):
+	case p.in.Restore == "latest" && p.behind(goal), p.refusesTwoVersions(goal):
 		return
 	case !p.cluster.Usable() || through == nil:
 		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
@@ -212,8 +212,9 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	var newest *state.Parts
 	var damaged *Unmet // of the newest backup that is
 	further := false
+	unsearched := func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) }
 	for {
-		c := p.newestOf([]string{state.KindRegular, state.KindImported}, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
+		c := p.newestOf([]string{state.KindRegular, state.KindImported}, unsearched)
 		if further = c != nil && len(searched) == mostSearched; c == nil || further {
 			break
 		}
@@ -237,7 +238,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 			if newest != nil || damaged != nil {
 				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
 			}
-			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup, ""))
+			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup, unsearched))
 			return parts, nil
 		}
 		if newest == nil {

@@ -158,38 +158,76 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	}
 }
 
-// TestAnObjectOfOneVersionNamesTheOther, and a swarm that is forked says so where data is asked for.
+// TestAnObjectOfOneVersionNamesTheOther, unless that was searched in vain. A swarm that is forked says so.
 func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
-	planned := func(part, parent string) (*plan.Plan, state.Backup) {
+	own, other := heldData(90*time.Minute), heldData(10*time.Minute)
+	own.Epoch, other.Epoch = epochA, epochC
+	planned := func(part string, holder state.Backup) *plan.Plan {
 		g := heldCase("versions", "", []string{part}, nil)
-		own, other := heldData(90*time.Minute), heldData(10*time.Minute)
-		g.state.Swarm.Epoch, own.Epoch, other.Epoch, other.ParentEpoch = epochA, epochA, epochC, parent
+		g.state.Swarm.Epoch = epochA
 		keep(g.state, other, own)
 		in := given(t, g)
-		in.State.Parts = []state.Parts{{Repository: g.state.Repositories[0].Name, Backup: own.ID, Held: shop(), Live: alsoNode(nil)}}
+		for _, id := range []string{own.ID, other.ID} {
+			parts := state.Parts{Repository: g.state.Repositories[0].Name, Backup: id, Live: alsoNode(nil)}
+			if id == holder.ID {
+				parts.Held = shop()
+			}
+			in.State.Parts = append(in.State.Parts, parts)
+		}
 		p, err := plan.Build(in)
 		if err != nil {
 			t.Fatal(err)
 		}
-		return p, other
+		return p
 	}
-	if p, other := planned("network.shop_net", ""); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, "-restore="+other.ID) {
+	if p := planned("network.shop_net", own); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, "-restore="+other.ID) {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
-	if p, _ := planned("volume.pgdata", epochA); len(p.Steps) > 0 || !says(p, diag.NotHealthy, "only a trial") || says(p, diag.NotHealthy, "No manager answers") {
-		t.Errorf("%s; %s", p.Summary, unmetText(p))
+	if p := planned("network.shop_net", other); len(p.Steps) == 0 || warns(p, diag.OlderHoldsData, "-restore="+own.ID) {
+		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
+	}
+	other.ParentEpoch = epochA
+	for _, part := range []string{"network.shop_net", "volume.pgdata"} {
+		if p := planned(part, own); len(p.Steps) > 0 || !says(p, diag.NotHealthy, "only a trial") || says(p, diag.NotHealthy, "No manager answers") {
+			t.Errorf("%s: %s; %s", part, p.Summary, unmetText(p))
+		}
 	}
 }
 
-// TestABackupOfBeforeARecoveryIsNoOtherVersion: an object was deleted before it, and an older backup holds it.
-func TestABackupOfBeforeARecoveryIsNoOtherVersion(t *testing.T) {
-	cfg, st := allAllowed(3), observed(3)
-	st.Swarm.Epoch, st.Swarm.ParentEpoch = epochB, epochA
-	keep(st, ofEpoch(time.Hour, epochB, epochA), ofEpoch(5*24*time.Hour, epochA, ""), ofEpoch(20*24*time.Hour, "", ""))
-	for _, epoch := range []string{"", epochA, epochB} {
-		if rivals := cluster.Join(cfg, st).Rivals(epoch); len(rivals) > 0 {
-			t.Errorf("%q has the rivals %q", epoch, rivals)
+// TestNoRivalWithoutATrial: in each history of up to three recoveries in a row, whatever backups are left of
+// each epoch, the plan tells of no other version. Each epoch makes its backups before the next one begins.
+func TestNoRivalWithoutATrial(t *testing.T) {
+	epochs := []string{"", epochA, epochB, epochC}
+	ages := []time.Duration{20 * 24 * time.Hour, 5 * 24 * time.Hour, 20 * time.Hour, time.Hour}
+	kinds := []string{"", state.KindRegular, state.KindSafety, state.KindImported}
+	for last := 1; last < len(epochs); last++ {
+		for drawn := range 1 << (2 * (last + 1)) {
+			cfg, st := allAllowed(3), observed(3)
+			st.Swarm.Epoch, st.Swarm.ParentEpoch = epochs[last], epochs[last-1]
+			var list []state.Backup
+			for i := range last + 1 {
+				b := ofEpoch(ages[i], epochs[i], epochs[max(i-1, 0)])
+				if b.Kind = kinds[drawn>>(2*i)&3]; b.Kind != "" {
+					list = append(list, b)
+				}
+			}
+			keep(st, list...)
+			for _, b := range list {
+				if rivals := cluster.Join(cfg, st).Rivals(b.Epoch); len(rivals) > 0 {
+					t.Errorf("%d recoveries, kinds %b: %q has the rivals %q", last, drawn, b.Epoch, rivals)
+				}
+			}
 		}
+	}
+}
+
+// TestWhereTheSwarmCameFromIsARival of a trial whose backup is newer, while the swarm has made none since its recovery.
+func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
+	cfg, st := allAllowed(3), observed(3)
+	st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, epochA
+	keep(st, ofEpoch(25*time.Hour, epochB, ""), ofEpoch(27*time.Hour, epochA, ""))
+	if rivals := cluster.Join(cfg, st).Rivals(epochB); !slices.Equal(rivals, []string{epochA}) {
+		t.Errorf("the rivals are %q", rivals)
 	}
 }
 

@@ -77,20 +77,22 @@ func (c *Cluster) Prefers() func(a, b *state.Backup) bool {
 	}
 }
 
-// Rivals are the epochs that may be the real swarm in the place of one. Of the swarm that answers, and of what came
-// before it, these are later ones. Else they are the other ends of a history that was split, and older ones on the hosts
-// where only backups show this one. An older epoch that has made the newer backup is one, but not of the swarm that answers.
+// Rivals are the epochs that may be the real swarm in the place of one.
 func (c *Cluster) Rivals(of string) []string {
 	l := c.Lineage()
 	newest := l.Newest()
 	own, answers := c.answering()
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Where)), func(epoch string) bool {
+	rival := func(epoch string) bool {
 		end := epoch != of && slices.Contains(newest, epoch)
-		wentOn := epoch < of && l.last[epoch].After(l.last[of])
-		if answers && of <= own {
-			return (!end || epoch <= own) && (!wentOn || of == own)
+		wentOn := epoch < of && l.last[epoch].After(l.last[of]) && l.last[epoch].After(BegunAt(of))
+		switch {
+		case answers && of == own: // it has come in the place of all older ones
+			return end && epoch > own
+		case answers && of < own: // the swarm that answers came from it, unless from an older one
+			return end && epoch > own || wentOn || epoch < of && epoch == c.Observed.Swarm.ParentEpoch
 		}
-		onHosts := epoch < of && !l.Shown(of) && (l.Shown(epoch) || answers && epoch == own)
-		return (!end || len(newest) == 1) && !onHosts && !wentOn
-	})
+		onHosts := l.Shown(epoch) || answers && epoch == own
+		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Where)), func(epoch string) bool { return !rival(epoch) })
 }
