@@ -197,7 +197,7 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	}
 	other := ""
 	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
-		other = p.otherVersion(b, func(o *state.Backup) bool { return o.HoldsAny(d.held.ID()) })
+		other = p.otherVersion(b, d.held.ID())
 	}
 	switch {
 	case back:

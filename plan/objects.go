@@ -212,9 +212,8 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	var newest *state.Parts
 	var damaged *Unmet // of the newest backup that is
 	further := false
-	unsearched := func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) }
 	for {
-		c := p.newestOf([]string{state.KindRegular, state.KindImported}, unsearched)
+		c := p.newestOf([]string{state.KindRegular, state.KindImported}, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
 		if further = c != nil && len(searched) == mostSearched; c == nil || further {
 			break
 		}
@@ -238,7 +237,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 			if newest != nil || damaged != nil {
 				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
 			}
-			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup, unsearched))
+			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup, "", searched...))
 			return parts, nil
 		}
 		if newest == nil {

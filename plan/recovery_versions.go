@@ -91,21 +91,26 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 	return kept, true
 }
 
-// otherVersion names the newest backup of another version of the swarm, where requeen has picked b
-// and can't know that this is of the real one; "" where there is none. It is one that serves, if that is given.
-func (p *planner) otherVersion(b *state.Backup, serves func(*state.Backup) bool) string {
+// otherVersion names the newest backup of another version of the swarm, where requeen has picked b and can't know that
+// this is of the real one; "" where there is none. With a source, it is one that holds that. One that was searched
+// in vain is not offered.
+func (p *planner) otherVersion(b *state.Backup, source string, searched ...string) string {
 	if p.in.Restore != "" && p.in.Restore != "latest" {
 		return ""
 	}
 	rivals := p.cluster.Rivals(b.Epoch)
 	other := p.newestUsable(func(o *state.Backup) bool {
-		return slices.Contains(rivals, o.Epoch) && (serves == nil || serves(o))
+		return slices.Contains(rivals, o.Epoch) && (source == "" || o.HoldsAny(source))
 	})
 	if other == nil {
 		return ""
 	}
-	return fmt.Sprintf(". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is %s old. To restore that instead: %s",
-		words.Span(p.in.Now.Sub(other.Backup.TakenAt)), p.restoreCommand(other.Backup.ID, p.in.Onto))
+	text := ". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is " +
+		words.Span(p.in.Now.Sub(other.Backup.TakenAt)) + " old"
+	if slices.Contains(searched, other.Backup.ID) {
+		return text + ", and can't give what you asked for"
+	}
+	return text + ". To restore that instead: " + p.restoreCommand(other.Backup.ID, p.in.Onto)
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.

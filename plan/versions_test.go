@@ -158,7 +158,7 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	}
 }
 
-// TestAnObjectOfOneVersionNamesTheOther, unless that was searched in vain. A swarm that is forked says so.
+// TestAnObjectOfOneVersionNamesTheOther, and offers it unless it was searched in vain. A swarm that is forked says so.
 func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	own, other := heldData(90*time.Minute), heldData(10*time.Minute)
 	own.Epoch, other.Epoch = epochA, epochC
@@ -183,7 +183,7 @@ func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	if p := planned("network.shop_net", own); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, "-restore="+other.ID) {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
-	if p := planned("network.shop_net", other); len(p.Steps) == 0 || warns(p, diag.OlderHoldsData, "-restore="+own.ID) {
+	if p := planned("network.shop_net", other); len(p.Steps) == 0 || warns(p, diag.OlderHoldsData, "-restore="+own.ID) || !warns(p, diag.OlderHoldsData, "two versions") {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
 	other.ParentEpoch = epochA
@@ -223,11 +223,13 @@ func TestNoRivalWithoutATrial(t *testing.T) {
 
 // TestWhereTheSwarmCameFromIsARival of a trial whose backup is newer, while the swarm has made none since its recovery.
 func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
-	cfg, st := allAllowed(3), observed(3)
-	st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, epochA
-	keep(st, ofEpoch(25*time.Hour, epochB, ""), ofEpoch(27*time.Hour, epochA, ""))
-	if rivals := cluster.Join(cfg, st).Rivals(epochB); !slices.Equal(rivals, []string{epochA}) {
-		t.Errorf("the rivals are %q", rivals)
+	for parent, trial := range map[string]string{epochA: epochB, epochB: epochA} {
+		cfg, st := allAllowed(3), observed(3)
+		st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, parent
+		keep(st, ofEpoch(3*time.Hour, trial, ""), ofEpoch(4*time.Hour, parent, ""))
+		if rivals := cluster.Join(cfg, st).Rivals(trial); !slices.Equal(rivals, []string{parent}) {
+			t.Errorf("the rivals of %s are %q", trial, rivals)
+		}
 	}
 }
 

@@ -88,8 +88,9 @@ func (c *Cluster) Rivals(of string) []string {
 		switch {
 		case answers && of == own: // it has come in the place of all older ones
 			return end && epoch > own
-		case answers && of < own: // the swarm that answers came from it, unless from an older one
-			return end && epoch > own || wentOn || epoch < of && epoch == c.Observed.Swarm.ParentEpoch
+		case answers && of < own: // the swarm that answers came from it, unless from one that is older, or ran beside it
+			beside := epoch < of || epoch > of && l.last[of].After(BegunAt(epoch))
+			return end && epoch > own || wentOn || beside && epoch == c.Observed.Swarm.ParentEpoch
 		}
 		onHosts := l.Shown(epoch) || answers && epoch == own
 		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
