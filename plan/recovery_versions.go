@@ -91,26 +91,33 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 	return kept, true
 }
 
-// otherVersion names the newest backup of another version of the swarm, where requeen has picked b and can't know that
-// this is of the real one; "" where there is none. With a source, it is one that holds that. One that was searched
-// in vain is not offered.
+// otherVersion tells of another version of the swarm, where requeen has picked b and can't know that this is of the
+// real one; "" where there is none. It offers the newest backup of it that holds the source, if one is given, and was
+// not searched in vain.
 func (p *planner) otherVersion(b *state.Backup, source string, searched ...string) string {
 	if p.in.Restore != "" && p.in.Restore != "latest" {
 		return ""
 	}
 	rivals := p.cluster.Rivals(b.Epoch)
-	other := p.newestUsable(func(o *state.Backup) bool {
-		return slices.Contains(rivals, o.Epoch) && (source == "" || o.HoldsAny(source))
-	})
-	if other == nil {
+	ofRival := func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) }
+	newest := p.newestUsable(ofRival)
+	if newest == nil {
 		return ""
 	}
 	text := ". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is " +
-		words.Span(p.in.Now.Sub(other.Backup.TakenAt)) + " old"
-	if slices.Contains(searched, other.Backup.ID) {
+		words.Span(p.in.Now.Sub(newest.Backup.TakenAt)) + " old"
+	offered := p.newestUsable(func(o *state.Backup) bool {
+		return ofRival(o) && (source == "" || o.HoldsAny(source)) && !slices.Contains(searched, o.ID)
+	})
+	switch {
+	case offered == nil:
 		return text + ", and can't give what you asked for"
+	case offered.Backup.ID != newest.Backup.ID:
+		text += ", and can't give what you asked for. To try an older one of that version: "
+	default:
+		text += ". To restore that instead: "
 	}
-	return text + ". To restore that instead: " + p.restoreCommand(other.Backup.ID, p.in.Onto)
+	return text + p.restoreCommand(offered.Backup.ID, p.in.Onto)
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.

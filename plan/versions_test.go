@@ -158,6 +158,26 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	}
 }
 
+// TestATrialsVolumeIsToldOf: the newest backup of the swarm itself lacks the volume. An older one may hold it.
+func TestATrialsVolumeIsToldOf(t *testing.T) {
+	for _, hasOlder := range []bool{false, true} {
+		g := heldCase("versions", "", []string{"volume.pgdata"}, nil)
+		own, older, trial := heldData(time.Hour), heldData(4*time.Hour), heldData(2*time.Hour)
+		own.Data, own.Epoch, older.Epoch, trial.Epoch = nil, epochA, epochA, epochB
+		g.state.Swarm.Epoch, g.state.Swarm.ParentEpoch = epochC, epochA
+		if keep(g.state, own, trial); hasOlder {
+			keep(g.state, own, trial, older)
+		}
+		p, err := plan.Build(given(t, g))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !warns(p, diag.DataReplaced, "two versions") || warns(p, diag.DataReplaced, "-restore="+own.ID) || warns(p, diag.DataReplaced, "-restore="+older.ID) != hasOlder {
+			t.Errorf("an older one is there: %t; %+v", hasOlder, p.Hazards)
+		}
+	}
+}
+
 // TestAnObjectOfOneVersionNamesTheOther, and offers it unless it was searched in vain. A swarm that is forked says so.
 func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	own, other := heldData(90*time.Minute), heldData(10*time.Minute)
