@@ -197,7 +197,7 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	}
 	other := ""
 	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
-		other = p.otherVersion(b, d.held.ID())
+		other = p.otherVersion(b)
 	}
 	switch {
 	case back:

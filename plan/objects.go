@@ -237,7 +237,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 			if newest != nil || damaged != nil {
 				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
 			}
-			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup, "", searched...))
+			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup))
 			return parts, nil
 		}
 		if newest == nil {

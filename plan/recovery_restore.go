@@ -365,7 +365,7 @@ func (p *recovering) restoreHazards(b *state.Backup, target *cluster.Node) {
 	p.readmitted(step, b.Opening.Content())
 	o := b.Raft.Objects
 	p.hazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
-		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherVersion(b, ""))
+		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherVersion(b))
 }
 
 // movedByHand says which managers have a swarm's state beside its place that was written after a

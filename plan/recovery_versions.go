@@ -92,32 +92,25 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 }
 
 // otherVersion tells of another version of the swarm, where requeen has picked b and can't know that this is of the
-// real one; "" where there is none. It offers the newest backup of it that holds the source, if one is given, and was
-// not searched in vain.
-func (p *planner) otherVersion(b *state.Backup, source string, searched ...string) string {
+// real one; "" where there is none. Only for a whole swarm is there a command: any backup holds one, but not every part.
+func (p *planner) otherVersion(b *state.Backup) string {
 	if p.in.Restore != "" && p.in.Restore != "latest" {
 		return ""
 	}
 	rivals := p.cluster.Rivals(b.Epoch)
-	ofRival := func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) }
-	newest := p.newestUsable(ofRival)
-	if newest == nil {
+	if len(rivals) == 0 {
 		return ""
 	}
-	text := ". The backups show two versions of the swarm, as after a trial on other machines. The newest backup of the other one is " +
-		words.Span(p.in.Now.Sub(newest.Backup.TakenAt)) + " old"
-	offered := p.newestUsable(func(o *state.Backup) bool {
-		return ofRival(o) && (source == "" || o.HoldsAny(source)) && !slices.Contains(searched, o.ID)
-	})
-	switch {
-	case offered == nil:
-		return text + ", and can't give what you asked for"
-	case offered.Backup.ID != newest.Backup.ID:
-		text += ", and can't give what you asked for. To try an older one of that version: "
-	default:
-		text += ". To restore that instead: "
+	const two = ". There are two versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one"
+	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
+	if other == nil {
+		return two
 	}
-	return text + p.restoreCommand(offered.Backup.ID, p.in.Onto)
+	age := words.Span(p.in.Now.Sub(other.Backup.TakenAt))
+	if p.plan.Recovery == nil {
+		return fmt.Sprintf("%s. The newest backup of the other one is %s (%s old). To use another backup, name its ID in -restore", two, other.Backup.ID, age)
+	}
+	return fmt.Sprintf("%s. The newest backup of the other one is %s old. To restore that instead: %s", two, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.

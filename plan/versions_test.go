@@ -125,23 +125,19 @@ func TestLatestAmongVersions(t *testing.T) {
 }
 
 // TestLatestDataIsOfTheSwarmThatAnswers: another version has made the newest backup. The plan names that one where it
-// may be the real one, and holds the volume.
+// may be the real one.
 func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	for name, c := range map[string]struct {
-		own, other         string
-		empty, gone, tells bool
+		own, other  string
+		gone, tells bool
 	}{
 		"a trial":                 {own: epochA, other: epochC, tells: true},
 		"the volume is gone":      {own: epochA, other: epochC, gone: true, tells: true},
-		"a trial without data":    {own: epochA, other: epochC, empty: true},
 		"the swarm that was left": {own: epochC},
 	} {
 		g := heldCase("versions", "", []string{"volume.pgdata"}, nil)
 		own, other := heldData(90*time.Minute), heldData(10*time.Minute)
 		g.state.Swarm.Epoch, own.Epoch, other.Epoch = c.own, c.own, c.other
-		if c.empty {
-			other.Data = nil
-		}
 		code := diag.DataReplaced
 		if c.gone {
 			g.state.Host("w1").Volumes, code = []state.Volume{{Name: "db_pgdata", Looked: state.Absent}}, diag.OlderHoldsData
@@ -152,33 +148,35 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 		restores := func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && strings.Contains(s.Reason, own.ID) }
-		if !slices.ContainsFunc(p.Steps, restores) || warns(p, code, "-restore="+other.ID+" -only=volume.pgdata") != c.tells {
+		if !slices.ContainsFunc(p.Steps, restores) || warns(p, code, other.ID) != c.tells {
 			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
 		}
 	}
 }
 
-// TestATrialsVolumeIsToldOf: the newest backup of the swarm itself lacks the volume. An older one may hold it.
+// TestATrialsVolumeIsToldOf: no backup of the swarm itself serves, so that of a trial is taken.
 func TestATrialsVolumeIsToldOf(t *testing.T) {
-	for _, hasOlder := range []bool{false, true} {
+	for name, spoil := range map[string]func(*state.Backup){
+		"it lacks the volume": func(b *state.Backup) { b.Data = nil },
+		"it is suspect":       func(b *state.Backup) { b.Suspect = []string{"its drill failed"} },
+		"it is imported":      func(b *state.Backup) { b.Kind, b.Data = state.KindImported, nil },
+	} {
 		g := heldCase("versions", "", []string{"volume.pgdata"}, nil)
-		own, older, trial := heldData(time.Hour), heldData(4*time.Hour), heldData(2*time.Hour)
-		own.Data, own.Epoch, older.Epoch, trial.Epoch = nil, epochA, epochA, epochB
-		g.state.Swarm.Epoch, g.state.Swarm.ParentEpoch = epochC, epochA
-		if keep(g.state, own, trial); hasOlder {
-			keep(g.state, own, trial, older)
-		}
+		own, trial := heldData(time.Hour), heldData(2*time.Hour)
+		g.state.Swarm.Epoch, own.Epoch, trial.Epoch = epochA, epochA, epochC
+		spoil(&own)
+		keep(g.state, own, trial)
 		p, err := plan.Build(given(t, g))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !warns(p, diag.DataReplaced, "two versions") || warns(p, diag.DataReplaced, "-restore="+own.ID) || warns(p, diag.DataReplaced, "-restore="+older.ID) != hasOlder {
-			t.Errorf("an older one is there: %t; %+v", hasOlder, p.Hazards)
+		if !warns(p, diag.DataReplaced, "two versions") || warns(p, diag.DataReplaced, "-restore=") {
+			t.Errorf("%s: %+v", name, p.Hazards)
 		}
 	}
 }
 
-// TestAnObjectOfOneVersionNamesTheOther, and offers it unless it was searched in vain. A swarm that is forked says so.
+// TestAnObjectOfOneVersionNamesTheOther, also where that lacks it. A swarm that is forked says so.
 func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	own, other := heldData(90*time.Minute), heldData(10*time.Minute)
 	own.Epoch, other.Epoch = epochA, epochC
@@ -200,7 +198,7 @@ func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 		}
 		return p
 	}
-	if p := planned("network.shop_net", own); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, "-restore="+other.ID) {
+	if p := planned("network.shop_net", own); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, other.ID) {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
 	if p := planned("network.shop_net", other); len(p.Steps) == 0 || warns(p, diag.OlderHoldsData, "-restore="+own.ID) || !warns(p, diag.OlderHoldsData, "two versions") {

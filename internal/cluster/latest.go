@@ -95,5 +95,9 @@ func (c *Cluster) Rivals(of string) []string {
 		onHosts := l.Shown(epoch) || answers && epoch == own
 		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
 	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Where)), func(epoch string) bool { return !rival(epoch) })
+	all := slices.Sorted(maps.Keys(l.Where))
+	if answers && !slices.Contains(all, own) { // it has no backup
+		all = append(all, own)
+	}
+	return slices.DeleteFunc(all, func(epoch string) bool { return !rival(epoch) })
 }
