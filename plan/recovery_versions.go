@@ -104,13 +104,13 @@ func (p *planner) otherVersion(b *state.Backup) string {
 	const two = ". There are two versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one"
 	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
 	if other == nil {
-		return two
+		return two + ". The other one, " + cluster.EpochName(rivals[0]) + ", has no usable backup"
 	}
 	age := words.Span(p.in.Now.Sub(other.Backup.TakenAt))
-	if p.plan.Recovery == nil {
-		return fmt.Sprintf("%s. The newest backup of the other one is %s (%s old). To use another backup, name its ID in -restore", two, other.Backup.ID, age)
+	if p.plan.Recovery == nil || slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm }) {
+		return fmt.Sprintf("%s. The newest usable backup of the other one is %s (%s old). To use another backup, name its ID in -restore", two, other.Backup.ID, age)
 	}
-	return fmt.Sprintf("%s. The newest backup of the other one is %s old. To restore that instead: %s", two, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
+	return fmt.Sprintf("%s. The newest usable backup of the other one is %s old. To restore that instead: %s", two, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.

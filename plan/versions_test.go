@@ -239,6 +239,20 @@ func TestNoRivalWithoutATrial(t *testing.T) {
 	}
 }
 
+// TestASafetyCopyIsNoRival: two restores within an hour, and all managers are lost that night.
+func TestASafetyCopyIsNoRival(t *testing.T) {
+	cfg, st := powerCut(3)
+	for _, m := range []string{"m1", "m2", "m3"} {
+		wiped(st, m)
+	}
+	between := ofEpoch(2*time.Hour, "20250310T000000Z-bbbbbb", "")
+	between.Kind = state.KindSafety
+	keep(st, ofEpoch(time.Hour, epochC, ""), between, ofEpoch(30*time.Hour, "", ""))
+	if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || warns(p, diag.StateGoesBack, "two versions") {
+		t.Errorf("%s; %+v", p.Summary, p.Hazards)
+	}
+}
+
 // TestWhereTheSwarmCameFromIsARival of a trial whose backup is newer, while the swarm has made none since its recovery.
 func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
 	for parent, trial := range map[string]string{epochA: epochB, epochB: epochA} {

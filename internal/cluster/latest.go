@@ -85,14 +85,16 @@ func (c *Cluster) Rivals(of string) []string {
 	rival := func(epoch string) bool {
 		end := epoch != of && slices.Contains(newest, epoch)
 		wentOn := epoch < of && l.last[epoch].After(l.last[of]) && l.last[epoch].After(BegunAt(of))
+		onHosts := l.Shown(epoch) || answers && epoch == own
 		switch {
+		case epoch < of && !onHosts && l.last[epoch].IsZero(): // all that is left is the safety copy of who replaced it
+			return false
 		case answers && of == own: // it has come in the place of all older ones
 			return end && epoch > own
 		case answers && of < own: // the swarm that answers came from it, unless from one that is older, or ran beside it
 			beside := epoch < of || epoch > of && l.last[of].After(BegunAt(epoch))
 			return end && epoch > own || wentOn || beside && epoch == c.Observed.Swarm.ParentEpoch
 		}
-		onHosts := l.Shown(epoch) || answers && epoch == own
 		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
 	}
 	all := slices.Sorted(maps.Keys(l.Where))
