@@ -258,7 +258,11 @@ func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
 	for parent, trial := range map[string]string{epochA: epochB, epochB: epochA} {
 		cfg, st := allAllowed(3), observed(3)
 		st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, parent
-		keep(st, ofEpoch(3*time.Hour, trial, ""), ofEpoch(4*time.Hour, parent, ""))
+		own := ofEpoch(4*time.Hour, parent, "")
+		if parent < trial { // its safety copy is enough
+			own.Kind = state.KindSafety
+		}
+		keep(st, ofEpoch(3*time.Hour, trial, ""), own)
 		if rivals := cluster.Join(cfg, st).Rivals(trial); !slices.Equal(rivals, []string{parent}) {
 			t.Errorf("the rivals of %s are %q", trial, rivals)
 		}

@@ -86,14 +86,15 @@ func (c *Cluster) Rivals(of string) []string {
 		end := epoch != of && slices.Contains(newest, epoch)
 		wentOn := epoch < of && l.last[epoch].After(l.last[of]) && l.last[epoch].After(BegunAt(of))
 		onHosts := l.Shown(epoch) || answers && epoch == own
+		parent := answers && epoch == c.Observed.Swarm.ParentEpoch
 		switch {
-		case epoch < of && !onHosts && l.last[epoch].IsZero(): // all that is left is the safety copy of who replaced it
+		case epoch < of && !onHosts && !parent && l.last[epoch].IsZero(): // all that is left is the safety copy of who replaced it
 			return false
 		case answers && of == own: // it has come in the place of all older ones
 			return end && epoch > own
 		case answers && of < own: // the swarm that answers came from it, unless from one that is older, or ran beside it
 			beside := epoch < of || epoch > of && l.last[of].After(BegunAt(epoch))
-			return end && epoch > own || wentOn || beside && epoch == c.Observed.Swarm.ParentEpoch
+			return end && epoch > own || wentOn || beside && parent
 		}
 		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
 	}
