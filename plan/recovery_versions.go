@@ -104,7 +104,7 @@ func (p *planner) otherVersion(b *state.Backup) string {
 	const two = ". There are two versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one"
 	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
 	if other == nil {
-		return two + ". The other one is " + cluster.EpochName(rivals[0])
+		return two + ". The other one is " + cluster.EpochName(rivals[len(rivals)-1])
 	}
 	age := words.Span(p.in.Now.Sub(other.Backup.TakenAt))
 	if p.plan.Recovery == nil || slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm }) {

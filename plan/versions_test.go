@@ -256,15 +256,15 @@ func TestASafetyCopyIsNoRival(t *testing.T) {
 // TestWhereTheSwarmCameFromIsARival of a trial whose backup is newer, while the swarm has made none since its recovery.
 func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
 	for parent, trial := range map[string]string{epochA: epochB, epochB: epochA} {
-		cfg, st := allAllowed(3), observed(3)
-		st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, parent
-		own := ofEpoch(4*time.Hour, parent, "")
-		if parent < trial { // its safety copy is enough
-			own.Kind = state.KindSafety
-		}
-		keep(st, ofEpoch(3*time.Hour, trial, ""), own)
-		if rivals := cluster.Join(cfg, st).Rivals(trial); !slices.Equal(rivals, []string{parent}) {
-			t.Errorf("the rivals of %s are %q", trial, rivals)
+		for _, left := range []string{state.KindRegular, state.KindSafety, state.KindImported} { // of the parent
+			cfg, st := allAllowed(3), observed(3)
+			st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, parent
+			own := ofEpoch(4*time.Hour, parent, "")
+			own.Kind = left
+			keep(st, ofEpoch(3*time.Hour, trial, ""), own)
+			if rivals := cluster.Join(cfg, st).Rivals(trial); !slices.Equal(rivals, []string{parent}) {
+				t.Errorf("%s: the rivals of %s are %q", left, trial, rivals)
+			}
 		}
 	}
 }

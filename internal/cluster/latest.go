@@ -98,9 +98,10 @@ func (c *Cluster) Rivals(of string) []string {
 		}
 		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
 	}
-	all := slices.Sorted(maps.Keys(l.Where))
-	if answers && !slices.Contains(all, own) { // it has no backup
-		all = append(all, own)
+	all := slices.Collect(maps.Keys(l.Where))
+	if answers { // either may have no backup
+		all = append(all, own, c.Observed.Swarm.ParentEpoch)
 	}
-	return slices.DeleteFunc(all, func(epoch string) bool { return !rival(epoch) })
+	slices.Sort(all)
+	return slices.DeleteFunc(slices.Compact(all), func(epoch string) bool { return !rival(epoch) })
 }
