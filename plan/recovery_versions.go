@@ -59,9 +59,13 @@ func (p *recovering) chooseVersion() bool {
 	if len(seen) < 2 {
 		return false
 	}
-	p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(),
-		Reason: words.Sentence("There are two versions of the swarm, and nothing shows that one came from the other: " + strings.Join(seen, "; ")),
-		Remedy: "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."})
+	reason := "There are two versions of the swarm, and nothing shows that one came from the other: "
+	remedy := "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."
+	if len(seen) > 2 {
+		reason = fmt.Sprintf("There are %d versions of the swarm, and nothing shows that one came from another: ", len(seen))
+		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, and move their backups out of the repository. Then plan again."
+	}
+	p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
 	return true
 }
 
@@ -101,16 +105,20 @@ func (p *planner) otherVersion(b *state.Backup) string {
 	if len(rivals) == 0 {
 		return ""
 	}
-	const two = ". There are two versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one"
+	count, which := "two", "the other one"
+	if len(rivals) > 1 {
+		count, which = "several", "another one"
+	}
+	doubt := ". There are " + count + " versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one. "
 	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
 	if other == nil {
-		return two + ". The other one is " + cluster.EpochName(rivals[len(rivals)-1])
+		return doubt + words.Capital(which) + " is " + cluster.EpochName(rivals[len(rivals)-1])
 	}
 	age := words.Span(p.in.Now.Sub(other.Backup.TakenAt))
 	if p.plan.Recovery == nil || slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm }) {
-		return fmt.Sprintf("%s. The newest usable backup of the other one is %s (%s old). To use another backup, name its ID in -restore", two, other.Backup.ID, age)
+		return fmt.Sprintf("%sThe newest usable backup of %s is %s (%s old). To use another backup, name its ID in -restore", doubt, which, other.Backup.ID, age)
 	}
-	return fmt.Sprintf("%s. The newest usable backup of the other one is %s old. To restore that instead: %s", two, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
+	return fmt.Sprintf("%sThe newest usable backup of %s is %s old. To restore that instead: %s", doubt, which, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
@@ -125,7 +133,10 @@ func (p *planner) refusesTwoVersions(goal cluster.Goal) bool {
 
 // usesOneVersion tells what otherVersion has found, in a plan that replaces nothing.
 func (p *planner) usesOneVersion(b *state.Backup, other string) {
-	if other != "" {
-		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old)%s", b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), other)
+	if other == "" {
+		return
 	}
+	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
+		Text:   words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), other)),
+		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show " + b.ID})
 }

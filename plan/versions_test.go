@@ -151,6 +151,28 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 		if !slices.ContainsFunc(p.Steps, restores) || warns(p, code, other.ID) != c.tells {
 			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
 		}
+		if warns(p, diag.OlderHoldsData, "before you apply the plan: requeen backup show "+own.ID) != c.gone {
+			t.Errorf("%s: what to do about the doubt: %+v", name, p.Hazards)
+		}
+	}
+}
+
+// TestThreeVersionsAreNotCalledTwo: the swarm and two trials were restored from one epoch, and all make backups.
+func TestThreeVersionsAreNotCalledTwo(t *testing.T) {
+	trials := []state.Backup{ofEpoch(100*time.Minute, epochA, ""), ofEpoch(90*time.Minute, epochB, ""), ofEpoch(time.Hour, epochC, "")}
+	cfg, st := powerCut(3)
+	for _, m := range []string{"m1", "m2", "m3"} {
+		st.Host(m).SwarmDir.Raft.Epoch = epochA
+	}
+	keep(st, trials...)
+	if p := build(t, cfg, st); !says(p, diag.NotHealthy, "There are 3 versions of the swarm") {
+		t.Errorf("%s; %s", p.Summary, unmetText(p))
+	}
+	for _, m := range []string{"m1", "m2", "m3"} {
+		wiped(st, m)
+	}
+	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "There are several versions of the swarm") || warns(p, diag.StateGoesBack, "the other one") {
+		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
 
