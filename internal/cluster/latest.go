@@ -2,8 +2,6 @@ package cluster
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -75,33 +73,4 @@ func (c *Cluster) Prefers() func(a, b *state.Backup) bool {
 		}
 		return a.TakenAt.After(b.TakenAt)
 	}
-}
-
-// Rivals are the epochs that may be the real swarm in the place of one.
-func (c *Cluster) Rivals(of string) []string {
-	l := c.Lineage()
-	newest := l.Newest()
-	own, answers := c.answering()
-	rival := func(epoch string) bool {
-		end := epoch != of && slices.Contains(newest, epoch)
-		wentOn := epoch < of && l.last[epoch].After(l.last[of]) && l.last[epoch].After(BegunAt(of))
-		onHosts := l.Shown(epoch) || answers && epoch == own
-		parent := answers && epoch == c.Observed.Swarm.ParentEpoch
-		switch {
-		case epoch < of && !onHosts && !parent && l.last[epoch].IsZero(): // all that is left is the safety copy of who replaced it
-			return false
-		case answers && of == own: // it has come in the place of all older ones
-			return end && epoch > own
-		case answers && of < own: // the swarm that answers came from it, unless from one that is older, or ran beside it
-			beside := epoch < of || epoch > of && l.last[of].After(BegunAt(epoch))
-			return end && epoch > own || wentOn || beside && parent
-		}
-		return end && len(newest) > 1 || wentOn || epoch < of && onHosts && !l.Shown(of)
-	}
-	all := slices.Collect(maps.Keys(l.Where))
-	if answers { // either may have no backup
-		all = append(all, own, c.Observed.Swarm.ParentEpoch)
-	}
-	slices.Sort(all)
-	return slices.DeleteFunc(slices.Compact(all), func(epoch string) bool { return !rival(epoch) })
 }
