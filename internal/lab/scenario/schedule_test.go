@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,15 +94,19 @@ func (s *swarm) sharedRepository(node string) string {
 }
 
 // outdated removes every backup, so that the next run of the timer is to make one, and
-// lets the timer begin anew.
+// lets the timer begin anew. A run that is under way ends first: systemd would start no second one.
 func (s *swarm) outdated(node string) {
 	s.t.Helper()
+	s.on(node, "systemctl stop "+s.scheduleUnit()+".timer")
+	s.eventually(3*time.Minute, "the last run to end", func() (bool, error) {
+		return slices.Contains([]string{"inactive", "failed"}, s.on(node, "systemctl show -P ActiveState "+s.scheduleUnit()+".service")), nil
+	})
 	old, err := filepath.Glob(filepath.Join(s.repository(), s.lab.Name(), "2*"))
 	must(s.t, err)
 	for _, dir := range old {
 		must(s.t, os.RemoveAll(dir))
 	}
-	s.on(node, "systemctl restart "+s.scheduleUnit()+".timer")
+	s.on(node, "systemctl start "+s.scheduleUnit()+".timer")
 }
 
 // timerMakes waits for the timer's backup, and looks at all that tells of it.
