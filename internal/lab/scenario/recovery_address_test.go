@@ -13,9 +13,8 @@ import (
 // onto another host, at another address, while the worker knows the old one alone.
 func (s *swarm) toAnotherAddress() {
 	s.on("m1", "docker node update --label-add disk=fast w1 >/dev/null")
-	s.does("apply", "-auto-approve")
-	s.allBack()
-	before, worker := s.holdings("m1"), s.containers("w1")
+	worker := s.backsUpContainersOf("w1")
+	before := s.holdings("m1")
 	other, err := s.lab.AddNode(s.ctx, "manager")
 	must(s.t, err)
 	must(s.t, s.lab.Kill(s.ctx, "m1"))

@@ -131,9 +131,8 @@ func (s *swarm) onlyDamaged() {
 // begunOver has somebody type docker swarm leave --force and docker swarm init on the only
 // manager: a restore that is asked for brings the old swarm back, and sets the new one aside.
 func (s *swarm) begunOver() {
-	s.does("apply", "-auto-approve")
-	s.allBack()
-	before, worker := s.holdings("m1"), s.containers("w1")
+	worker := s.backsUpContainersOf("w1")
+	before := s.holdings("m1")
 	m1, err := s.lab.Node("m1")
 	must(s.t, err)
 	s.on("m1", "docker swarm leave --force && docker swarm init --advertise-addr "+m1.Address+" >/dev/null")

@@ -15,10 +15,8 @@ import (
 // know: what the plan said would be killed is what is killed, and the anonymous
 // volumes stay with what was written to them.
 func (s *swarm) runningContainers() {
-	s.does("apply", "-auto-approve")
-	s.allBack()
+	stay := s.backsUpContainersOf("w1")
 	before := s.holdings("m1")
-	stay := s.containers("w1")
 	s.on("m1", `docker service create --quiet --name late --replicas 2 --constraint node.hostname==w1 \
 		--mount type=volume,target=/scratch `+lab.Image+` >/dev/null`)
 	late, volumes := s.late()

@@ -66,9 +66,8 @@ func (s *swarm) threeOfFive() {
 
 // onlyReplaced has the only manager come back with a new disk, after a backup.
 func (s *swarm) onlyReplaced() {
-	s.does("apply", "-auto-approve")
-	s.allBack()
-	before, worker := s.holdings("m1"), s.containers("w1")
+	worker := s.backsUpContainersOf("w1")
+	before := s.holdings("m1")
 	s.loses("m1")
 	s.recovers("restore", "m1")
 	s.recovered(before, "m1", "w1")

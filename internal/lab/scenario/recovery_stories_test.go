@@ -135,9 +135,8 @@ func (s *swarm) safetyCopy() {
 
 // allReplaced has every manager come back with a new disk, after a backup.
 func (s *swarm) allReplaced() {
-	s.does("apply", "-auto-approve")
-	s.allBack()
-	before, worker := s.holdings("m1"), s.containers("w1")
+	worker := s.backsUpContainersOf("w1")
+	before := s.holdings("m1")
 	s.loses(managerNames...)
 	running := s.invocations()
 	s.recovers("restore", "")

@@ -257,6 +257,17 @@ func (s *swarm) containers(node string) []string {
 	return strings.Fields(s.on(node, "docker ps -q --no-trunc"))
 }
 
+// backsUpContainersOf makes a backup, and gives the containers that ran on a node before it and still do. A
+// restore rightly ends those that came since: the tasks of the manager that was stopped may have moved there.
+func (s *swarm) backsUpContainersOf(node string) []string {
+	s.t.Helper()
+	must(s.t, s.lab.WaitServices(s.ctx, "m1"))
+	before := s.containers(node)
+	s.does("apply", "-auto-approve")
+	s.allBack()
+	return slices.DeleteFunc(s.containers(node), func(id string) bool { return !slices.Contains(before, id) })
+}
+
 // stillRun says that containers were not touched.
 func (s *swarm) stillRun(node string, before []string) {
 	s.t.Helper()
