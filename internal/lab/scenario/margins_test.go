@@ -11,19 +11,16 @@ import (
 	"strings"
 )
 
-// margins has the program ask the engines after every step of an apply, and gives
+// margins gives the environment in which the program asks the engines after every step of an apply, and
 // what compares that with what the plan's simulation said of the step: how many
 // managers there are, and how many are up. Any difference is a failure.
-func (s *swarm) margins(args []string) (compare func()) {
+func (s *swarm) margins(args []string) (env []string, compare func()) {
 	if len(args) == 0 || args[0] != "apply" {
-		return func() {}
+		return nil, func() {}
 	}
 	file := filepath.Join(s.t.TempDir(), "margins")
-	before := s.env
-	s.env = append(append([]string{}, s.env...), "RQ_TESTONLY_MARGINS="+file)
-	return func() {
+	return []string{"RQ_TESTONLY_MARGINS=" + file}, func() {
 		s.t.Helper()
-		s.env = before
 		data, err := os.ReadFile(file)
 		if os.IsNotExist(err) {
 			return // no step was done

@@ -179,9 +179,10 @@ func (s *swarm) run(args ...string) result { return s.runWith(nil, args...) }
 
 func (s *swarm) runWith(env []string, args ...string) result {
 	s.t.Helper()
-	defer s.margins(args)()
+	asking, compare := s.margins(args)
+	defer compare()
 	var out, errOut bytes.Buffer
-	cmd := s.command(env, args...)
+	cmd := s.command(append(asking, env...), args...)
 	cmd.Stdout, cmd.Stderr = &out, &errOut
 	begin := time.Now()
 	err := cmd.Run()
