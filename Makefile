@@ -103,7 +103,7 @@ lint-beside:
 
 enumerations: go-version
 	@mkdir -p bin
-	@internal/lab/beside.sh bin/enumerations.log $(GO) test -timeout 85m -count=1 -v -run '$(ENUMERATIONS)' $(ENUMERATED)
+	@GOGC=400 internal/lab/beside.sh bin/enumerations.log $(GO) test -timeout 85m -count=1 -v -run '$(ENUMERATIONS)' $(ENUMERATED)
 	@grep -E 'states|worlds' bin/enumerations.log
 
 # Real swarms on this machine: needs root, installs the packages it lacks, and
