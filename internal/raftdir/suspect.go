@@ -85,8 +85,12 @@ func leftEpoch(r state.RaftReport, base []state.Backup) string {
 		}
 		followed := !was.IsZero() && b.TakenAt.After(was)
 		child := b.Raft.Epoch != "" && b.ParentEpoch == r.Epoch
-		if followed || child || r.Epoch == "" {
-			return fmt.Sprintf("its epoch %s was left: backup %s is of the later epoch %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch))
+		const trial = "If that one is only a trial on other machines, move its backups out of the repository, then make a new backup: requeen apply -backup"
+		switch {
+		case child || r.Epoch == "":
+			return fmt.Sprintf("its epoch %s was left: backup %s is of the later epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)
+		case followed:
+			return fmt.Sprintf("there are two versions of the swarm: it is of the epoch %s, and backup %s is of the epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)
 		}
 	}
 	return ""
