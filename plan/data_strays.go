@@ -97,20 +97,28 @@ func (p *planner) vacates(step Step) {
 	}
 }
 
-// readElsewhere tells where the newest copy is that was read on another machine.
+// readElsewhere tells where the newest copy is that was read on another machine. One of another
+// version of the swarm is left to otherVersion.
 func (p *planner) readElsewhere(from *cluster.Candidate, held state.BackupData) {
-	id := held.ID()
-	other := p.newestUsable(func(b *state.Backup) bool { return b.HoldsAny(id) && !b.Source(id).SamePlace(&held) })
+	id, rivals := held.ID(), p.cluster.Rivals(from.Backup.Epoch)
+	other := p.newestUsable(func(b *state.Backup) bool {
+		return b.HoldsAny(id) && !b.Source(id).SamePlace(&held) && !slices.Contains(rivals, b.Epoch)
+	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
 	}
-	on := other.Backup.Source(id).Node
-	if on == held.Node {
-		on = "another machine of that name"
+	copied := other.Backup.Source(id)
+	here, there := held.Node, copied.Node
+	switch n := p.cluster.Node(here); {
+	case here != there:
+	case n != nil && copied.Machine == state.MachineMark(n.Host.MachineID):
+		here = "another machine called " + here
+	default:
+		there = "another machine of that name"
 	}
 	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ReadElsewhere,
 		Text: fmt.Sprintf("Backup %s has %s as it was on %s. Backup %s (%s old) has it as it was on %s.",
-			from.Backup.ID, id, held.Node, other.Backup.ID, words.Span(p.in.Now.Sub(other.Backup.TakenAt)), on),
+			from.Backup.ID, id, here, other.Backup.ID, words.Span(p.in.Now.Sub(other.Backup.TakenAt)), there),
 		Remedy: fmt.Sprintf("To restore that one instead: requeen plan -restore=%s -only=%s", other.Backup.ID, id)})
 }
 

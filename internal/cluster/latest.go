@@ -23,23 +23,37 @@ func (c *Cluster) answering() (epoch string, answers bool) {
 	return s.Epoch, true
 }
 
-// ByVersion gives an order of backups, the better one first: those of the swarm that answers, those of earlier epochs,
-// and last those of later ones, as a trial makes them. All are alike where no swarm answers, or one that was left.
-func (c *Cluster) ByVersion() func(a, b *state.Backup) int {
-	own, answers := c.answering()
-	if !answers || c.Lineage().livedOnAfter(own) {
-		return func(_, _ *state.Backup) int { return 0 }
+// The ranks of an epoch beside the swarm that answers, the best one first.
+const (
+	ownEpoch     = iota
+	earlierEpoch // the swarm may have come from it
+	passedEpoch  // see versions.passed
+	laterEpoch   // as a trial makes it
+)
+
+// ranks gives the rank of each epoch. All are alike where no swarm answers, or one that was left.
+func (c *Cluster) ranks() func(epoch string) int {
+	v := c.versions()
+	if !v.answers || v.livedOnAfter(v.own) {
+		return func(string) int { return ownEpoch }
 	}
-	rank := func(b *state.Backup) int {
+	return func(epoch string) int {
 		switch {
-		case b.Epoch == own:
-			return 0
-		case b.Epoch < own || b.Epoch == c.Observed.Swarm.ParentEpoch:
-			return 1
+		case epoch == v.own:
+			return ownEpoch
+		case v.passed(epoch):
+			return passedEpoch
+		case epoch < v.own || epoch == v.cameFrom:
+			return earlierEpoch
 		}
-		return 2
+		return laterEpoch
 	}
-	return func(a, b *state.Backup) int { return rank(a) - rank(b) }
+}
+
+// ByVersion gives an order of backups, the better one first, by the ranks of their epochs.
+func (c *Cluster) ByVersion() func(a, b *state.Backup) int {
+	rank := c.ranks()
+	return func(a, b *state.Backup) int { return rank(a.Epoch) - rank(b.Epoch) }
 }
 
 // livedOnAfter tells whether a later epoch has made backups for more than a day, and this one none meanwhile.

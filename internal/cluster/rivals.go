@@ -3,20 +3,26 @@ package cluster
 import (
 	"maps"
 	"slices"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Rivals are the epochs that may be the real swarm in the place of one. They decide what a plan
 // says of a backup, not which backup it takes.
 func (c *Cluster) Rivals(of string) []string {
-	l := c.Lineage()
-	v := versions{Lineage: l, ends: l.Newest()}
-	all := slices.Collect(maps.Keys(l.Where))
-	if v.own, v.answers = c.answering(); v.answers {
-		v.cameFrom = c.Observed.Swarm.ParentEpoch
+	v := c.versions()
+	all := slices.Collect(maps.Keys(v.Where))
+	if v.answers {
 		all = append(all, v.own, v.cameFrom) // either may have no backup
 	}
 	slices.Sort(all)
 	return slices.DeleteFunc(slices.Compact(all), func(epoch string) bool { return !v.rivals(epoch, of) })
+}
+
+// RanElsewhere tells whether an epoch ran on hosts that are not in the configuration, and
+// another one on hosts that are.
+func (c *Cluster) RanElsewhere(epoch, than string) bool {
+	return c.versions().ranElsewhere(epoch, than)
 }
 
 // versions are the epochs that hosts and backups show. The name of an epoch begins with its
@@ -26,6 +32,40 @@ type versions struct {
 	ends          []string // the epochs that no other one follows
 	answers       bool     // a swarm answers
 	own, cameFrom string   // its epoch, and the one before
+	// declared tells of an epoch whether a host in the configuration holds it or made one of its
+	// backups. It lacks those of which nothing shows where they ran.
+	declared map[string]bool
+}
+
+func (c *Cluster) versions() versions {
+	v := versions{Lineage: c.Lineage(), declared: map[string]bool{}}
+	v.ends = v.Newest()
+	if v.own, v.answers = c.answering(); v.answers {
+		v.cameFrom = c.Observed.Swarm.ParentEpoch
+	}
+	addresses := map[string]bool{}
+	for _, n := range c.Nodes {
+		addresses[Canonical(n.Declared.Address)] = true
+	}
+	for _, r := range c.Observed.Repositories {
+		for i := range r.Backups {
+			if b := &r.Backups[i]; b.Kind == state.KindRegular && b.Problem == nil && b.SwarmID == c.Identity.ID && b.Address != "" && !v.declared[b.Epoch] {
+				v.declared[b.Epoch] = v.Shown(b.Epoch) || addresses[Canonical(HostOf(b.Address))]
+			}
+		}
+	}
+	return v
+}
+
+func (v versions) ranElsewhere(epoch, than string) bool {
+	declared, known := v.declared[epoch]
+	return known && !declared && v.declared[than]
+}
+
+// passed tells whether the swarm that answers has passed an epoch by: that one ran on other hosts,
+// and somebody went back to the epoch before it.
+func (v versions) passed(epoch string) bool {
+	return v.answers && epoch < v.own && v.parent[epoch] == v.cameFrom && v.ranElsewhere(epoch, v.cameFrom)
 }
 
 // rivals tells whether an epoch may be the real swarm in the place of another.
@@ -46,12 +86,14 @@ func (v versions) rivals(epoch, of string) bool {
 	case v.answers && of < v.own:
 		// The swarm that answers continues the other epoch, unless it came from an older one, or from one that ran beside it.
 		beside := epoch < of || v.last[of].After(BegunAt(epoch))
-		return end && epoch > v.own || v.wentOnAfter(epoch, of) || parent && beside
+		newer := v.passed(epoch) && v.last[epoch].After(v.last[of])
+		return end && epoch > v.own || v.wentOnAfter(epoch, of) || parent && beside || newer
 	}
 	// No swarm answers, or one that is older than the other epoch.
 	split := end && len(v.ends) > 1
 	stillHeld := epoch < of && onHosts && !v.Shown(of)
-	return split || stillHeld || v.wentOnAfter(epoch, of)
+	trial := epoch < of && v.ranElsewhere(of, epoch)
+	return split || stillHeld || trial || v.wentOnAfter(epoch, of)
 }
 
 // wentOnAfter tells whether an epoch still made backups after a later one had begun and made its last.

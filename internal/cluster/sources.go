@@ -16,7 +16,7 @@ import (
 // made night after night without it.
 type Source struct {
 	Cfg    schema.Data
-	Newest *state.Backup // the newest that holds it, of whatever epoch; nil where none does
+	Newest *state.Backup // the newest that holds it, of this epoch or an earlier one; nil where none does
 	In     *state.Repository
 	Late   bool // none younger than max_age holds it
 	// Elsewhere says that the data are not those with which the service works now, "" where they
@@ -57,16 +57,23 @@ func (m Measure) NewestHolding(places []*state.Repository, holds func(*state.Bac
 // sources judges each volume and directory of a block by itself.
 func (c *Cluster) sources(n *Need, now time.Time) []Source {
 	m, list := c.Measure(n.Block.Name, now), make([]Source, 0, len(n.Block.Data))
+	if len(n.Block.Data) == 0 {
+		return list
+	}
+	rank := c.ranks()
+	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
+		return m.NewestHolding(n.Places, func(b *state.Backup) bool { return holds(b, id) && rank(b.Epoch) != laterEpoch })
+	}
 	for _, d := range n.Block.Data {
 		s := Source{Cfg: d}
-		s.Newest, s.In = m.NewestHolding(n.Places, func(b *state.Backup) bool { return b.Holds(d.ID()) })
+		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
 		s.Elsewhere = c.WorksElsewhere(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
-			s.Emptied, s.EmptiedIn = m.NewestHolding(n.Places, func(b *state.Backup) bool { return b.HoldsWhole(d.ID()) })
+			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
 		}
 		if s.Newest != nil && s.Emptied == nil && !s.Newest.HoldsAny(d.ID()) {
-			s.Emptied, s.EmptiedIn = m.NewestHolding(n.Places, func(b *state.Backup) bool { return b.HoldsAny(d.ID()) })
+			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsAny, d.ID())
 		}
 		list = append(list, s)
 	}
