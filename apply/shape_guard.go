@@ -65,7 +65,7 @@ func (t *task) otherSwarm() []plan.Change {
 	case sw.ID != t.plan.SwarmID:
 		return []plan.Change{change(plan.SwarmChanged, "", "The swarm is %s; it was %s", sw.ID, t.plan.SwarmID)}
 	case sw.Epoch != t.plan.Epoch && !t.opens(sw.Epoch):
-		return []plan.Change{change(plan.SwarmChanged, "", "The swarm is in epoch %q; it was in %q: it was recovered meanwhile", sw.Epoch, t.plan.Epoch)}
+		return []plan.Change{change(plan.SwarmChanged, "", "The swarm was recovered meanwhile: it is in %s, and was in %s", cluster.EpochName(sw.Epoch), cluster.EpochName(t.plan.Epoch))}
 	}
 	return nil
 }

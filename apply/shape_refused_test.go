@@ -92,7 +92,7 @@ var shapeRefusals = map[string]struct {
 		n.Reachability, n.ManagerAddr, n.Role = "", "", "worker"
 	}, "m3 holds a manager's state"},
 	"a start of a node that is gone": {back(plan.Start, "m3", "node3"), stops("m3"), func(st *state.State) { st.Swarm.Nodes = st.Swarm.Nodes[:3] }, "The swarm has no node node3 any more"},
-	"another epoch":                  {on(plan.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "it was recovered meanwhile"},
+	"another epoch":                  {on(plan.Promote, "w1", "id-w1"), nil, func(st *state.State) { st.Swarm.Epoch = "newer" }, "was recovered meanwhile: it is in the epoch newer, and was in the first epoch"},
 }
 
 // stops stops an engine behind the run's back.

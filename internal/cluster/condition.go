@@ -80,8 +80,8 @@ func (c *Cluster) forked() (ConditionName, string) {
 		return Forked, fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. That happens when a manager starts without its raft log",
 			list[0].Backup.ID, BegunWords(c.Observed))
 	}
-	return Forked, fmt.Sprintf("The swarm that answers is in epoch %q, but a later recovery began epoch %[3]q (see backup %[2]s)",
-		c.Observed.Swarm.Epoch, list[0].Backup.ID, list[0].Backup.Epoch)
+	return Forked, fmt.Sprintf("The swarm that answers is in %s, but a later recovery began %s (see backup %s)",
+		EpochName(c.Observed.Swarm.Epoch), EpochName(list[0].Backup.Epoch), list[0].Backup.ID)
 }
 
 // begunAfter tells whether the swarm that answers was begun after backups of it were taken, and lists all

@@ -33,7 +33,7 @@ func (c *comparison) recovery() {
 		return
 	}
 	if s != nil && len(f.Managers) > 0 && s.Epoch != f.Epoch {
-		c.add(SwarmChanged, "", "The swarm was recovered after the plan was made: it is in epoch %q, and was in %q", s.Epoch, f.Epoch)
+		c.add(SwarmChanged, "", "The swarm was recovered after the plan was made: it is in %s, and was in %s", cluster.EpochName(s.Epoch), cluster.EpochName(f.Epoch))
 	}
 	if s != nil && !r.Asked {
 		if n := state.Leader(s.Nodes); n != nil {

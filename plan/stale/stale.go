@@ -151,7 +151,7 @@ func (c *comparison) swarm() {
 		c.add(SwarmChanged, "", "The swarm is %s; it was %s", s.ID, f.SwarmID)
 	}
 	if s.Epoch != f.Epoch {
-		c.add(SwarmChanged, "", "The swarm was recovered after the plan was made: it is in epoch %q, and was in %q", s.Epoch, f.Epoch)
+		c.add(SwarmChanged, "", "The swarm was recovered after the plan was made: it is in %s, and was in %s", cluster.EpochName(s.Epoch), cluster.EpochName(f.Epoch))
 	}
 	if !c.autolock(s.Autolock) {
 		c.add(SwarmChanged, "", "Auto-lock is %s; it was %s", words.OnOff(s.Autolock), words.OnOff(f.Autolock))
