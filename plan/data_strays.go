@@ -97,10 +97,10 @@ func (p *planner) vacates(step Step) {
 	}
 }
 
-// readElsewhere tells where the newest copy is that was read on another machine. One of another
-// version of the swarm is left to otherVersion.
+// readElsewhere tells where the newest copy is that was read on another machine. Where requeen
+// has picked the backup, one of another version of the swarm is left to otherVersion.
 func (p *planner) readElsewhere(from *cluster.Candidate, held state.BackupData) {
-	id, rivals := held.ID(), p.cluster.Rivals(from.Backup.Epoch)
+	id, rivals := held.ID(), p.rivalsOf(from.Backup)
 	other := p.newestUsable(func(b *state.Backup) bool {
 		return b.HoldsAny(id) && !b.Source(id).SamePlace(&held) && !slices.Contains(rivals, b.Epoch)
 	})

@@ -95,13 +95,18 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 	return kept, true
 }
 
+// rivalsOf are the rivals of a backup that requeen has picked. Who names a backup has chosen a version.
+func (p *planner) rivalsOf(b *state.Backup) []string {
+	if p.in.Restore != "" && p.in.Restore != "latest" {
+		return nil
+	}
+	return p.cluster.Rivals(b.Epoch)
+}
+
 // otherVersion tells of another version of the swarm, where requeen has picked b and can't know that this is of the
 // real one; "" where there is none. Only for a whole swarm is there a command: any backup holds one, but not every part.
 func (p *planner) otherVersion(b *state.Backup) string {
-	if p.in.Restore != "" && p.in.Restore != "latest" {
-		return ""
-	}
-	rivals := p.cluster.Rivals(b.Epoch)
+	rivals := p.rivalsOf(b)
 	if len(rivals) == 0 {
 		return ""
 	}

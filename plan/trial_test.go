@@ -15,8 +15,9 @@ import (
 // The address of m1, and one that no node block has.
 const declaredHost, otherHost = "10.0.0.11", "10.9.9.9"
 
+// madeOn is a backup of a swarm with one manager.
 func madeOn(address string, b state.Backup) state.Backup {
-	b.Address = address
+	b.Address, b.Raft.Members = address, []state.Member{{NodeID: b.NodeID, Addr: address + ":2377"}}
 	return b
 }
 
@@ -61,26 +62,60 @@ func TestAMoveToOtherHostsIsNoTrial(t *testing.T) {
 	}
 }
 
+// TestOneNewAddressIsNoTrial: the manager that made each backup since a recovery is replaced at another address.
+func TestOneNewAddressIsNoTrial(t *testing.T) {
+	moved, safety := ofEpoch(time.Hour, epochA, ""), ofEpoch(10*time.Minute, epochA, "")
+	moved.Address, safety.Kind = otherHost, state.KindSafety
+	for name, list := range map[string][]state.Backup{
+		"the other managers are declared":    {moved},
+		"a declared host made a safety copy": {madeOn(otherHost, moved), safety},
+	} {
+		cfg, st := powerCut(3)
+		for _, m := range []string{"m1", "m2", "m3"} {
+			wiped(st, m)
+		}
+		keep(st, append(list, ofEpoch(10*24*time.Hour, "", ""))...)
+		if rivals := cluster.Join(cfg, st).Rivals(epochA); len(rivals) > 0 {
+			t.Errorf("%s: the rivals are %q", name, rivals)
+		}
+	}
+}
+
 // TestLatestIsOfTheEpochThatTheSwarmCameFrom, while it has no backup of its own, unless the newer one was made on its hosts.
 func TestLatestIsOfTheEpochThatTheSwarmCameFrom(t *testing.T) {
-	for host, takesParent := range map[string]bool{otherHost: true, declaredHost: false} {
+	for name, c := range map[string]struct{ from, host string }{
+		"a trial":                      {host: otherHost},
+		"a trial from an older backup": {from: epochA, host: otherHost},
+		"a rollback":                   {host: declaredHost},
+	} {
 		cfg, st := allAllowed(3), observed(3)
-		st.Swarm.Epoch = epochC
-		takes, other := madeOn(host, ofEpoch(3*time.Hour, epochB, "")), ofEpoch(30*time.Hour, "", "")
+		st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, c.from
+		takes, other := ofEpoch(30*time.Hour, c.from, ""), madeOn(c.host, ofEpoch(3*time.Hour, epochB, ""))
 		keep(st, takes, other)
-		if takesParent {
+		if c.host == declaredHost {
 			takes, other = other, takes
 		}
 		if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || p.Recovery.Backup != takes.ID || !warns(p, diag.StateGoesBack, "-restore="+other.ID) {
-			t.Errorf("the newer backup was made on %s: %s; %+v", host, p.Summary, p.Hazards)
+			t.Errorf("%s: %s; %+v", name, p.Summary, p.Hazards)
 		}
+	}
+}
+
+// TestATrialIsToldOfAfterTwoRecoveries without a backup between: nothing shows any more which epoch somebody chose.
+func TestATrialIsToldOfAfterTwoRecoveries(t *testing.T) {
+	cfg, st := allAllowed(3), observed(3)
+	st.Swarm.Epoch, st.Swarm.ParentEpoch = "20250310T020000Z-dddddd", epochC
+	own := ofEpoch(30*time.Hour, "", "")
+	keep(st, madeOn(otherHost, ofEpoch(5*time.Hour, epochB, "")), own)
+	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
+		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
 
 // trialOfData is a swarm with a backup of its volume, and a newer one that a trial made on another machine.
 func trialOfData() (g golden, own, trial state.Backup) {
 	g = heldCase("versions", "", []string{"volume.pgdata"}, nil)
-	own, trial = heldData(90*time.Minute), heldData(10*time.Minute)
+	own, trial = heldData(90*time.Minute), madeOn(otherHost, heldData(10*time.Minute))
 	g.state.Swarm.Epoch, own.Epoch, trial.Epoch = epochA, epochA, epochC
 	own.Data[0].Node, own.Data[0].Machine = "w1", state.MachineMark(g.state.Host("w1").MachineID)
 	trial.Data[0].Node, trial.Data[0].Machine = "w1", state.MachineMark("of the trial")
@@ -88,24 +123,43 @@ func trialOfData() (g golden, own, trial state.Backup) {
 	return g, own, trial
 }
 
+// TestATrialsCopyMakesNoDataFresh. An epoch whose name is later by a wrong clock is no trial.
 func TestATrialsCopyMakesNoDataFresh(t *testing.T) {
-	g, own, _ := trialOfData()
-	needs := cluster.Join(given(t, g).Config, g.state).Needs(observedAt, nil)
-	at := slices.IndexFunc(needs[0].Sources, func(s cluster.Source) bool { return s.Cfg.ID() == "volume.pgdata" })
-	if newest := needs[0].Sources[at].Newest; newest == nil || newest.ID != own.ID {
-		t.Errorf("the newest copy is in %+v, want %s", newest, own.ID)
+	for name, c := range map[string]struct {
+		epoch, from, host string
+		counts            bool
+	}{
+		"a trial":                        {epoch: epochA, host: otherHost},
+		"a trial before the recovery":    {epoch: "20250310T020000Z-dddddd", from: epochA, host: otherHost},
+		"a later name on the same hosts": {epoch: epochA, host: declaredHost, counts: true},
+	} {
+		g, want, newer := trialOfData()
+		g.state.Swarm.Epoch, g.state.Swarm.ParentEpoch = c.epoch, c.from
+		keep(g.state, madeOn(c.host, newer), want)
+		if c.counts {
+			want = newer
+		}
+		sources := cluster.Join(given(t, g).Config, g.state).Needs(observedAt, nil)[0].Sources
+		at := slices.IndexFunc(sources, func(s cluster.Source) bool { return s.Cfg.ID() == "volume.pgdata" })
+		if newest := sources[at].Newest; newest == nil || newest.ID != want.ID {
+			t.Errorf("%s: %s, want %s", name, sources[at].Copied(observedAt), want.ID)
+		}
 	}
 }
 
 // TestATrialsCopyIsNotOffered as one of another node: where the swarm is forked, that command is refused.
+// Who names the trial's backup hears of the real one.
 func TestATrialsCopyIsNotOffered(t *testing.T) {
-	g, _, trial := trialOfData()
-	p, err := plan.Build(given(t, g))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(p.Steps) == 0 || warns(p, diag.ReadElsewhere, trial.ID) {
-		t.Errorf("%s; %+v", p.Summary, p.Hazards)
+	g, own, trial := trialOfData()
+	for restore, offered := range map[string]bool{"latest": false, trial.ID: true} {
+		g.restore = restore
+		p, err := plan.Build(given(t, g))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(p.Steps) == 0 || warns(p, diag.ReadElsewhere, "-restore="+trial.ID) || warns(p, diag.ReadElsewhere, "-restore="+own.ID) != offered {
+			t.Errorf("%s: %s; %+v", restore, p.Summary, p.Hazards)
+		}
 	}
 }
 

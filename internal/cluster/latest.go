@@ -32,8 +32,7 @@ const (
 )
 
 // ranks gives the rank of each epoch. All are alike where no swarm answers, or one that was left.
-func (c *Cluster) ranks() func(epoch string) int {
-	v := c.versions()
+func (v versions) ranks() func(epoch string) int {
 	if !v.answers || v.livedOnAfter(v.own) {
 		return func(string) int { return ownEpoch }
 	}
@@ -52,8 +51,16 @@ func (c *Cluster) ranks() func(epoch string) int {
 
 // ByVersion gives an order of backups, the better one first, by the ranks of their epochs.
 func (c *Cluster) ByVersion() func(a, b *state.Backup) int {
-	rank := c.ranks()
+	rank := c.versions().ranks()
 	return func(a, b *state.Backup) int { return rank(a.Epoch) - rank(b.Epoch) }
+}
+
+// trials gives what tells whether an epoch looks like a trial: it ran on other hosts, and the swarm
+// that answers did not come from it.
+func (c *Cluster) trials() func(epoch string) bool {
+	v := c.versions()
+	rank := v.ranks()
+	return func(epoch string) bool { return v.foreign(epoch) && rank(epoch) > earlierEpoch }
 }
 
 // livedOnAfter tells whether a later epoch has made backups for more than a day, and this one none meanwhile.

@@ -32,8 +32,8 @@ type versions struct {
 	ends          []string // the epochs that no other one follows
 	answers       bool     // a swarm answers
 	own, cameFrom string   // its epoch, and the one before
-	// declared tells of an epoch whether a host in the configuration holds it or made one of its
-	// backups. It lacks those of which nothing shows where they ran.
+	// declared tells of an epoch whether any of its managers is in the configuration. It lacks
+	// those of which no backup shows where they ran.
 	declared map[string]bool
 }
 
@@ -47,25 +47,33 @@ func (c *Cluster) versions() versions {
 	for _, n := range c.Nodes {
 		addresses[Canonical(n.Declared.Address)] = true
 	}
+	at := func(m state.Member) bool { return addresses[Canonical(HostOf(m.Addr))] }
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
-			if b := &r.Backups[i]; b.Kind == state.KindRegular && b.Problem == nil && b.SwarmID == c.Identity.ID && b.Address != "" && !v.declared[b.Epoch] {
-				v.declared[b.Epoch] = v.Shown(b.Epoch) || addresses[Canonical(HostOf(b.Address))]
+			switch b := &r.Backups[i]; {
+			case b.Problem != nil || b.SwarmID != c.Identity.ID || v.declared[b.Epoch]:
+			case v.Shown(b.Epoch) || at(state.Member{Addr: b.Address}) || slices.ContainsFunc(b.Raft.Members, at):
+				v.declared[b.Epoch] = true
+			case b.Kind == state.KindRegular && b.Address != "":
+				v.declared[b.Epoch] = false
 			}
 		}
 	}
 	return v
 }
 
-func (v versions) ranElsewhere(epoch, than string) bool {
+// foreign tells whether backups show that an epoch had no manager that is in the configuration.
+func (v versions) foreign(epoch string) bool {
 	declared, known := v.declared[epoch]
-	return known && !declared && v.declared[than]
+	return known && !declared
 }
 
+func (v versions) ranElsewhere(epoch, than string) bool { return v.foreign(epoch) && v.declared[than] }
+
 // passed tells whether the swarm that answers has passed an epoch by: that one ran on other hosts,
-// and somebody went back to the epoch before it.
+// and somebody went back to an older one.
 func (v versions) passed(epoch string) bool {
-	return v.answers && epoch < v.own && v.parent[epoch] == v.cameFrom && v.ranElsewhere(epoch, v.cameFrom)
+	return v.answers && v.cameFrom < epoch && epoch < v.own && v.ranElsewhere(epoch, v.cameFrom)
 }
 
 // rivals tells whether an epoch may be the real swarm in the place of another.
@@ -76,6 +84,7 @@ func (v versions) rivals(epoch, of string) bool {
 	end := slices.Contains(v.ends, epoch)
 	onHosts := v.Shown(epoch) || v.answers && epoch == v.own
 	parent := v.answers && epoch == v.cameFrom
+	trial := epoch < of && of != v.cameFrom && v.ranElsewhere(of, epoch) // the other epoch may be a trial
 	switch {
 	case epoch < of && !onHosts && !parent && v.last[epoch].IsZero():
 		// Only a safety copy is left of it.
@@ -87,12 +96,11 @@ func (v versions) rivals(epoch, of string) bool {
 		// The swarm that answers continues the other epoch, unless it came from an older one, or from one that ran beside it.
 		beside := epoch < of || v.last[of].After(BegunAt(epoch))
 		newer := v.passed(epoch) && v.last[epoch].After(v.last[of])
-		return end && epoch > v.own || v.wentOnAfter(epoch, of) || parent && beside || newer
+		return end && epoch > v.own || v.wentOnAfter(epoch, of) || parent && beside || newer || trial
 	}
 	// No swarm answers, or one that is older than the other epoch.
 	split := end && len(v.ends) > 1
 	stillHeld := epoch < of && onHosts && !v.Shown(of)
-	trial := epoch < of && v.ranElsewhere(of, epoch)
 	return split || stillHeld || trial || v.wentOnAfter(epoch, of)
 }
 

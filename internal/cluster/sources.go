@@ -16,7 +16,7 @@ import (
 // made night after night without it.
 type Source struct {
 	Cfg    schema.Data
-	Newest *state.Backup // the newest that holds it, of this epoch or an earlier one; nil where none does
+	Newest *state.Backup // the newest that holds it, of any epoch but a trial's; nil where none does
 	In     *state.Repository
 	Late   bool // none younger than max_age holds it
 	// Elsewhere says that the data are not those with which the service works now, "" where they
@@ -60,9 +60,9 @@ func (c *Cluster) sources(n *Need, now time.Time) []Source {
 	if len(n.Block.Data) == 0 {
 		return list
 	}
-	rank := c.ranks()
+	trial := c.trials()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
-		return m.NewestHolding(n.Places, func(b *state.Backup) bool { return holds(b, id) && rank(b.Epoch) != laterEpoch })
+		return m.NewestHolding(n.Places, func(b *state.Backup) bool { return holds(b, id) && !trial(b.Epoch) })
 	}
 	for _, d := range n.Block.Data {
 		s := Source{Cfg: d}
