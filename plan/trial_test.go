@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // The address of m1, and one that no node block has.
@@ -109,6 +110,41 @@ func TestATrialIsToldOfAfterTwoRecoveries(t *testing.T) {
 	keep(st, madeOn(otherHost, ofEpoch(5*time.Hour, epochB, "")), own)
 	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
+	}
+}
+
+// TestAfterTwoTrialsTheRealSwarmIsNamed, not the other trial.
+func TestAfterTwoTrialsTheRealSwarmIsNamed(t *testing.T) {
+	cfg, st := powerCut(3)
+	for _, m := range []string{"m1", "m2", "m3"} {
+		wiped(st, m)
+	}
+	own := ofEpoch(30*time.Hour, "", "")
+	keep(st, madeOn(otherHost, ofEpoch(time.Hour, epochC, "")), madeOn(otherHost, ofEpoch(25*time.Hour, epochB, "")), own)
+	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
+		t.Errorf("%s; %+v", p.Summary, p.Hazards)
+	}
+}
+
+// TestATrialOnAClonePushesOutNoData: the swarm's newest backup lacks the volume, and the trial's copy looks like its own.
+func TestATrialOnAClonePushesOutNoData(t *testing.T) {
+	g := heldCase("versions", "", nil, nil)
+	old, last, trial, own := heldData(50*time.Hour), heldData(40*time.Hour), madeOn(otherHost, heldData(20*time.Hour)), heldData(time.Hour)
+	g.restore, g.state.Swarm.Epoch, trial.Epoch, own.Epoch = "", epochC, epochB, epochC
+	own.Data[0] = state.BackupData{Kind: "volume", Name: "pgdata", Node: "w1", Missing: true}
+	keep(g.state, own, trial, last, old)
+	in := given(t, g)
+	in.Config.Backups[0].Keep = &schema.Keep{Last: 1}
+	p, err := plan.Build(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.PruneBackups })
+	if at < 0 {
+		t.Fatalf("nothing is deleted: %s", p.Summary)
+	}
+	if gone := p.Steps[at].Prune.Remove; len(gone) != 1 || gone[0].ID != old.ID {
+		t.Errorf("deleted are %+v, want %s alone", gone, old.ID)
 	}
 }
 

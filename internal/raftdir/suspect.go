@@ -85,7 +85,8 @@ func leftEpoch(r state.RaftReport, base []state.Backup) string {
 		}
 		followed := !was.IsZero() && b.TakenAt.After(was)
 		child := b.Raft.Epoch != "" && b.ParentEpoch == r.Epoch
-		const trial = "If that one is only a trial on other machines, move its backups out of the repository, then make a new backup: requeen apply -backup"
+		// The manifest keeps this text, and the people of both versions read it.
+		const trial = "If one of the two is only a trial on other machines, move the trial's backups out of the repository, then make a new backup: requeen apply -backup"
 		switch {
 		case child || r.Epoch == "":
 			return fmt.Sprintf("its epoch %s was left: backup %s is of the later epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)

@@ -93,7 +93,7 @@ var suspects = map[string]struct {
 		earlier: []state.Backup{
 			at("b2", 2, func(b *state.Backup) { b.Raft.Epoch = "e2" }), at("b1", 1, func(b *state.Backup) { b.Raft.Epoch = "e1" }),
 		},
-		reasons: []string{"backup b2 is of the epoch e2. If that one is only a trial on other machines, move its backups out"},
+		reasons: []string{"backup b2 is of the epoch e2. If one of the two is only a trial on other machines, move the trial's backups out"},
 	},
 	"an epoch that was left, by its child": {
 		report:  func(r *state.RaftReport) { r.Epoch = "e1" },
