@@ -37,7 +37,8 @@ func (s *swarm) goesAlong() {
 		s.t.Errorf("the containers are not told:\n%s", plan)
 	}
 	s.does("apply", "backup.plan")
-	s.on(node, "ln -sf engine/api.sock /run/docker.sock") // for the lab's own eyes
+	// The lab itself asks at the usual place, also after a later story has rebooted the node.
+	s.on(node, "echo 'L+ /run/docker.sock - - - - engine/api.sock' >/etc/tmpfiles.d/engine.conf && systemd-tmpfiles --create engine.conf")
 	s.allBack()
 	s.oneVerifiedBackup()
 	s.eventually(time.Minute, "the unit and the containers to be up again", func() (bool, error) {
