@@ -168,17 +168,13 @@ func (p *planner) copySummary(needs []*cluster.Need) string {
 // later one holds: it stays for them, however old it is. So does the newest that holds
 // anything of what a later one holds empty. What keep forgets goes from where it is.
 func (p *planner) copyData(n *cluster.Need) {
-	for _, s := range p.unreadSources(n) {
+	for _, s := range n.Sources {
+		if p.reads(n.Block.Name, s.Cfg.ID()) || n.Block.Keep != nil && slices.Contains(n.Block.Keep.Forget, s.Cfg.ID()) {
+			continue
+		}
 		p.copyOld(n, s.Newest, s.In, s.Cfg.ID())
 		p.copyOld(n, s.Emptied, s.EmptiedIn, "anything of "+s.Cfg.ID())
 	}
-}
-
-// unreadSources are those of which the plan makes no new copy, and which keep does not forget.
-func (p *planner) unreadSources(n *cluster.Need) []cluster.Source {
-	return slices.DeleteFunc(slices.Clone(n.Sources), func(s cluster.Source) bool {
-		return p.reads(n.Block.Name, s.Cfg.ID()) || n.Block.Keep != nil && slices.Contains(n.Block.Keep.Forget, s.Cfg.ID())
-	})
 }
 
 // copyOld plans that every repository of a block gets a backup for the data that it holds.

@@ -208,9 +208,12 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 // keep such a backup themselves, unless a trial on a cloned machine has made a newer one.
 func (p *planner) lastCopies(n *cluster.Need) map[string]string {
 	last := map[string]string{}
-	for _, s := range p.unreadSources(n) {
+	for _, s := range n.Sources {
+		if s.Trial == nil || slices.Contains(n.Block.Keep.Forget, s.Cfg.ID()) {
+			continue
+		}
 		for _, b := range []*state.Backup{s.Newest, s.Emptied} {
-			if b != nil && b.HoldsAny(s.Cfg.ID()) {
+			if b != nil && b.HoldsAny(s.Cfg.ID()) && s.Trial.TakenAt.After(b.TakenAt) {
 				last[b.ID] = s.Cfg.ID()
 			}
 		}

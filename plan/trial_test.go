@@ -126,25 +126,30 @@ func TestAfterTwoTrialsTheRealSwarmIsNamed(t *testing.T) {
 	}
 }
 
-// TestATrialOnAClonePushesOutNoData: the swarm's newest backup lacks the volume, and the trial's copy looks like its own.
+// TestATrialOnAClonePushesOutNoData: the swarm's newest backup lacks the volume, and the trial's copy looks like its
+// own. A backup that the plan makes may lack the volume again.
 func TestATrialOnAClonePushesOutNoData(t *testing.T) {
-	g := heldCase("versions", "", nil, nil)
-	old, last, trial, own := heldData(50*time.Hour), heldData(40*time.Hour), madeOn(otherHost, heldData(20*time.Hour)), heldData(time.Hour)
-	g.restore, g.state.Swarm.Epoch, trial.Epoch, own.Epoch = "", epochC, epochB, epochC
-	own.Data[0] = state.BackupData{Kind: "volume", Name: "pgdata", Node: "w1", Missing: true}
-	keep(g.state, own, trial, last, old)
-	in := given(t, g)
-	in.Config.Backups[0].Keep = &schema.Keep{Last: 1}
-	p, err := plan.Build(in)
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.PruneBackups })
-	if at < 0 {
-		t.Fatalf("nothing is deleted: %s", p.Summary)
-	}
-	if gone := p.Steps[at].Prune.Remove; len(gone) != 1 || gone[0].ID != old.ID {
-		t.Errorf("deleted are %+v, want %s alone", gone, old.ID)
+	for name, age := range map[string]time.Duration{"no backup is due": time.Hour, "the plan makes a backup first": 25 * time.Hour} {
+		g := heldCase("versions", "", nil, nil)
+		old, last, trial, own := heldData(80*time.Hour), heldData(70*time.Hour), madeOn(otherHost, heldData(50*time.Hour)), heldData(age)
+		g.restore, g.state.Swarm.Epoch, trial.Epoch, own.Epoch = "", epochC, epochB, epochC
+		old.Data[0].Node, last.Data[0].Node, trial.Data[0].Node = "w1", "w1", "w1"
+		own.Data[0] = state.BackupData{Kind: "volume", Name: "pgdata", Node: "w1", Missing: true}
+		keep(g.state, own, trial, last, old)
+		in := given(t, g)
+		in.Config.Backups[0].Keep = &schema.Keep{Last: 1}
+		p, err := plan.Build(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		deletes := func(id string) bool {
+			return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+				return s.Kind == plan.PruneBackups && slices.ContainsFunc(s.Prune.Remove, func(j plan.Judged) bool { return j.ID == id })
+			})
+		}
+		if !deletes(old.ID) || deletes(last.ID) {
+			t.Errorf("%s: %s: the last copy goes: %v", name, p.Summary, deletes(last.ID))
+		}
 	}
 }
 

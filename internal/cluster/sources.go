@@ -26,6 +26,7 @@ type Source struct {
 	// that was not disturbed, where Newest was. EmptiedIn has it.
 	Emptied   *state.Backup
 	EmptiedIn *state.Repository
+	Trial     *state.Backup // the newest of a trial that holds anything of it
 }
 
 // ofData measures what a backup holds beside the swarm: data is what it is, whatever epoch
@@ -67,6 +68,7 @@ func (c *Cluster) sources(n *Need, now time.Time) []Source {
 	for _, d := range n.Block.Data {
 		s := Source{Cfg: d}
 		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
+		s.Trial, _ = m.NewestHolding(n.Places, func(b *state.Backup) bool { return b.HoldsAny(d.ID()) && trial(b.Epoch) })
 		s.Elsewhere = c.WorksElsewhere(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
