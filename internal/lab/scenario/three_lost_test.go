@@ -5,6 +5,7 @@ package scenario
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -24,10 +25,9 @@ func (k *kept) lost() {
 	}
 	k.losesAll()
 	p := k.planFile("recovery.plan")
-	if p.Recovery != nil || len(p.Unmet) == 0 || !strings.Contains(p.Unmet[0].Reason, "slow is not in backup") {
-		k.t.Errorf("the backup went on without directory.slow, and the plan says %+v", p.Unmet)
+	if !slices.ContainsFunc(p.Hazards, func(h hazard) bool { return h.Code == "RQ137" && strings.Contains(h.Text, "directory.slow") }) {
+		k.t.Errorf("the backup went on without directory.slow, and the plan says %+v", p.Hazards)
 	}
-	p = k.planFile("recovery.plan", "-exclude=directory.slow,directory.stuck")
 	if p.Recovery == nil || p.Recovery.Rung != "restore" || p.Recovery.Repository != "nas" {
 		k.t.Fatalf("the bucket is empty, and the restore is %+v", p.Recovery)
 	}
