@@ -16,6 +16,16 @@ import (
 // The address of m1, and one that no node block has.
 const declaredHost, otherHost = "10.0.0.11", "10.9.9.9"
 
+// emptyManagers are three that came back with new disks, with the key of the backups at hand.
+func emptyManagers() (*schema.Config, *state.State) {
+	cfg, st := powerCut(3)
+	cfg.Repositories[0].Identity = "/root/identity.txt"
+	for _, m := range []string{"m1", "m2", "m3"} {
+		wiped(st, m)
+	}
+	return cfg, st
+}
+
 // madeOn is a backup of a swarm with one manager.
 func madeOn(address string, b state.Backup) state.Backup {
 	b.Address, b.Raft.Members = address, []state.Member{{NodeID: b.NodeID, Addr: address + ":2377"}}
@@ -34,11 +44,7 @@ func TestATrialOnOtherHostsIsToldOfWhenTheManagersAreLost(t *testing.T) {
 		"all hosts are new":                 {first: otherHost, later: otherHost},
 		"the later backup names no address": {first: declaredHost},
 	} {
-		cfg, st := powerCut(3)
-		cfg.Repositories[0].Identity = "/root/identity.txt"
-		for _, m := range []string{"m1", "m2", "m3"} {
-			wiped(st, m)
-		}
+		cfg, st := emptyManagers()
 		first := madeOn(c.first, ofEpoch(3*time.Hour, "", ""))
 		keep(st, madeOn(c.later, ofEpoch(time.Hour, epochC, "")), first)
 		for _, p := range []*plan.Plan{build(t, cfg, st), restoring(t, cfg, st, "latest", "")} {
@@ -53,13 +59,10 @@ func TestATrialOnOtherHostsIsToldOfWhenTheManagersAreLost(t *testing.T) {
 
 // TestAMoveToOtherHostsIsNoTrial: an old backup may still be needed, for a volume that later ones lack.
 func TestAMoveToOtherHostsIsNoTrial(t *testing.T) {
-	cfg, st := powerCut(3)
-	for _, m := range []string{"m1", "m2", "m3"} {
-		wiped(st, m)
-	}
-	keep(st, ofEpoch(time.Hour, epochC, ""), madeOn(otherHost, ofEpoch(30*time.Hour, "", "")))
-	if rivals := cluster.Join(cfg, st).Rivals(""); len(rivals) > 0 {
-		t.Errorf("the first epoch has the rivals %q", rivals)
+	cfg, st := emptyManagers()
+	keep(st, ofEpoch(time.Hour, epochC, epochA), madeOn(otherHost, ofEpoch(30*time.Hour, epochA, "")))
+	if rivals := cluster.Join(cfg, st).Rivals(epochA); len(rivals) > 0 {
+		t.Errorf("the epoch before the move has the rivals %q", rivals)
 	}
 }
 
@@ -71,10 +74,7 @@ func TestOneNewAddressIsNoTrial(t *testing.T) {
 		"the other managers are declared":    {moved},
 		"a declared host made a safety copy": {madeOn(otherHost, moved), safety},
 	} {
-		cfg, st := powerCut(3)
-		for _, m := range []string{"m1", "m2", "m3"} {
-			wiped(st, m)
-		}
+		cfg, st := emptyManagers()
 		keep(st, append(list, ofEpoch(10*24*time.Hour, "", ""))...)
 		if rivals := cluster.Join(cfg, st).Rivals(epochA); len(rivals) > 0 {
 			t.Errorf("%s: the rivals are %q", name, rivals)
@@ -115,10 +115,7 @@ func TestATrialIsToldOfAfterTwoRecoveries(t *testing.T) {
 
 // TestAfterTwoTrialsTheRealSwarmIsNamed, not the other trial.
 func TestAfterTwoTrialsTheRealSwarmIsNamed(t *testing.T) {
-	cfg, st := powerCut(3)
-	for _, m := range []string{"m1", "m2", "m3"} {
-		wiped(st, m)
-	}
+	cfg, st := emptyManagers()
 	own := ofEpoch(30*time.Hour, "", "")
 	keep(st, madeOn(otherHost, ofEpoch(time.Hour, epochC, "")), madeOn(otherHost, ofEpoch(25*time.Hour, epochB, "")), own)
 	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
