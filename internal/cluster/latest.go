@@ -23,44 +23,10 @@ func (c *Cluster) answering() (epoch string, answers bool) {
 	return s.Epoch, true
 }
 
-// The ranks of an epoch beside the swarm that answers, the best one first.
-const (
-	ownEpoch     = iota
-	earlierEpoch // the swarm may have come from it
-	passedEpoch  // see versions.passed
-	laterEpoch   // as a trial makes it
-)
-
-// ranks gives the rank of each epoch. All are alike where no swarm answers, or one that was left.
-func (v versions) ranks() func(epoch string) int {
-	if !v.answers || v.livedOnAfter(v.own) {
-		return func(string) int { return ownEpoch }
-	}
-	return func(epoch string) int {
-		switch {
-		case epoch == v.own:
-			return ownEpoch
-		case v.passed(epoch):
-			return passedEpoch
-		case epoch < v.own || epoch == v.cameFrom:
-			return earlierEpoch
-		}
-		return laterEpoch
-	}
-}
-
 // ByVersion gives an order of backups, the better one first, by the ranks of their epochs.
 func (c *Cluster) ByVersion() func(a, b *state.Backup) int {
 	rank := c.versions().ranks()
 	return func(a, b *state.Backup) int { return rank(a.Epoch) - rank(b.Epoch) }
-}
-
-// trials gives what tells whether an epoch looks like a trial: it ran on other hosts, and the swarm
-// that answers did not come from it.
-func (c *Cluster) trials() func(epoch string) bool {
-	v := c.versions()
-	rank := v.ranks()
-	return func(epoch string) bool { return v.foreign(epoch) && rank(epoch) > earlierEpoch }
 }
 
 // livedOnAfter tells whether a later epoch has made backups for more than a day, and this one none meanwhile.
