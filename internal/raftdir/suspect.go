@@ -91,7 +91,7 @@ func leftEpoch(r state.RaftReport, base []state.Backup) string {
 		case child || r.Epoch == "":
 			return fmt.Sprintf("its epoch %s was left: backup %s is of the later epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)
 		case followed:
-			return fmt.Sprintf("there are two versions of the swarm: it is of the epoch %s, and backup %s is of the epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)
+			return fmt.Sprintf("there are two versions of the swarm: this backup is of the epoch %s, and backup %s is of the epoch %s. %s", epochName(r.Epoch), b.ID, epochName(b.Raft.Epoch), trial)
 		}
 	}
 	return ""
