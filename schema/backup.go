@@ -36,11 +36,12 @@ var backupSpec = &blockSpec{
 			misuse: []string{"with a repository that has plaintext = true"}},
 		hookAttrs[0], hookAttrs[1],
 	},
-	blocks: []*blockSpec{swarmSpec, volumeSpec, directorySpec, keepSpec, scheduleSpec, drillSpec},
+	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, keepSpec, scheduleSpec, drillSpec},
 	example: `backup "state" {
   repository = "offsite"
   max_age    = "24h"
   swarm { from = "follower" }
+  applications {}
   keep {
     last    = 7
     daily   = 30
@@ -86,6 +87,9 @@ func (l *loader) readBackups() {
 			l.readSwarm(l.read(swarmSpec, s[0]), &out, &at)
 		}
 		out.Data, at.data = l.readData(c)
+		if a := c.blocks["applications"]; len(a) > 0 {
+			out.Applications = l.readApplications(l.read(applicationsSpec, a[0]))
+		}
 		if k := c.blocks["keep"]; len(k) > 0 {
 			out.Keep = l.readKeep(l.read(keepSpec, k[0]))
 		}

@@ -13,6 +13,7 @@ import (
 func (l *loader) check() {
 	l.checkNodes()
 	l.checkManagers()
+	l.checkReplaced()
 	for _, d := range l.nodes {
 		l.cfg.Nodes = append(l.cfg.Nodes, d.Node)
 	}

@@ -102,6 +102,9 @@ const (
 	AllowRestore         = "restore"
 )
 
+// DefaultServiceTimeout is how long a recovery waits for services where service_timeout says nothing.
+const DefaultServiceTimeout = 5 * time.Minute
+
 // Recovery is the recovery block.
 type Recovery struct {
 	Allow            []string // of the Allow constants, sorted; nil when not declared
@@ -111,7 +114,9 @@ type Recovery struct {
 	RotateUnlockKey  *bool
 	UnlockKeyTo      UnlockKeyTo
 	Verify           []string // shell commands, in the order given
-	Range            diag.Range
+	// ServiceTimeout is how long a recovery waits for services; 0 = DefaultServiceTimeout.
+	ServiceTimeout time.Duration `json:",omitempty"`
+	Range          diag.Range
 }
 
 // UnlockKeyTo says where a rotated unlock key goes; at most one is set.
@@ -142,7 +147,9 @@ type Node struct {
 	Availability string
 	// Labels are all the labels that the node is to have; nil = left as they
 	// are, empty and not nil = none.
-	Labels     map[string]string
+	Labels map[string]string
+	// Replaces are the names that lost nodes had in the configuration. This node is their successor.
+	Replaces   []string `json:",omitempty"`
 	Connection Connection
 	Engine     Engine
 	Range      diag.Range
@@ -221,7 +228,9 @@ type Backup struct {
 	OnSuccess []string `json:",omitempty"`
 	OnFailure []string `json:",omitempty"`
 	Data      []Data   // volumes, then directories, each in the order of the file
-	Range     diag.Range
+	// Applications finds further data and images at each run; nil = only Data is backed up.
+	Applications *Applications `json:",omitempty"`
+	Range        diag.Range
 }
 
 // Keep is the keep block of a backup: how many backups stay. At least one rule is

@@ -10,6 +10,7 @@ import (
 const (
 	DataVolume    = "volume"
 	DataDirectory = "directory"
+	DataImage     = "image" // found by an applications block; it has no block of its own
 )
 
 // What becomes of a backup when one of its data sources can't be read.
@@ -34,7 +35,9 @@ type Data struct {
 	Quiesce       []string
 	Before, After *Command // nil = none
 	// Drill is the program, with its arguments, that judges the data in a drill; nil = none.
-	Drill   []string `json:",omitempty"`
+	Drill []string `json:",omitempty"`
+	// Exclude are patterns of files that are left out; nil = none.
+	Exclude []string `json:",omitempty"`
 	Timeout time.Duration
 	OnError string // OnErrorFail or OnErrorContinue
 	Range   diag.Range

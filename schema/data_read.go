@@ -34,6 +34,8 @@ func dataAttrs(own ...attrSpec) []attrSpec {
 			misuse: []string{"a node that is not declared or has no connection"}}}, own...),
 		attrSpec{name: "quiesce", typ: "list of services' names", def: "none", doc: "The services that use this data. requeen scales them to 0 while it reads, and back afterwards. A global service gets a placement constraint that no node fulfils. The old scale is kept in the service's label `io.requeen.scale`, so if a run is interrupted, the next plan scales the service back. After such a backup `docker service rollback` no longer brings back the release before, because the swarm remembers only one earlier state. Deploy that release again instead.",
 			misuse: []string{"an empty list", "a service that stands twice"}},
+		attrSpec{name: "exclude", typ: "list of patterns", def: "none", doc: "Files to leave out. " + filePatterns,
+			misuse: []string{badFilePattern}},
 		attrSpec{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long each command, and the reading, may take. If reading takes longer, the services are started again. Their tasks always have the service's `stop_grace_period` and two more minutes to end.",
 			misuse: []string{"less than a second, or more than a week"}},
 		attrSpec{name: "on_error", typ: `"fail" or "continue"`, def: `"fail"`, doc: "What happens if this data can't be read. `fail`: there is no backup. `continue`: the backup is made without it, and says so. If the command in `after` fails, the backup is made, but the run fails, unless this is `continue`.",
@@ -43,7 +45,7 @@ func dataAttrs(own ...attrSpec) []attrSpec {
 
 var volumeSpec = &blockSpec{
 	name: "volume", label: "the volume's name in this configuration", count: "any number", many: true,
-	doc:    "A volume that the backup contains beside the swarm's state. It must be of the local driver. Without quiesce or before, services may write to it while requeen reads it; the plan says so.",
+	doc:    "A volume that the backup contains beside the swarm's state. It may have driver options, or be of another driver. Without quiesce or before, services may write to it while requeen reads it; the plan says so.",
 	misuse: []string{"two volumes with one label in a backup, or one volume of a node twice", "a label that ends in .new, or has .part. in it"},
 	attrs: dataAttrs(attrSpec{name: "volume", typ: "a volume's name", def: "the label", doc: "Its name in `docker volume ls`, such as stack_pgdata.",
 		misuse: []string{"a text that can't be a volume's name"}}),
@@ -81,7 +83,7 @@ func (l *loader) readData(c *content) ([]Data, []dataPlaces) {
 }
 
 func (l *loader) readSource(c *content) (Data, dataPlaces) {
-	d := Data{Kind: c.spec.name, Name: c.name, Timeout: DefaultDataTimeout, OnError: OnErrorFail, Range: toRange(c.def)}
+	d := Data{Kind: c.spec.name, Name: c.name, OnError: OnErrorFail, Range: toRange(c.def)}
 	at := dataPlaces{label: c.label}
 	if f := l.str(c, "node", scope{}); f.ok {
 		d.Node, at.node = f.val, f.at
@@ -97,19 +99,25 @@ func (l *loader) readSource(c *content) (Data, dataPlaces) {
 			d.Path, at.path = f.val, f.at
 		}
 	}
-	d.Quiesce = l.readQuiesce(c)
+	d.Quiesce, d.Exclude = l.readQuiesce(c), l.readFilePatterns(c, "exclude")
 	d.Before, d.After, d.Drill = l.readCommand(c, beforeSpec), l.readCommand(c, afterSpec), l.readDataDrill(c)
-	if f := l.str(c, "timeout", scope{}); f.ok {
-		t, ok := l.duration(f, "timeout")
-		if ok && (t < time.Second || t > 7*24*time.Hour) {
-			l.err(f.at, "Duration out of bounds", fmt.Sprintf("timeout is from a second to a week, and this is %s.", f.val), `Write a duration such as "1h".`)
-		}
-		d.Timeout = t
-	}
+	d.Timeout = l.readDataTimeout(c)
 	if s := l.choice(c, "on_error", "value of on_error", []string{OnErrorFail, OnErrorContinue}, scope{}); s != "" {
 		d.OnError = s
 	}
 	return d, at
+}
+
+func (l *loader) readDataTimeout(c *content) time.Duration {
+	f := l.str(c, "timeout", scope{})
+	if !f.ok {
+		return DefaultDataTimeout
+	}
+	t, ok := l.duration(f, "timeout")
+	if ok && (t < time.Second || t > 7*24*time.Hour) {
+		l.err(f.at, "Duration out of bounds", fmt.Sprintf("timeout is from a second to a week, and this is %s.", f.val), `Write a duration such as "1h".`)
+	}
+	return t
 }
 
 func (l *loader) readQuiesce(c *content) []string {

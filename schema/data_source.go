@@ -10,6 +10,7 @@ func (w *sourceWriter) data(list []Data) {
 		}
 		in.text("path", d.Path)
 		in.texts("quiesce", d.Quiesce)
+		in.texts("exclude", d.Exclude)
 		if d.Timeout != DefaultDataTimeout {
 			in.duration("timeout", d.Timeout)
 		}

@@ -74,6 +74,9 @@ func forget(c *Config) {
 		if c.Backups[i].Schedule != nil {
 			c.Backups[i].Schedule.Range = none
 		}
+		if c.Backups[i].Applications != nil {
+			c.Backups[i].Applications.Range = none
+		}
 		if c.Backups[i].Drill != nil {
 			c.Backups[i].Drill.Range = none
 		}

@@ -29,6 +29,8 @@ var nodeSpec = &blockSpec{
 			misuse: []string{"anything else"}},
 		{name: "labels", typ: "map of strings", def: asItIs, doc: "All labels of the node in the swarm. A label that is not listed here is removed; `{}` removes all.", effect: stepped + " If managers have a label `zone`, `plan` warns if the loss of one zone would lose the quorum.",
 			misuse: []string{"a key that is empty, or holds a blank, a control character or `=`", "a value with control characters other than tab and newline", "a sensitive value: labels are shown", "a private key or a token is a warning"}},
+		{name: "replaces", typ: "list of nodes' former names", def: "none", doc: "Lost nodes that this one takes the place of, by the names that they had in the configuration. A restore brings their data here, and points the placement constraints that named them to this node. A node that keeps its name needs none of this, whatever its new address and hostname.",
+			misuse: []string{"a node that is still declared, or that another one replaces too"}},
 	},
 	blocks: []*blockSpec{connectionSpec, engineSpec},
 	example: `node "m1" {
@@ -49,8 +51,8 @@ node "w" {
 // declared is a node with the places that the checks over all nodes point at.
 type declared struct {
 	Node
-	name, address, target hcl.Range
-	okTarget              bool
+	name, address, target, replaces hcl.Range
+	okTarget                        bool
 }
 
 func (l *loader) readNodes() {
@@ -167,6 +169,8 @@ func (l *loader) readNode(c *content, nested nestedBlocks, name string, at hcl.R
 	d.Role = l.readRole(c, sc)
 	d.Availability = l.choice(c, "availability", "availability", []string{AvailabilityActive, AvailabilityPause, AvailabilityDrain}, sc)
 	d.Labels = l.readLabels(c, sc)
+	replaces := l.strs(c, "replaces", sc)
+	d.Replaces, d.replaces = replaces.val, replaces.at
 	l.readConnection(c, nested.connection, &d, sc)
 	d.Engine = l.readEngine(nested.engine, sc)
 	l.nodes = append(l.nodes, d)

@@ -116,6 +116,7 @@ func (w *sourceWriter) node(n *Node) {
 	w.text("role", n.Role)
 	w.text("availability", n.Availability)
 	w.labels(n.Labels)
+	w.texts("replaces", n.Replaces)
 	conn := &sourceWriter{}
 	switch c := &n.Connection; {
 	case c.None:
@@ -170,6 +171,7 @@ func (w *sourceWriter) backup(b *Backup) {
 		swarm.text("consistency", b.Consistency)
 	}
 	w.nested("swarm", swarm)
+	w.applications(b.Applications)
 	w.data(b.Data)
 	if b.Keep != nil {
 		w.nested("keep", keepSource(b.Keep))
@@ -209,6 +211,9 @@ func (w *sourceWriter) recovery(r *Recovery) {
 	w.boolean("rotate_join_tokens", r.RotateJoinTokens)
 	w.boolean("rotate_unlock_key", r.RotateUnlockKey)
 	w.texts("verify", r.Verify)
+	if r.ServiceTimeout != 0 {
+		w.duration("service_timeout", r.ServiceTimeout)
+	}
 	to := &sourceWriter{}
 	to.text("file", r.UnlockKeyTo.File)
 	to.text("command", r.UnlockKeyTo.Command)

@@ -52,7 +52,7 @@ type DataRequest struct {
 	Repository string // the repository block's label
 	Host       state.Host
 	SideBySide bool             // another source is read at the same time
-	Source     state.BackupData // what of it is known before: Kind, Name, Node, Volume, Path, Consistency, Quiesced
+	Source     state.BackupData // what of it is known before: all but what the reading adds
 }
 
 // StoredData is a data source as a backup holds it.

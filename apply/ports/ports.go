@@ -24,9 +24,11 @@ type Ports struct {
 	// Objects may be nil where no plan that brings single objects back is run.
 	Objects Objects
 	// Data may be nil where no plan with steps on the applications' data is run.
-	Data  Data
-	Clock Clock
-	Sink  Sink
+	Data Data
+	// Applications may be nil where no plan loads images or adapts services.
+	Applications Applications
+	Clock        Clock
+	Sink         Sink
 }
 
 // Observer looks at the world again: before the first effect, and where a guard

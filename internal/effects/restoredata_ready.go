@@ -38,7 +38,9 @@ func (w *World) readyPlace(ctx context.Context, d ports.DataRestore, held state.
 }
 
 // dataRestoreID is what one source of a restore is called on its host.
-func dataRestoreID(d ports.DataRestore) string { return d.RestoreID + "." + d.Kind + "." + d.Name }
+func dataRestoreID(d ports.DataRestore) string {
+	return d.RestoreID + "." + d.Kind + "." + state.FileName(d.Name)
+}
 
 // noStranger leaves of what unused tells the containers that are no service's: nothing
 // takes those away, so that the services would be stopped in vain.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"slices"
 
 	"github.com/docker/docker/api/types/system"
 
@@ -32,6 +33,7 @@ func engineOf(info system.Info) state.Engine {
 		LiveRestore:      info.LiveRestoreEnabled,
 		Containers:       info.ContainersRunning,
 	}
+	e.ContainerdImages = slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 	if info.Swarm.Cluster != nil {
 		e.ClusterID = info.Swarm.Cluster.ID
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/clusterlock"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
 // Swarm is the manager's account of its swarm: the cluster object, every node
@@ -29,7 +30,7 @@ func (c *Client) Swarm(ctx context.Context) (state.Swarm, error) {
 	}
 	s := swarmOf(cluster)
 	for _, list := range []func(context.Context, *state.Swarm) error{
-		c.addNodes, c.addServices, c.addTasks, c.addNetworks, c.addSecrets, c.addConfigs,
+		c.addNodes, c.addServicesAndTasks, c.addNetworks, c.addSecrets, c.addConfigs,
 	} {
 		if err := list(ctx, &s); err != nil {
 			return state.Swarm{}, err
@@ -106,15 +107,25 @@ func nodeOf(n swarm.Node) state.SwarmNode {
 	return node
 }
 
+func (c *Client) addServicesAndTasks(ctx context.Context, s *state.Swarm) error {
+	services, err := c.addServices(ctx, s)
+	if err != nil {
+		return err
+	}
+	tasks, err := c.addTasks(ctx, s)
+	s.Applications = swarmobjects.Applications(services, tasks)
+	return err
+}
+
 // addTasks takes all tasks in one listing without a filter: the number of all
 // of them is wanted besides the number of those that run on each node, and where those of
 // services with volumes are.
-func (c *Client) addTasks(ctx context.Context, s *state.Swarm) error {
+func (c *Client) addTasks(ctx context.Context, s *state.Swarm) ([]swarm.Task, error) {
 	tasks, err := call(ctx, c, "list tasks", func(ctx context.Context) ([]swarm.Task, error) {
 		return c.api.TaskList(ctx, swarm.TaskListOptions{})
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	running, on, unplaced := make(map[string]int), make(map[string][]string), make(map[string]int)
 	for _, t := range tasks {
@@ -138,10 +149,10 @@ func (c *Client) addTasks(ctx context.Context, s *state.Swarm) error {
 		s.Nodes[i].RunningTasks = running[s.Nodes[i].ID]
 	}
 	s.Objects.Tasks = len(tasks)
-	return nil
+	return tasks, nil
 }
 
-func (c *Client) addServices(ctx context.Context, s *state.Swarm) error {
+func (c *Client) addServices(ctx context.Context, s *state.Swarm) ([]swarm.Service, error) {
 	list, err := call(ctx, c, "list services", func(ctx context.Context) ([]swarm.Service, error) {
 		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
 	})
@@ -152,7 +163,7 @@ func (c *Client) addServices(ctx context.Context, s *state.Swarm) error {
 	}
 	sort.Slice(s.Services, func(i, j int) bool { return s.Services[i].Name < s.Services[j].Name })
 	s.Objects.Services = len(list)
-	return err
+	return list, err
 }
 
 // addNetworks counts the networks of swarm scope; the API tells no version of

@@ -48,7 +48,7 @@ func saved(ctx context.Context, dir string, unlockKey []byte) (*api.StoreSnapsho
 }
 
 func content(all *api.StoreSnapshot) state.Store {
-	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}}
+	c := state.Store{Nodes: map[string]state.StoreNode{}, Services: []state.StoreService{}, Tasks: []state.Task{}, Applications: applications(all)}
 	for _, n := range all.Nodes {
 		node := state.StoreNode{Addr: n.Status.Addr}
 		if n.Description != nil {

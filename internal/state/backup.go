@@ -104,6 +104,8 @@ type Backup struct {
 	Stored []StoredObject `json:"stored"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
+	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
+	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Checked is when which level of a check was last proved; absent while none
 	// was.
 	Checked *Checks `json:"checked,omitempty"`
@@ -125,6 +127,13 @@ type Backup struct {
 	// Opening is set while a restore is planned, of the backups that were tried;
 	// it is in no manifest.
 	Opening *Opening `json:"opening,omitempty"`
+}
+
+// BackupNode is a declared node at the time of a backup.
+type BackupNode struct {
+	Name     string `json:"name"` // in the configuration
+	NodeID   string `json:"node_id"`
+	Hostname string `json:"hostname,omitempty"`
 }
 
 // Levels of a check of a backup at rest, each on top of the one before.

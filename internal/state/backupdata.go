@@ -9,7 +9,8 @@ import (
 // Kinds of data that a backup takes beside the swarm.
 const (
 	DataVolume    = "volume"    // a volume of a host's engine
-	DataDirectory = "directory" // a directory of a host
+	DataDirectory = "directory" // a directory of a host, or a single file
+	DataImage     = "image"     // an image of services
 )
 
 // How sure it is that what was read of a data source is of one moment.
@@ -29,8 +30,8 @@ const DataFile = "data.json"
 
 // BackupData is what a backup holds of one data source.
 type BackupData struct {
-	Kind string `json:"kind"` // DataVolume or DataDirectory
-	Name string `json:"name"` // the label of its block
+	Kind string `json:"kind"` // DataVolume, DataDirectory or DataImage
+	Name string `json:"name"` // the label of its block, or the SourceName of one that was found
 	Node string `json:"node"` // the node's name in the configuration
 	// Object is its name in Stored, such as volume-pgdata.tar.zst.age; empty where
 	// Missing.
@@ -54,6 +55,20 @@ type BackupData struct {
 	NodeID string `json:"node_id,omitempty"`
 	// Changed tells that files changed or vanished while they were read.
 	Changed bool `json:"changed,omitempty"`
+	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is
+	// suspect then.
+	ShrunkFrom int64 `json:"shrunk_from,omitempty"`
+
+	// Found reports that an applications block has found it.
+	Found bool `json:"found,omitempty"`
+	// File reports that a directory's path is a single file.
+	File bool `json:"file,omitempty"`
+	// Shared reports that it lies on a server, and was read once for all nodes.
+	Shared bool `json:"shared,omitempty"`
+	// Containers are those outside the swarm that mount it, by their names.
+	Containers []string `json:"containers,omitempty"`
+	// Image is set for the kind DataImage.
+	Image *BackupImage `json:"image,omitempty"`
 
 	// What follows is in DataFile only, and in no manifest (Public).
 
@@ -62,6 +77,7 @@ type BackupData struct {
 	Driver   string            `json:"driver,omitempty"`   // of a volume
 	Labels   map[string]string `json:"labels,omitempty"`   // of a volume
 	Options  map[string]string `json:"options,omitempty"`  // of its driver
+	Exclude  []string          `json:"exclude,omitempty"`  // patterns of the files that were left out
 	Quiesced []string          `json:"quiesced,omitempty"` // names of services
 	Failure  string            `json:"failure,omitempty"`  // why it is missing, or what changed
 }
@@ -122,9 +138,10 @@ func MachineMark(machineID string) string {
 // Public is what of it a manifest may tell.
 func (d BackupData) Public() BackupData {
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
+	d.Exclude = nil
 	return d
 }
 
 // DataArchive is the name of a data source's archive, without what the repository
 // adds to it: volume-pgdata.tar.
-func DataArchive(kind, name string) string { return kind + "-" + name + ".tar" }
+func DataArchive(kind, name string) string { return kind + "-" + FileName(name) + ".tar" }

@@ -52,6 +52,8 @@ type Host struct {
 	// Volumes are those of the host's engine that backups take, sorted by Name.
 	Volumes []Volume `json:"volumes,omitempty"`
 
+	// Storage is what the host keeps for applications; nil where it was not checked.
+	Storage *Storage `json:"storage,omitempty"`
 	// RunToken is the highest run token that this host has seen for the
 	// cluster (safety rule 20), 0 when none.
 	RunToken uint64 `json:"run_token,omitempty"`
@@ -138,6 +140,8 @@ type Engine struct {
 	SwarmError       string   `json:"swarm_error,omitempty"`
 	LiveRestore      bool     `json:"live_restore,omitempty"`
 	Containers       int      `json:"containers,omitempty"` // that run, of the swarm and others
+	// ContainerdImages reports that the engine keeps its images in containerd's store.
+	ContainerdImages bool `json:"containerd_images,omitempty"`
 }
 
 // InSwarm reports whether the engine takes part in a swarm, or tries to.

@@ -2,7 +2,7 @@ package state
 
 // HostRestore is what a host remembers of a restore of one volume or directory.
 type HostRestore struct {
-	// ID is the restore's, with the source as BackupData.ID behind a dot.
+	// ID is the restore's, with the source as SourceKey behind a dot.
 	ID      string       `json:"id"`
 	Cluster string       `json:"cluster,omitempty"` // the cluster block's label
 	Place   string       `json:"place"`             // the directory, without links
@@ -25,7 +25,7 @@ const (
 // Restore is what the host remembers of a restore's source, nil where it knows nothing.
 func (h *Host) Restore(id, source string) *HostRestore {
 	for i := range h.DataRestores {
-		if h.DataRestores[i].ID == id+"."+source {
+		if h.DataRestores[i].ID == id+"."+SourceKey(source) {
 			return &h.DataRestores[i]
 		}
 	}

@@ -7,6 +7,8 @@ type Store struct {
 	Nodes    map[string]StoreNode `json:"nodes"`    // by node ID
 	Services []StoreService       `json:"services"` // sorted by ID
 	Tasks    []Task               `json:"tasks"`    // of all nodes, sorted by node, then by ID
+	// Applications are the services with what they need to run, sorted by Name.
+	Applications []Application `json:"applications,omitempty"`
 }
 
 // StoreNode is how a raft log knows a node.

@@ -68,6 +68,8 @@ type Swarm struct {
 	// ScaleLabel, sorted by Name; nil where a recorded state does not tell them.
 	Services []ServiceScale `json:"services,omitzero"`
 
+	// Applications are all services, sorted by Name.
+	Applications []Application `json:"applications,omitempty"`
 	// Settings are the swarm's spec and what was fixed when it was made; nil
 	// where a recorded state does not tell them.
 	Settings *SwarmSettings `json:"settings,omitempty"`

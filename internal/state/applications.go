@@ -1,0 +1,173 @@
+package state
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// BackupLabel with the value "false" on a service, a container or a volume leaves it out of what
+// an applications block finds.
+const BackupLabel = "io.requeen.backup"
+
+// OptsOut reports whether labels ask not to be backed up.
+func OptsOut(labels map[string]string) bool {
+	wanted, err := strconv.ParseBool(strings.TrimSpace(labels[BackupLabel]))
+	return err == nil && !wanted
+}
+
+// Application is a service with all that it needs to run. It holds no environment, argument or
+// driver option.
+type Application struct {
+	Name string `json:"name"`
+	Mode string `json:"mode"` // replicated, global, replicated-job, global-job
+	// Replicas are the tasks that a replicated one is to have.
+	Replicas uint64 `json:"replicas,omitempty"`
+	Image    string `json:"image,omitempty"` // the reference in its spec
+	// Excluded reports that it has BackupLabel with the value false.
+	Excluded    bool          `json:"excluded,omitempty"`
+	Constraints []string      `json:"constraints,omitempty"` // on its placement
+	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
+	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// Failure is the engine's reason why its newest task that does not run was refused or has ended.
+	// It may repeat anything of the spec, so no file has it.
+	Failure string `json:"-"`
+}
+
+// PlannedTask is a task that is to run.
+type PlannedTask struct {
+	ID      string `json:"id"`
+	Slot    int    `json:"slot,omitempty"`    // 0 of a global service
+	NodeID  string `json:"node_id,omitempty"` // empty while the swarm finds no node for it
+	Running bool   `json:"running,omitempty"` // as its node reported last
+}
+
+// The types of a DataMount.
+const (
+	MountVolume = "volume"
+	MountBind   = "bind"
+)
+
+// DataMount is a named volume or a path of the host that a service or a container mounts.
+type DataMount struct {
+	Type string `json:"type"` // MountVolume or MountBind
+	// Source is the name or the path. Placeholders for the task and the node are still in it.
+	Source   string `json:"source"`
+	ReadOnly bool   `json:"read_only,omitempty"` // the container can't write to it
+	// Device is the directory of the host that a volume with the option o=bind stands for.
+	Device string `json:"device,omitempty"`
+	// Shared reports that the spec puts the volume on a server.
+	Shared bool `json:"shared,omitempty"`
+}
+
+// IsJob reports whether the service's tasks are to end by themselves.
+func (a *Application) IsJob() bool { return strings.HasSuffix(a.Mode, "-job") }
+
+// Ran reports whether the service is no job and has a running task.
+func (a *Application) Ran() bool {
+	return !a.IsJob() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Running })
+}
+
+// MountsVolume reports whether a task of the service may mount the volume.
+func (a *Application) MountsVolume(name string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool { return m.Type == MountVolume && SourceMatches(m.Source, name) })
+}
+
+// UsesPath reports whether the service mounts the path or a part of it, or may write to it through a
+// directory above. A service that only reads a whole disk uses nothing on it.
+func (a *Application) UsesPath(path string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m DataMount) bool {
+		dir := m.Directory()
+		return dir != "" && (SourceMatches(dir, path) || Within(dir, path) || !m.ReadOnly && Within(path, dir))
+	})
+}
+
+// Directory returns the path of the host behind a mount, "" where there is none.
+func (m DataMount) Directory() string {
+	if m.Type == MountBind {
+		return m.Source
+	}
+	return m.Device
+}
+
+// Within reports whether a clean path is a directory or lies in it.
+func Within(path, dir string) bool {
+	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// FindApplication returns the service of a name, nil where the list has none.
+func FindApplication(list []Application, name string) *Application {
+	if at := slices.IndexFunc(list, func(a Application) bool { return a.Name == name }); at >= 0 {
+		return &list[at]
+	}
+	return nil
+}
+
+var (
+	placeholder      = regexp.MustCompile(`\{\{.*?\}\}`)
+	labelPlaceholder = regexp.MustCompile(`^(?:\.Service\.Labels\.(\w+)|index \.Service\.Labels "([^"]*)")$`)
+)
+
+// fill replaces the placeholders for which value returns a text.
+func fill(source string, value func(field string) string) string {
+	if !IsTemplate(source) {
+		return source
+	}
+	return placeholder.ReplaceAllStringFunc(source, func(p string) string {
+		if text := value(strings.Trim(p, "{}- ")); text != "" {
+			return text
+		}
+		return p
+	})
+}
+
+// IsTemplate reports whether the source of a mount has placeholders.
+func IsTemplate(source string) bool { return strings.Contains(source, "{{") }
+
+// FillService fills in the placeholders of a mount's source that are the same for all tasks.
+func FillService(source, id, name string, labels map[string]string) string {
+	return fill(source, func(field string) string {
+		if label := labelPlaceholder.FindStringSubmatch(field); label != nil {
+			return labels[label[1]+label[2]]
+		}
+		return map[string]string{".Service.ID": id, ".Service.Name": name}[field]
+	})
+}
+
+// FillTask fills in the placeholders of a mount's source for one task. The slot of a global service's
+// task is the ID of its node.
+func FillTask(source string, t PlannedTask, hostname string) string {
+	slot := t.NodeID
+	if t.Slot > 0 {
+		slot = strconv.Itoa(t.Slot)
+	}
+	return fill(source, func(field string) string {
+		return map[string]string{".Task.Slot": slot, ".Task.ID": t.ID, ".Node.ID": t.NodeID, ".Node.Hostname": hostname}[field]
+	})
+}
+
+// SourceMatches reports whether a mount's source stands for a name or a path in some task.
+func SourceMatches(source, name string) bool {
+	if !IsTemplate(source) {
+		return source == name
+	}
+	at := placeholder.FindStringIndex(source)
+	if at == nil {
+		return source == name
+	}
+	rest, begins := strings.CutPrefix(name, source[:at[0]])
+	fits := func(value string) bool { return !strings.Contains(value, "/") }
+	if strings.Contains(source[at[0]:at[1]], ".Task.Slot") {
+		fits = slotForm.MatchString
+	}
+	for end := 1; begins && end <= len(rest); end++ {
+		if fits(rest[:end]) && SourceMatches(source[at[1]:], rest[end:]) {
+			return true
+		}
+	}
+	return false
+}
+
+// slotForm is a slot's number, or a node's ID.
+var slotForm = regexp.MustCompile(`^([0-9]+|[0-9a-z]{25})$`)

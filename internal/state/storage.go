@@ -1,0 +1,101 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// Storage is what one engine and its host keep for applications. It holds no label and no driver
+// option that could be a password.
+type Storage struct {
+	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // with a name, sorted by it
+	Containers []LocalContainer `json:"containers,omitempty"` // stopped ones too, sorted by Name
+	Images     []LocalImage     `json:"images,omitempty"`     // sorted by ID
+	// Paths are those that services, containers and the newest backups name, sorted by Path.
+	Paths []LocalPath `json:"paths,omitempty"`
+}
+
+// LocalVolume is a named volume of one engine.
+type LocalVolume struct {
+	Name       string `json:"name"`
+	Driver     string `json:"driver"`               // that made it
+	Mountpoint string `json:"mountpoint,omitempty"` // on the host
+	Type       string `json:"type,omitempty"`       // the option of the local driver, such as nfs or tmpfs
+	Device     string `json:"device,omitempty"`     // the directory of a volume with the option o=bind
+	// Shared reports that it lies on a server, and is the same on every node.
+	Shared   bool  `json:"shared,omitempty"`
+	Excluded bool  `json:"excluded,omitempty"` // by BackupLabel
+	Bytes    int64 `json:"bytes,omitempty"`    // 0 where it was not measured
+}
+
+// LocalContainer is a container of one engine.
+type LocalContainer struct {
+	Name     string      `json:"name"`
+	Service  string      `json:"service,omitempty"`  // empty outside the swarm
+	Running  bool        `json:"running,omitempty"`  // it is up, or paused
+	Excluded bool        `json:"excluded,omitempty"` // by BackupLabel
+	Image    string      `json:"image,omitempty"`    // the reference that it was made with
+	ImageID  string      `json:"image_id,omitempty"` // of the image that it runs
+	Mounts   []DataMount `json:"mounts,omitempty"`   // named volumes and paths of the host
+}
+
+// LocalImage is an image of one engine.
+type LocalImage struct {
+	ID      string   `json:"id"`
+	Tags    []string `json:"tags,omitempty"`    // such as app:1
+	Digests []string `json:"digests,omitempty"` // such as app@sha256:…
+	Bytes   int64    `json:"bytes,omitempty"`   // its size
+}
+
+// The kinds of a LocalPath.
+const (
+	PathDirectory = "directory"
+	PathEmpty     = "empty" // a directory with nothing in it
+	PathFile      = "file"
+	PathSpecial   = "special" // a socket, a device, a pipe, or anything on a file system in memory
+	PathMissing   = "missing"
+)
+
+// LocalPath is what lies at a path of a host.
+type LocalPath struct {
+	Path string `json:"path"`
+	Kind string `json:"kind,omitempty"` // empty where the host did not answer for it
+	Real string `json:"real,omitempty"` // the path without links
+	// Mount is the mount point of its file system.
+	Mount string `json:"mount,omitempty"`
+	// Server names the share that it lies on, empty on a disk of the host's own.
+	Server string `json:"server,omitempty"`
+	Bytes  int64  `json:"bytes,omitempty"` // 0 where it was not measured
+}
+
+// Volume returns a volume by its name, nil where the engine has none.
+func (s *Storage) Volume(name string) *LocalVolume {
+	if at, found := slices.BinarySearchFunc(s.Volumes, name, func(v LocalVolume, name string) int { return strings.Compare(v.Name, name) }); found {
+		return &s.Volumes[at]
+	}
+	return nil
+}
+
+// Path returns what lies at a path, nil where the host was not asked for it.
+func (s *Storage) Path(path string) *LocalPath {
+	if at, found := slices.BinarySearchFunc(s.Paths, path, func(p LocalPath, path string) int { return strings.Compare(p.Path, path) }); found {
+		return &s.Paths[at]
+	}
+	return nil
+}
+
+// Resolve returns the image that a task with this reference would start from, nil where the engine has
+// none. A digest counts before a tag.
+func (s *Storage) Resolve(reference string) *LocalImage {
+	tag, digest := SplitImage(reference)
+	at := slices.IndexFunc(s.Images, func(i LocalImage) bool {
+		if digest != "" {
+			return slices.Contains(i.Digests, ImageRepository(tag)+"@"+digest)
+		}
+		return slices.Contains(i.Tags, tag) || IsImageID(reference) && strings.HasPrefix(i.ID, "sha256:"+strings.TrimPrefix(reference, "sha256:"))
+	})
+	if at < 0 {
+		return nil
+	}
+	return &s.Images[at]
+}

@@ -1,0 +1,117 @@
+package swarmobjects
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Applications returns the services with what they need to run, sorted by name.
+func Applications(services []swarm.Service, tasks []swarm.Task) []state.Application {
+	byService := map[string][]*swarm.Task{}
+	for i := range tasks {
+		byService[tasks[i].ServiceID] = append(byService[tasks[i].ServiceID], &tasks[i])
+	}
+	var list []state.Application
+	for i := range services {
+		a := application(&services[i])
+		a.Tasks, a.Failure = plannedTasks(byService[services[i].ID])
+		list = append(list, a)
+	}
+	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+func application(s *swarm.Service) state.Application {
+	a := state.Application{Name: s.Spec.Name, Mode: state.ModeReplicated, Excluded: state.OptsOut(s.Spec.Labels)}
+	switch m := s.Spec.Mode; {
+	case m.Global != nil:
+		a.Mode = state.ModeGlobal
+	case m.GlobalJob != nil:
+		a.Mode = "global-job"
+	case m.ReplicatedJob != nil:
+		a.Mode = "replicated-job"
+	case m.Replicated != nil && m.Replicated.Replicas != nil:
+		a.Replicas = *m.Replicated.Replicas
+	}
+	if p := s.Spec.TaskTemplate.Placement; p != nil {
+		a.Constraints = slices.Clone(p.Constraints)
+	}
+	c := s.Spec.TaskTemplate.ContainerSpec
+	if c == nil {
+		return a
+	}
+	a.Image, a.Excluded = c.Image, a.Excluded || state.OptsOut(c.Labels) // a stack's labels: without deploy:
+	for _, m := range c.Mounts {
+		source := MountSource(s, m)
+		switch {
+		case m.Type == mount.TypeBind:
+			a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountBind, Source: path.Clean(source), ReadOnly: m.ReadOnly})
+		case m.Type == mount.TypeVolume && source != "":
+			v := state.DataMount{Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions)}
+			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
+				v.Device = state.FillService(BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
+			}
+			a.Mounts = append(a.Mounts, v)
+		}
+	}
+	return a
+}
+
+// MountSource returns the source of a service's mount, with the placeholders filled in that are the same
+// for all its tasks. Compare it with state.SourceMatches.
+func MountSource(s *swarm.Service, m mount.Mount) string {
+	return state.FillService(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
+}
+
+// BindDevice returns the directory of the host that a volume with these options stands for, "" for any
+// other volume.
+func BindDevice(options map[string]string) string {
+	flags := strings.Split(options["o"], ",")
+	binds := slices.Contains(flags, "bind") || slices.Contains(flags, "rbind")
+	if !binds || !path.IsAbs(options["device"]) {
+		return ""
+	}
+	return path.Clean(options["device"])
+}
+
+// plannedTasks returns the tasks that are to run. Unless all of them do, failure is the newest reason
+// that the swarm has for a task.
+func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failure string) {
+	var failed *swarm.Task
+	for _, t := range tasks {
+		if t.Status.Err != "" && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
+			failed = t
+		}
+		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
+			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning})
+		}
+	}
+	slices.SortFunc(list, func(a, b state.PlannedTask) int {
+		return cmp.Or(a.Slot-b.Slot, cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ID, b.ID))
+	})
+	allRun := len(list) > 0 && !slices.ContainsFunc(list, func(t state.PlannedTask) bool { return !t.Running })
+	if failed == nil || allRun {
+		return list, ""
+	}
+	return list, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
+}
+
+// mountPassword is a login among the options of a mount, which older engines repeat when it fails.
+var mountPassword = regexp.MustCompile(`(?i)\b(pass|password|secret|token)=[^,\s]+`)
+
+// StoredTask returns a task of a raft log as a manager would list it. The states are swarmkit's words.
+func StoredTask(id, serviceID, nodeID string, slot int, desired, actual string) Task {
+	return Task{ID: id, ServiceID: serviceID, NodeID: nodeID, Slot: slot, DesiredState: swarm.TaskState(strings.ToLower(desired)),
+		Status: swarm.TaskStatus{State: swarm.TaskState(strings.ToLower(actual))}}
+}
+
+// Task is a task in the types of Docker's API.
+type Task = swarm.Task

@@ -1,0 +1,126 @@
+package schema
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+)
+
+// The images that an applications block stores.
+const (
+	ImagesLocal = "local" // those that no registry outside the swarm is known to serve
+	ImagesAll   = "all"
+	ImagesNone  = "none"
+)
+
+// Applications is the applications block of a backup: it takes the volumes, files and images that
+// services and containers use, found anew at each run.
+type Applications struct {
+	Exclude      []string // patterns of sources, such as volume.cache_*
+	ExcludeFiles []string // patterns of files in every found source
+	Images       string   // ImagesLocal, ImagesAll or ImagesNone
+	Timeout      time.Duration
+	Range        diag.Range
+}
+
+const (
+	filePatterns   = "A pattern without a slash, such as `*.log`, matches a file or directory of that name at any depth. One with a slash, such as `/tmp` or `app/cache`, starts at the top of the source."
+	badFilePattern = "a pattern that is empty, has `..` or a control character, or leaves out everything"
+)
+
+var applicationsSpec = &blockSpec{
+	name: "applications", count: "at most one",
+	doc: "Backs up what the applications use: named volumes, bind-mounted files and directories, and images that no registry has. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](application-data.md) has the rules.",
+	attrs: []attrSpec{
+		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
+			misuse: []string{"a pattern that begins with none of these kinds"}},
+		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
+			misuse: []string{badFilePattern}},
+		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
+			misuse: []string{"anything else"}},
+		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
+			misuse: []string{"less than a second, or more than a week"}},
+	},
+	example: `applications {
+  exclude       = ["volume.cache_*", "directory./var/log"]
+  exclude_files = ["*.tmp"]
+}`,
+}
+
+func (l *loader) readApplications(c *content) *Applications {
+	a := &Applications{Images: ImagesLocal, Timeout: l.readDataTimeout(c), ExcludeFiles: l.readFilePatterns(c, "exclude_files"), Range: toRange(c.def)}
+	if s := l.choice(c, "images", "value of images", []string{ImagesLocal, ImagesAll, ImagesNone}, scope{}); s != "" {
+		a.Images = s
+	}
+	f := l.strs(c, "exclude", scope{})
+	for i, pattern := range f.val {
+		if !isSourcePattern(pattern) {
+			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume, a directory or an image.", pattern),
+				`Write the name as the plan lists it, such as "volume.shop_cache", "directory./var/log" or "image.*".`)
+		}
+	}
+	a.Exclude = f.val
+	return a
+}
+
+func isSourcePattern(pattern string) bool {
+	kind, name, _ := strings.Cut(pattern, ".")
+	if _, err := path.Match(pattern, ""); err != nil || name == "" {
+		return false
+	}
+	if kind == DataDirectory {
+		return name[0] == '/' || name[0] == '*'
+	}
+	return kind == DataVolume || kind == DataImage
+}
+
+func (l *loader) readFilePatterns(c *content, name string) []string {
+	f := l.strs(c, name, scope{})
+	for i, pattern := range f.val {
+		matchesAll := strings.Trim(pattern, "/*.") == "" && !strings.Contains(pattern, ".*") && !strings.Contains(pattern, "*.")
+		leavesSource := slices.Contains(strings.Split(pattern, "/"), "..")
+		if matchesAll || leavesSource || strings.ContainsFunc(pattern, func(r rune) bool { return r < ' ' }) {
+			l.err(itemRange(c.attrs[name].Expr, i, len(f.val)), "Not a pattern of files", fmt.Sprintf("%q does not name a part of the data.", pattern), `Write a pattern such as "*.log" or "/cache".`)
+		}
+	}
+	return f.val
+}
+
+// checkReplaced reports a lost node that has no single successor.
+func (l *loader) checkReplaced() {
+	successors := map[string]string{}
+	for _, d := range l.nodes {
+		for _, former := range d.Replaces {
+			switch {
+			case slices.ContainsFunc(l.nodes, func(o declared) bool { return o.Name == former }):
+				l.err(d.replaces, "Replaced node is still declared", fmt.Sprintf("%q replaces %q, which has a node block.", d.Name, former), fmt.Sprintf("Remove the node %q, or take it out of replaces.", former))
+			case successors[former] != "":
+				l.err(d.replaces, "Node is replaced twice", fmt.Sprintf("%q is replaced by %q already.", former, successors[former]), "Name it in one node only.")
+			}
+			successors[former] = d.Name
+		}
+	}
+}
+
+func (w *sourceWriter) applications(a *Applications) {
+	if a == nil {
+		return
+	}
+	in := &sourceWriter{}
+	in.texts("exclude", a.Exclude)
+	in.texts("exclude_files", a.ExcludeFiles)
+	if a.Images != ImagesLocal {
+		in.text("images", a.Images)
+	}
+	if a.Timeout != DefaultDataTimeout {
+		in.duration("timeout", a.Timeout)
+	}
+	if in.b.Len() == 0 {
+		w.b.WriteString("applications {}\n")
+	}
+	w.nested("applications", in)
+}
