@@ -23,7 +23,9 @@ func newLabBreakCommand() *cobra.Command {
   wipe       its swarm directory is gone, as after a new disk
   full-disk  no byte is free where the swarm's state and requeen's copies are
   clock      date says another time there, by -by. The engine's own clock is the
-             machine's and stays right: the lie is for who asks the host`,
+             machine's and stays right: the lie is for who asks the host
+  destroy    it loses its power and all of its disks. After lab heal it is an empty
+             host with the same name and address`,
 		Example: "  requeen lab break m2 -how crash\n  requeen lab break m1 -how cut -from m2,m3\n  requeen lab break m3 -how clock -by -3h",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,9 +41,9 @@ func newLabBreakCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
-	cmd.Flags().StringVar(&how, "how", string(lab.Stop), "`WAY` to break it: stop, crash, cut, wipe, full-disk or clock")
+	cmd.Flags().StringVar(&how, "how", string(lab.Stop), "`WAY` to break it: stop, crash, cut, wipe, full-disk, clock or destroy")
 	cmd.Flags().StringSliceVar(&o.From, "from", nil, "`NODES` that a cut is towards, or operator for this machine; default all")
-	mayBe(cmd, "how", "stop", "crash", "cut", "wipe", "full-disk", "clock")
+	mayBe(cmd, "how", "stop", "crash", "cut", "wipe", "full-disk", "clock", "destroy")
 	cmd.Flags().DurationVar(&o.By, "by", 2*time.Hour, "`DURATION` by which a clock is ahead, or with a minus behind")
 	return cmd
 }

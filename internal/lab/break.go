@@ -20,10 +20,11 @@ const (
 	Wipe     How = "wipe"      // its swarm directory is gone, as after a new disk
 	FullDisk How = "full-disk" // no byte is free where the swarm's state and requeen's copies are
 	Clock    How = "clock"     // what it says of the time is wrong
+	Destroy  How = "destroy"   // it loses its power and all of its disks; healed, it is an empty host
 )
 
 // Hows are the ways to break a node, in the order of the help.
-var Hows = []How{Stop, Crash, CutOff, Wipe, FullDisk, Clock}
+var Hows = []How{Stop, Crash, CutOff, Wipe, FullDisk, Clock, Destroy}
 
 // BreakOptions are what some of the ways ask for.
 type BreakOptions struct {
@@ -56,6 +57,10 @@ func (l *Lab) Break(ctx context.Context, node string, how How, o BreakOptions) e
 		_, err = st.exec(ctx, node, stopEngine)
 	case Crash:
 		err = st.kill(ctx, node)
+	case Destroy:
+		if err = st.kill(ctx, node); err == nil {
+			err = st.erase(ctx, n)
+		}
 	case CutOff:
 		err = l.Cut(ctx, node, o.From...)
 	case Wipe:
@@ -93,7 +98,7 @@ func (l *Lab) Heal(ctx context.Context, node string) error {
 		return nil
 	}
 	switch n.Broken {
-	case Crash, CutOff:
+	case Crash, CutOff, Destroy:
 	case FullDisk:
 		_, err = st.exec(ctx, node, emptyDisk)
 	case Clock:

@@ -15,7 +15,7 @@ import (
 
 // ownFiles are all that a lab writes directly into its directory, in the order
 // in which they are removed: the record last but for the lock.
-var ownFiles = []string{"nodes", "snapshots", "repository", "ssh", "identity.txt", "unlock-key", "lab.rq.hcl", "switch.netns", "state.json", "lock"}
+var ownFiles = []string{"nodes", "snapshots", "repository", "ssh", "identity.txt", "unlock-key", "lab.rq.hcl", registryPEM, "switch.netns", "state.json", "lock"}
 
 // Down removes a lab, whatever state it is in. Files in its directory that no
 // lab made are left, and returned. It is no error when there is no such lab.
@@ -184,7 +184,7 @@ func Purge(ctx context.Context, progress Progress) error {
 		return err
 	}
 	var cached []string
-	for _, pattern := range []string{"base-*-*", "web-*.tar", ".probe-*"} {
+	for _, pattern := range []string{"base-*-*", "web-*.tar", "sample-*", ".probe-*"} {
 		found, _ := filepath.Glob(filepath.Join(Root, pattern))
 		cached = append(cached, found...)
 	}

@@ -46,6 +46,9 @@ func (s *state) prepare(ctx context.Context, n Node) error {
 		{"root/.ssh/authorized_keys", string(authorized), 0o600},
 		{"etc/ssh/authorized_keys.d/ops", string(authorized), 0o644},
 	}
+	if path, certificate := s.registryTrust(); certificate != "" {
+		files = append(files, file{path, certificate, 0o644})
+	}
 	for _, f := range files {
 		if err := s.upperFile(n.Name, f.path, f.text, f.mode); err != nil {
 			return err
@@ -57,6 +60,31 @@ func (s *state) prepare(ctx context.Context, n Node) error {
 		}
 	}
 	return writeFile(done, nil, 0o600)
+}
+
+// erase leaves a node that does not run as it was before its first boot. Its host key stays, so
+// that known_hosts remains right.
+func (s *state) erase(ctx context.Context, n Node) error {
+	const key = "etc/ssh/ssh_host_ed25519_key"
+	halves := map[string][]byte{}
+	for _, half := range []string{key, key + ".pub"} {
+		data, err := os.ReadFile(s.nodeDir(n.Name, "upper", half))
+		if err != nil {
+			return err
+		}
+		halves[half] = data
+	}
+	for _, d := range append([]string{"prepared", "work"}, disks...) {
+		if err := os.RemoveAll(s.nodeDir(n.Name, d)); err != nil {
+			return err
+		}
+	}
+	for half, data := range halves {
+		if err := s.upperFile(n.Name, half, string(data), 0o600); err != nil {
+			return err
+		}
+	}
+	return s.prepare(ctx, n)
 }
 
 // upperFile writes a file of a node's root.

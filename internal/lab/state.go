@@ -12,8 +12,11 @@ import (
 )
 
 const (
-	roleManager = "manager"
-	roleWorker  = "worker"
+	roleManager  = "manager"
+	roleWorker   = "worker"
+	roleRegistry = "registry" // in no swarm: it serves the sample's private image
+
+	registryBase = 200 // the registry's address follows this one
 
 	phaseMaking   = "making"   // Up has begun and not come to its end
 	phaseReady    = "ready"    // Up has come to its end once
@@ -23,7 +26,7 @@ const (
 // Node is one machine of a lab.
 type Node struct {
 	Name    string   `json:"name"`
-	Role    string   `json:"role"` // "manager" or "worker"; what it was made for
+	Role    string   `json:"role"` // "manager", "worker" or "registry"; what it was made for
 	Address string   `json:"address"`
 	Added   bool     `json:"added,omitempty"` // by AddNode: not part of the swarm that Up makes
 	Cut     []string `json:"cut,omitempty"`   // see Lab.Cut
@@ -97,6 +100,9 @@ func (s *state) addNode(role string) Node {
 	letter, base, i := "m", 10, 1
 	if role == roleWorker {
 		letter, base = "w", 100
+	}
+	if role == roleRegistry {
+		letter, base = "r", registryBase
 	}
 	for s.find(fmt.Sprintf("%s%d", letter, i)) != nil {
 		i++

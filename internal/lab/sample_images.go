@@ -1,0 +1,63 @@
+package lab
+
+import (
+	"context"
+	"crypto/sha256"
+	_ "embed" // images.sh
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+//go:embed sample/images.sh
+var imagesScript string
+
+// sampleImages returns the directory with the sample's images, and builds it if it is not cached.
+func sampleImages(ctx context.Context, say Progress) (string, error) {
+	sum := sha256.Sum256([]byte(imagesScript))
+	dir := filepath.Join(Root, fmt.Sprintf("sample-%x", sum[:6]))
+	if exists(dir) {
+		return dir, nil
+	}
+	unlock, err := lockFile(ctx, filepath.Join(Root, "lock"), "the lock of all labs", say)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	if exists(dir) {
+		return dir, nil
+	}
+	say("building the sample's images from Debian's packages; they are kept for the next lab")
+	tmp, err := os.MkdirTemp(Root, ".building-")
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = os.RemoveAll(tmp) }()
+	packages := "--no-upgrade postgresql-15 docker-registry tzdata"
+	if _, err := exec.LookPath("/bin/busybox"); err != nil { // two packages have it, and each removes the other
+		packages += " busybox-static"
+	}
+	_, err = run(ctx, "unshare", "--mount", "--propagation", "private",
+		"env", "OUT="+tmp, "PACKAGES="+packages, "FROM=", "SUITE=", "ENGINE=", "sh", "-c", layerScript+imagesScript)
+	if err != nil {
+		return "", fmt.Errorf("the sample's images can't be built; the machine must reach its package mirror: %w", err)
+	}
+	return dir, os.Rename(filepath.Join(tmp, "images"), dir)
+}
+
+// importAs makes an image of a root file system, unless the engine has one of that name.
+func (e *engine) importAs(ctx context.Context, file, reference string) error {
+	if e.call(ctx, http.MethodGet, "/images/"+reference+"/json", nil, nil) == nil {
+		return nil
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+	query := url.Values{"fromSrc": {"-"}, "repo": {reference}}
+	return e.call(ctx, http.MethodPost, "/images/create?"+query.Encode(), f, nil)
+}
