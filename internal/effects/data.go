@@ -144,6 +144,9 @@ func (b *bounded) Write(p []byte) (int, error) {
 // here, in memory or on a disk. What passes is listed on the way, so that only an archive
 // that can be unpacked counts as stored.
 func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	if req.Source.Kind == state.DataImage {
+		return w.storeImage(ctx, req, progress)
+	}
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	directory, err := w.dataDirectory(ctx, d)

@@ -105,7 +105,11 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 	}
 	defer object.Close()
 	listed := newListing(&countingReader{r: object, report: read.Store})
-	done, refused := h.DrillData(ctx, job, listed)
+	var done host.DataDrilled
+	var refused error
+	if s.Kind != state.DataImage { // an image is read to its end, and no more
+		done, refused = h.DrillData(ctx, job, listed)
+	}
 	if _, err := io.Copy(io.Discard, listed); err != nil { // what the host did not take
 		listed.giveUp()
 		damaged = unread(ctx, &out, err)

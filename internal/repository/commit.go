@@ -48,6 +48,11 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 	if err := r.store.settle(ctx, prefix); err != nil {
 		return err
 	}
+	if len(sharedOf(w.stored)) > 0 {
+		if err := r.store.settle(ctx, r.sharedPrefix()); err != nil {
+			return err
+		}
+	}
 	key := prefix + manifestName
 	err := writeAll(ctx, r.store, key, data)
 	if err == nil {
@@ -79,11 +84,16 @@ func (w *Writer) complete(ctx context.Context) error {
 	if hasManifest(r.backupPrefix(w.id), objects) {
 		return r.occupied(w.id, objects)
 	}
-	if problem := checkSizes(r.backupPrefix(w.id), w.stored, objects); problem != nil {
+	problem, err := r.missing(ctx, w.id, w.stored, objects)
+	if err != nil {
+		return err
+	}
+	if problem != nil {
 		return r.refuse(ErrDigest, problem.Text, "Something else changes the repository", problem.Remedy, nil)
 	}
-	if objects = ownObjects(r.backupPrefix(w.id), objects); len(objects) != len(w.stored) {
-		return r.refuse(ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, len(w.stored)),
+	own := len(w.stored) - len(sharedOf(w.stored))
+	if objects = ownObjects(r.backupPrefix(w.id), objects); len(objects) != own {
+		return r.refuse(ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, own),
 			"Something else writes there", "find out what it is; requeen apply uploads anew", nil)
 	}
 	return nil
@@ -112,7 +122,7 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	if len(faults) > 0 {
 		return nil, errors.Join(faults...)
 	}
-	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, FormatVersion
+	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, formatOf(w.stored)
 	m.TakenAt = m.TakenAt.UTC()
 	m.UploadedAt = w.repo.clock.now().UTC()
 	m.PlainStored, m.Recipients = w.repo.sealer.plaintext, w.repo.sealer.texts

@@ -222,10 +222,15 @@ func (w *Writer) manifestAsIs(b state.Backup, raw []byte) ([]byte, error) {
 }
 
 func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredObject, progress func(CopyProgress)) error {
-	if w.kept && w.repo.checkStored(ctx, w.id, o) == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.stored = append(w.stored, o)
+	there := w.kept && !o.Shared && w.repo.checkStored(ctx, w.id, o) == nil
+	if o.Shared {
+		var err error
+		if there, err = w.repo.hasShared(ctx, w.id, o); err != nil {
+			return err
+		}
+	}
+	if there {
+		w.include(o)
 		return nil
 	}
 	in, err := from.openStored(ctx, w.id, o)
@@ -233,7 +238,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 		return err
 	}
 	defer in.Close()
-	key := w.repo.key(w.id, o.Name)
+	key := w.repo.objectKey(w.id, o)
 	out, err := w.repo.store.create(ctx, key)
 	if err != nil {
 		return err
@@ -248,18 +253,24 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 		out.cancel()
 		return err
 	}
-	if err := out.commit(); err != nil {
-		_ = w.drop(ctx, key)
+	if err = out.commit(); err == nil {
+		err = w.repo.checkStored(ctx, w.id, o)
+	}
+	if err != nil {
+		if !o.Shared { // other backups may name it
+			_ = w.drop(ctx, key)
+		}
 		return err
 	}
-	if err := w.repo.checkStored(ctx, w.id, o); err != nil {
-		_ = w.drop(ctx, key)
-		return err
-	}
+	w.include(o)
+	return nil
+}
+
+// include makes an object that is there a part of the backup.
+func (w *Writer) include(o state.StoredObject) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.stored = append(w.stored, o)
-	return nil
 }
 
 // copyAnew opens every object and stores it as this repository's own are.
@@ -273,7 +284,13 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 	}
 	b.Data = slices.Clone(b.Data)
 	for _, o := range b.Stored {
-		stored, err := w.putAnew(ctx, from, o, progress)
+		if at := slices.IndexFunc(b.Data, func(d state.BackupData) bool { return d.Object == o.Name }); o.Shared && at >= 0 {
+			if err := w.copyImage(ctx, from, o, &b.Data[at], progress); err != nil {
+				return err
+			}
+			continue
+		}
+		stored, err := w.putAnew(ctx, from, o, plainName(o.Name), progress)
 		if err != nil {
 			return err
 		}
@@ -287,11 +304,23 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 	return w.Commit(ctx, b)
 }
 
-func (w *Writer) putAnew(ctx context.Context, from *Repository, o state.StoredObject, progress func(CopyProgress)) (state.StoredObject, error) {
+// copyImage encrypts an image anew unless this repository has it, and notes in d where it is.
+func (w *Writer) copyImage(ctx context.Context, from *Repository, o state.StoredObject, d *state.BackupData, progress func(CopyProgress)) error {
+	stored, found, err := w.repo.FindImage(ctx, d)
+	if found {
+		w.include(stored)
+	} else if err == nil {
+		stored, err = w.putAnew(ctx, from, o, sharedName(w.id, d.Name), progress)
+		d.Object = stored.Name
+	}
+	return err
+}
+
+func (w *Writer) putAnew(ctx context.Context, from *Repository, o state.StoredObject, name string, progress func(CopyProgress)) (state.StoredObject, error) {
 	in, err := from.OpenObject(ctx, w.id, o.Name)
 	if err != nil {
 		return state.StoredObject{}, err
 	}
 	defer in.Close()
-	return w.Put(ctx, plainName(o.Name), in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
+	return w.add(ctx, name, o.Shared, in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
 }

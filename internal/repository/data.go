@@ -50,10 +50,17 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 	if err := w.removeOthers(ctx, there); err != nil {
 		return nil, err
 	}
-	if problem := checkSizes(r.backupPrefix(id), ahead, there); problem != nil {
+	problem, err := r.missing(ctx, id, ahead, there)
+	if err != nil {
+		return nil, failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
+	}
+	if problem != nil {
 		return nil, r.refuse(ErrDigest, problem.Text, "What was read of the applications is not there any more", problem.Remedy, nil)
 	}
 	for _, o := range ahead {
+		if o.Shared { // PutImage or FindImage has read it back
+			continue
+		}
 		if err := r.checkStored(ctx, id, o); err != nil {
 			return nil, failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
 		}
@@ -88,7 +95,7 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []object, 
 func (w *Writer) removeOthers(ctx context.Context, there []object) error {
 	r := w.repo
 	for _, o := range ownObjects(r.backupPrefix(w.id), there) {
-		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.key(w.id, a.Name) == o.key }) {
+		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.key }) {
 			continue
 		}
 		if err := r.store.remove(ctx, o.key); err != nil {

@@ -4,6 +4,7 @@
 //
 //	.requeen, which says that it is a repository
 //	<cluster>/<backup>/swarm.tar.zst.age, config.tar.zst.age, …  then, last:  manifest.json
+//	<cluster>/images/image-….tar.zst.age, each named by one manifest or by several
 //	<cluster>/lock/000012.json, 000012.heartbeat, 000011.released
 //
 // Nothing else is ever in a repository. Without requeen a backup opens with

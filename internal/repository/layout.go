@@ -10,11 +10,14 @@ import (
 const (
 	manifestName = "manifest.json"
 	lockDir      = "lock"
+	sharedDir    = "images"
 	plainSuffix  = ".zst"
 	cipherSuffix = ".zst.age"
-	// FormatVersion is the version of manifests that this program writes, and
-	// the highest that it reads.
+	// FormatVersion is the version of manifests that name no shared object.
 	FormatVersion = 1
+	// sharedFormat is the version of those that do, and the highest that this program reads. An
+	// earlier release would miss their objects, and remove such a backup as a damaged one.
+	sharedFormat = 2
 )
 
 // names are what a cluster's label and an object's name may be: a part of a

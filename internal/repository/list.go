@@ -33,21 +33,29 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 			return nil, err
 		}
 	}
-	places := map[string][]object{}
-	for _, o := range objects {
-		id, _, _ := strings.Cut(strings.TrimPrefix(o.key, r.clusterPrefix()), "/")
-		if _, err := ParseID(id); err == nil {
-			places[id] = append(places[id], o)
-		}
-	}
+	places, shared := r.byPlace(objects)
 	call, cancel := inTime(ctx)
 	defer cancel()
-	list := r.readEach(call, places)
+	list := r.readEach(call, places, shared)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
 	sortNewestFirst(list)
 	return list, nil
+}
+
+// byPlace divides the cluster's objects into those under each backup's ID, and the shared ones.
+func (r *Repository) byPlace(objects []object) (places map[string][]object, shared []object) {
+	places = map[string][]object{}
+	for _, o := range objects {
+		id, _, _ := strings.Cut(strings.TrimPrefix(o.key, r.clusterPrefix()), "/")
+		if id == sharedDir {
+			shared = append(shared, o)
+		} else if isBackup(id) {
+			places[id] = append(places[id], o)
+		}
+	}
+	return places, shared
 }
 
 // manifestsAtOnce is how many manifests are read side by side: each takes a server's
@@ -67,7 +75,7 @@ func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // readEach reads the manifests of the places that have one, the newest first.
-func (r *Repository) readEach(ctx context.Context, places map[string][]object) (list []state.Backup) {
+func (r *Repository) readEach(ctx context.Context, places map[string][]object, shared []object) (list []state.Backup) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	turn := make(chan struct{}, manifestsAtOnce)
@@ -81,7 +89,7 @@ func (r *Repository) readEach(ctx context.Context, places map[string][]object) (
 			defer func() { <-turn }()
 			b, err := state.Backup{}, context.Cause(ctx)
 			if err == nil {
-				b, err = r.read(ctx, id, there)
+				b, err = r.read(ctx, id, there, func() ([]object, error) { return shared, nil })
 			}
 			if err != nil && ctx.Err() != nil {
 				err = context.Cause(ctx)
@@ -142,7 +150,7 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 	if !hasManifest(r.backupPrefix(id), there) {
 		return state.Backup{}, missing()
 	}
-	b, err := r.read(ctx, id, there)
+	b, err := r.read(ctx, id, there, func() ([]object, error) { return r.store.list(ctx, r.sharedPrefix()) })
 	if errors.Is(err, fs.ErrNotExist) { // somebody has removed it since the listing
 		return state.Backup{}, missing()
 	}
@@ -162,8 +170,9 @@ type unread struct{ error }
 
 func (u *unread) Unwrap() error { return u.error }
 
-// read decodes a manifest and compares it with what is there.
-func (r *Repository) read(ctx context.Context, id string, there []object) (state.Backup, error) {
+// read decodes a manifest and compares it with what is there. listShared is called only where the
+// manifest names a shared object.
+func (r *Repository) read(ctx context.Context, id string, there []object, listShared func() ([]object, error)) (state.Backup, error) {
 	data, err := readAll(ctx, r.store, r.key(id, manifestName), manifestLimit)
 	if err != nil && !errors.Is(err, errTooLong) && !errors.Is(err, fs.ErrNotExist) {
 		err = &unread{err}
@@ -178,7 +187,13 @@ func (r *Repository) read(ctx context.Context, id string, there []object) (state
 	if err := checkManifest(b, id, r.cluster); err != nil {
 		return state.Backup{}, err
 	}
-	b.Problem, b.KeptUntil = checkSizes(r.backupPrefix(id), b.Stored, there), manifestKept(r.backupPrefix(id), there)
+	var shared []object
+	if len(sharedOf(b.Stored)) > 0 {
+		if shared, err = listShared(); err != nil {
+			return state.Backup{}, &unread{err}
+		}
+	}
+	b.Problem, b.KeptUntil = r.checkSizes(id, b.Stored, slices.Concat(there, shared)), manifestKept(r.backupPrefix(id), there)
 	b.RemovalRefusedAt = removalRefused(r.backupPrefix(id), there)
 	r.addChecks(ctx, &b, id, there)
 	if b.Checked != nil && b.Checked.Drill != nil {
@@ -195,8 +210,8 @@ func (r *Repository) read(ctx context.Context, id string, there []object) (state
 // lead elsewhere, another backup's manifest, a newer format.
 func checkManifest(b state.Backup, id, cluster string) error {
 	switch {
-	case b.FormatVersion > FormatVersion:
-		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, FormatVersion)
+	case b.FormatVersion > sharedFormat:
+		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, sharedFormat)
 	case b.FormatVersion < 1:
 		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
@@ -205,6 +220,8 @@ func checkManifest(b state.Backup, id, cluster string) error {
 		return fmt.Errorf("it is a backup of cluster %q", b.Cluster)
 	case b.TakenAt.IsZero():
 		return fmt.Errorf("it does not say when it was taken")
+	case b.FormatVersion < formatOf(b.Stored):
+		return fmt.Errorf("it names a shared object, which format %d does not have", b.FormatVersion)
 	case len(b.Stored) == 0:
 		return fmt.Errorf("it names no object")
 	}
@@ -223,14 +240,14 @@ func checkManifest(b state.Backup, id, cluster string) error {
 }
 
 // checkSizes tells what of a manifest's objects is missing or of another size.
-func checkSizes(prefix string, want []state.StoredObject, there []object) *state.Problem {
+func (r *Repository) checkSizes(id string, want []state.StoredObject, there []object) *state.Problem {
 	sizes := map[string]int64{}
 	for _, o := range there {
-		sizes[strings.TrimPrefix(o.key, prefix)] = o.size
+		sizes[o.key] = o.size
 	}
 	var faults []string
 	for _, o := range want {
-		switch size, ok := sizes[o.Name]; {
+		switch size, ok := sizes[r.objectKey(id, o)]; {
 		case !ok:
 			faults = append(faults, o.Name+" is missing")
 		case size != o.Size:

@@ -76,7 +76,7 @@ func find(b state.Backup, name string) (state.StoredObject, bool) {
 }
 
 func (r *Repository) openStored(ctx context.Context, id string, o state.StoredObject) (io.ReadCloser, error) {
-	in, err := r.store.open(ctx, r.key(id, o.Name))
+	in, err := r.store.open(ctx, r.objectKey(id, o))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, r.refuse(ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)
 	}

@@ -8,7 +8,7 @@ import (
 // Remove removes a backup. Its manifest goes first, and durably: what a cut leaves is
 // then no backup and can't be taken for one, and goes by calling Remove again, or by
 // Sweep. A backup that is not there is no error. One that a retention policy keeps is a
-// *RetainedError, and stays whole.
+// *RetainedError, and stays whole. Its shared objects go last, unless another manifest names them.
 func (r *Repository) Remove(ctx context.Context, id string) error {
 	return r.removeWith(ctx, id, r.store.remove)
 }
@@ -43,14 +43,18 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o LockOpt
 // removeWith removes a backup, and its manifest once more where somebody has noted meanwhile what a check of it has
 // proved: it would be listed as damaged for ever.
 func (r *Repository) removeWith(ctx context.Context, id string, remove remover) error {
+	b, _ := r.Get(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
 	err := r.removeAll(ctx, id, remove)
 	if err != nil && !errors.Is(err, ErrExists) {
 		return err
 	}
 	if there, unlisted := r.store.list(ctx, r.backupPrefix(id)); unlisted == nil && hasManifest(r.backupPrefix(id), there) {
-		return r.removeAll(ctx, id, remove)
+		err = r.removeAll(ctx, id, remove)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return r.release(ctx, b.Stored, remove)
 }
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {

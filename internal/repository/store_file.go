@@ -220,7 +220,7 @@ func (s *fileStore) walk(ctx context.Context, dir string, found *[]object) error
 func foreign(dir string) bool {
 	_, name, _ := strings.Cut(dir, "/")
 	_, err := ParseID(name)
-	return err != nil && name != lockDir
+	return err != nil && name != lockDir && name != sharedDir
 }
 
 func (s *fileStore) names(_ context.Context, prefix string) ([]string, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"time"
 )
@@ -62,7 +63,7 @@ func (r *Repository) notRemoved(id string, err error) error {
 }
 
 // Sweep removes the leftovers of uploads that were cut: places without a
-// manifest, and unfinished files beside one. What keep claims, or what changed
+// manifest, unfinished files beside one, and shared objects that no manifest names. What keep claims, or what changed
 // within olderThan before now, stays: it may be an upload under way. What the storage
 // keeps stays too, and keeps nobody from storing a backup. It gives
 // the keys that it removed, also with an error.
@@ -96,7 +97,16 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 			return removed, err
 		}
 	}
-	gone, err := r.sweepParts(ctx, keep, now.Add(-max(olderThan, longUpload)))
+	abandoned := slices.DeleteFunc(places[sharedDir], func(o object) bool {
+		id := uploadedFor(o.key)
+		underWay := keep != nil && keep(id) || !newest[id].Before(limit)
+		return underWay || !o.modified.Before(limit)
+	})
+	gone, err := r.removeUnnamed(ctx, abandoned, r.store.remove)
+	if removed = append(removed, gone...); err != nil {
+		return removed, err
+	}
+	gone, err = r.sweepParts(ctx, keep, now.Add(-max(olderThan, longUpload)))
 	return append(removed, gone...), err
 }
 
@@ -115,6 +125,9 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 	}
 	ended, err := s.sweepParts(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
 		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterPrefix()), "/")
+		if id == sharedDir {
+			id = uploadedFor(key)
+		}
 		_, err := ParseID(id)
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
 	})

@@ -76,10 +76,15 @@ func (r *Repository) occupied(id string, objects []object) error {
 // may be nil, is told how many bytes of src were taken so far. When Put fails
 // nothing of the object is left, and it may be called again.
 func (w *Writer) Put(ctx context.Context, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+	return w.add(ctx, name, false, src, progress)
+}
+
+// add is Put of an object that is shared, or is not.
+func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	if err := w.reserve(name); err != nil {
 		return state.StoredObject{}, err
 	}
-	object, err := w.put(ctx, name, src, progress)
+	object, err := w.put(ctx, name, shared, src, progress)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.busy, name)
@@ -108,10 +113,10 @@ func (w *Writer) reserve(name string) error {
 	return nil
 }
 
-func (w *Writer) put(ctx context.Context, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	r := w.repo
-	stored := state.StoredObject{Name: storedName(name, r.sealer.plaintext)}
-	key := r.key(w.id, stored.Name)
+	stored := state.StoredObject{Name: storedName(name, r.sealer.plaintext), Shared: shared}
+	key := r.objectKey(w.id, stored)
 	out, err := r.store.create(ctx, key)
 	if err != nil {
 		return stored, err
@@ -217,8 +222,9 @@ func (w *Writer) Abort(ctx context.Context) error {
 	if err := w.repo.RemoveIncomplete(ctx, w.id); err != nil {
 		return err
 	}
+	stored := w.stored
 	w.stored = nil
-	return nil
+	return w.repo.release(ctx, stored, w.repo.store.remove)
 }
 
 // summing hashes and counts what passes to a writer.
@@ -259,7 +265,7 @@ func (c *counting) Read(p []byte) (int, error) {
 
 // checkStored reads an object's stored bytes and compares them.
 func (r *Repository) checkStored(ctx context.Context, id string, want state.StoredObject) error {
-	in, err := r.store.open(ctx, r.key(id, want.Name))
+	in, err := r.store.open(ctx, r.objectKey(id, want))
 	if err != nil {
 		return err
 	}

@@ -197,11 +197,14 @@ type Signature struct {
 	Ed25519 string `json:"ed25519"` // base64
 }
 
-// StoredObject is an object beside the manifest.
+// StoredObject is an object that a manifest names.
 type StoredObject struct {
 	Name   string `json:"name"` // "swarm.tar.zst.age"
 	Size   int64  `json:"size"`
 	SHA256 string `json:"object_sha256"` // hex, of the stored bytes
+	// Shared reports that it lies in the cluster's images directory, not beside the manifest. Other
+	// backups may name it too.
+	Shared bool `json:"shared,omitempty"`
 }
 
 // RaftReport is what internal/raftdir read in a copy of a swarm directory.

@@ -1,0 +1,168 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard is
+// checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
+// outlast it, and which adds only an image without a name.
+func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (out ports.ImageLoaded, err error) {
+	repo, err := w.repository(ctx, l.Repository)
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = repo.Close() }()
+	held, _, err := heldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
+	if err != nil {
+		return out, err
+	}
+	if held.Image == nil {
+		return out, damaged(l.Backup, "it does not say which image "+held.ID()+" is")
+	}
+	t := newImageTag(l, *held.Image)
+	guard := host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID}
+	err = w.guardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
+		out, err = t.present(ctx, c)
+		return err
+	})
+	if err != nil || out.Present {
+		return out, err
+	}
+	id, err := w.streamImage(ctx, repo, l, held, progress)
+	if err != nil {
+		return out, err
+	}
+	err = w.guardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
+		out.Aside, err = t.give(ctx, c, id)
+		return err
+	})
+	return out, err
+}
+
+// streamImage loads the archive and returns the image's ID, once the digest of all stored bytes has held.
+func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, progress func(ports.StoreProgress)) (id string, err error) {
+	var moved atomic.Int64
+	err = w.movesImage(ctx, l.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+		object, err := repo.OpenObject(ctx, l.Backup, held.Object)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = object.Close() }()
+		archive := &countingReader{r: object, report: func(n int64) {
+			moved.Store(n)
+			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes})
+		}}
+		id, err = loadWhole(archive, func(r io.Reader) (string, error) { return c.LoadImage(ctx, r) })
+		return err
+	})
+	return id, err
+}
+
+// loadWhole passes an archive to load, and reads what that leaves: an engine may answer before the end, where
+// the digest is compared. An error of the archive comes before what the engine makes of it.
+func loadWhole(archive io.Reader, load func(io.Reader) (string, error)) (string, error) {
+	body, sending := io.Pipe()
+	sent := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(sending, archive)
+		_ = sending.CloseWithError(err)
+		sent <- err
+	}()
+	id, refused := load(body)
+	_ = body.Close()
+	err := <-sent
+	if err == io.ErrClosedPipe {
+		if err = refused; err == nil {
+			_, err = io.Copy(io.Discard, archive)
+		}
+	}
+	return id, cmp.Or(err, refused)
+}
+
+// imageEngine is what of an engine tags images.
+type imageEngine interface {
+	Image(ctx context.Context, reference string) (engine.Image, error)
+	TagImage(ctx context.Context, id, tag string) error
+}
+
+// imageTag is the tag that a backup's image is to have on an engine.
+type imageTag struct {
+	image   state.BackupImage
+	tag     string
+	aside   string // for the image that has the tag now
+	replace bool
+}
+
+// longestTag is how many characters an engine accepts behind a repository's name.
+const longestTag = 128
+
+func newImageTag(l ports.ImageLoad, image state.BackupImage) imageTag {
+	t := imageTag{image: image, tag: state.LocalTag(image.Reference), replace: l.Replace}
+	suffix := "-before-" + l.RestoreID
+	room := len(state.ImageRepository(t.tag)) + len(":") + longestTag - len(suffix)
+	t.aside = t.tag[:min(len(t.tag), room)] + suffix
+	return t
+}
+
+// present reports whether nothing has to be loaded. An image that a pinned reference resolves to gets the
+// tag too: its service may be changed to that tag for the sake of other nodes.
+func (t imageTag) present(ctx context.Context, c imageEngine) (out ports.ImageLoaded, err error) {
+	if state.IsPinned(t.image.Reference) {
+		pinned, err := c.Image(ctx, t.image.Reference)
+		if err != nil {
+			return out, err
+		}
+		if pinned.ID != "" {
+			out.Aside, err = t.give(ctx, c, pinned.ID)
+			out.Present = err == nil
+			return out, err
+		}
+	}
+	tagged, err := c.Image(ctx, t.tag)
+	if err != nil || tagged.ID == "" || t.replace && tagged.ID != t.image.ID {
+		return out, err
+	}
+	out.Aside, err = t.setAside(ctx, c)
+	out.Present = err == nil
+	return out, err
+}
+
+// give tags the image id. Another image that has the tag keeps it, unless it is to be replaced.
+func (t imageTag) give(ctx context.Context, c imageEngine, id string) (aside string, err error) {
+	tagged, err := c.Image(ctx, t.tag)
+	switch {
+	case err != nil:
+	case tagged.ID == "":
+		err = c.TagImage(ctx, id, t.tag)
+	case tagged.ID != id && t.replace:
+		if err = c.TagImage(ctx, tagged.ID, t.aside); err == nil {
+			err = c.TagImage(ctx, id, t.tag)
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	return t.setAside(ctx, c)
+}
+
+// setAside returns the tag of the image that this restore has replaced, also in an earlier try, or "".
+func (t imageTag) setAside(ctx context.Context, c imageEngine) (string, error) {
+	if !t.replace {
+		return "", nil
+	}
+	former, err := c.Image(ctx, t.aside)
+	if err != nil || former.ID == "" {
+		return "", err
+	}
+	return t.aside, nil
+}

@@ -1,0 +1,99 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"path"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/client"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Image is an image that an engine has.
+type Image struct {
+	ID       string // "" where the engine does not have it
+	Platform string // such as linux/amd64
+}
+
+// Image inspects the image that a reference or an ID resolves to on this engine.
+func (c *Client) Image(ctx context.Context, reference string) (Image, error) {
+	return call(ctx, c, "inspect image", func(ctx context.Context) (Image, error) {
+		found, err := c.api.ImageInspect(ctx, reference)
+		if errdefs.IsNotFound(err) {
+			return Image{}, nil
+		}
+		return Image{ID: found.ID, Platform: path.Join(found.Os, found.Architecture, found.Variant)}, err
+	})
+}
+
+// ImageStore returns state.StoreClassic or state.StoreContainerd.
+func (c *Client) ImageStore(ctx context.Context) (string, error) {
+	info, err := c.Info(ctx)
+	if info.ContainerdImages {
+		return state.StoreContainerd, err
+	}
+	return state.StoreClassic, err
+}
+
+// SaveImage returns the archive that docker save writes of an image's ID. It holds no tag, so loading it
+// moves none. It can be read for as long as ctx lasts.
+func (c *Client) SaveImage(ctx context.Context, id string) (io.ReadCloser, error) {
+	return call(ctx, c, "save image", func(ctx context.Context) (io.ReadCloser, error) {
+		return c.api.ImageSave(ctx, []string{id})
+	})
+}
+
+// LoadImage loads an archive of SaveImage and returns the image's ID on this engine. That is another
+// one where the archive comes from the other kind of image store.
+func (c *Client) LoadImage(ctx context.Context, archive io.Reader) (string, error) {
+	return call(ctx, c, "load image", func(ctx context.Context) (string, error) {
+		answer, err := c.api.ImageLoad(ctx, archive, client.ImageLoadWithQuiet(true))
+		if err != nil {
+			return "", err
+		}
+		defer func() { _ = answer.Body.Close() }()
+		return loadedImage(answer.Body)
+	})
+}
+
+// loadedImage reads the messages of a load. The engine answers with status 200 before it knows the
+// outcome, and the containerd store reports a failure to unpack as ordinary output.
+func loadedImage(messages io.Reader) (id string, err error) {
+	for in := json.NewDecoder(messages); ; {
+		var m struct {
+			Stream      string
+			Error       string
+			ErrorDetail struct{ Message string }
+		}
+		switch err := in.Decode(&m); {
+		case err == io.EOF && id == "":
+			return "", errors.New("the engine reported no image as loaded")
+		case err == io.EOF:
+			return id, nil
+		case err != nil:
+			return "", err
+		case m.ErrorDetail.Message != "":
+			return "", errors.New(m.ErrorDetail.Message)
+		case m.Error != "":
+			return "", errors.New(m.Error)
+		case strings.HasPrefix(m.Stream, "Error"):
+			return "", errors.New(m.Stream)
+		}
+		if loaded, ok := strings.CutPrefix(m.Stream, "Loaded image ID: "); ok && id == "" {
+			id = strings.TrimSpace(loaded)
+		}
+	}
+}
+
+// TagImage gives an image a tag, which another image loses.
+func (c *Client) TagImage(ctx context.Context, id, tag string) error {
+	_, err := call(ctx, c, "tag image", func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, c.api.ImageTag(ctx, id, tag)
+	})
+	return err
+}

@@ -1,0 +1,238 @@
+package repository
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"io"
+	"io/fs"
+	"iter"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// An image is a shared object: it lies in <cluster>/images/, and every backup that has it unchanged names
+// it with the same size and digest. A name is used for one upload only, so it stands for the same bytes in
+// every repository. The manifests are the only record of who needs an object. A run that has lost one
+// before its commit is refused there, and reads the image again.
+
+func (r *Repository) sharedPrefix() string { return r.cluster + "/" + sharedDir + "/" }
+
+// objectKey returns where an object of a backup lies.
+func (r *Repository) objectKey(id string, o state.StoredObject) string {
+	if o.Shared {
+		return r.sharedPrefix() + o.Name
+	}
+	return r.key(id, o.Name)
+}
+
+// sharedName returns a new name for an image that is uploaded for the backup id.
+func sharedName(id, source string) string {
+	var mark [4]byte
+	_, _ = rand.Read(mark[:]) // which never fails
+	return strings.TrimSuffix(state.DataArchive(state.DataImage, source), ".tar") + "." + id + "." + hex.EncodeToString(mark[:]) + ".tar"
+}
+
+var sharedKey = regexp.MustCompile(`^[^/]+/` + sharedDir + `/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
+
+// uploadedFor returns the ID of the backup for which a shared object, or an unfinished one, was uploaded.
+// It returns "" for a file that is not requeen's.
+func uploadedFor(key string) string {
+	if found := sharedKey.FindStringSubmatch(key); found != nil && isBackup(found[1]) {
+		return found[1]
+	}
+	return ""
+}
+
+func sharedOf(stored []state.StoredObject) []state.StoredObject {
+	return slices.DeleteFunc(slices.Clone(stored), func(o state.StoredObject) bool { return !o.Shared })
+}
+
+// formatOf returns the lowest version of a manifest that can name these objects.
+func formatOf(stored []state.StoredObject) int {
+	if len(sharedOf(stored)) > 0 {
+		return sharedFormat
+	}
+	return FormatVersion
+}
+
+// missing is checkSizes for a caller that has listed only what lies under the ID.
+func (r *Repository) missing(ctx context.Context, id string, want []state.StoredObject, there []object) (*state.Problem, error) {
+	if len(sharedOf(want)) > 0 {
+		shared, err := r.store.list(ctx, r.sharedPrefix())
+		if err != nil {
+			return nil, err
+		}
+		there = slices.Concat(there, shared)
+	}
+	return r.checkSizes(id, want, there), nil
+}
+
+// backups returns what List does, in the order of the IDs with the newest first. It reads manifests only
+// as far as the caller goes.
+func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error) {
+	objects, err := r.store.list(ctx, r.clusterPrefix())
+	if err != nil {
+		return nil, failed(r.url, "it can't be listed", "Which images it holds is unknown", "fix what the message names, then run it again", err)
+	}
+	places, shared := r.byPlace(objects)
+	ids := slices.Sorted(maps.Keys(places))
+	slices.Reverse(ids)
+	return func(yield func(state.Backup) bool) {
+		for some := range slices.Chunk(ids, manifestsAtOnce) {
+			part := map[string][]object{}
+			for _, id := range some {
+				part[id] = places[id]
+			}
+			list := r.readEach(ctx, part, shared)
+			slices.SortFunc(list, func(a, b state.Backup) int { return strings.Compare(b.ID, a.ID) })
+			for _, b := range list {
+				if !yield(b) {
+					return
+				}
+			}
+		}
+	}, nil
+}
+
+// PutImage is PutAhead of an image's archive, which it stores as a shared object and reads back at once.
+// source is the image's name in the backup.
+func (r *Repository) PutImage(ctx context.Context, id, source string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+	return unlessHung(ctx, func() (state.StoredObject, error) {
+		w, _, err := r.writer(ctx, id)
+		if err != nil {
+			return state.StoredObject{}, err
+		}
+		return w.add(ctx, sharedName(id, source), true, src, progress)
+	}, nil)
+}
+
+// FindImage looks for the image d in the good backups of this repository, and fills in what they record of its
+// archive. The object is read to its end first: damage must not pass from one backup to all later ones.
+func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
+	all, err := r.backups(ctx)
+	if err != nil {
+		return state.StoredObject{}, false, err
+	}
+	tried := map[state.StoredObject]bool{}
+	for b := range all {
+		held := b.Source(d.ID())
+		if held == nil || !sameImage(d.Image, held.Image) {
+			continue
+		}
+		o, ok := find(b, held.Object)
+		if !ok || !o.Shared || tried[o] {
+			continue
+		}
+		if b.StoredDamaged() || underRetention(b) {
+			tried[o] = true
+			continue
+		}
+		if b.Problem != nil || !r.takesAsIs(b) {
+			continue
+		}
+		tried[o] = true
+		if _, err := unlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
+			image := *held.Image
+			image.Reference = d.Image.Reference
+			d.Image, d.Object, d.Files, d.Bytes = &image, o.Name, held.Files, held.Bytes
+			return o, true, nil
+		}
+	}
+	return state.StoredObject{}, false, ctx.Err()
+}
+
+// sameImage reports whether held is the image that is wanted, whose platform may be unknown. In the containerd
+// store one ID stands for all platforms.
+func sameImage(want, held *state.BackupImage) bool {
+	if want == nil || held == nil || want.ID == "" {
+		return false
+	}
+	return want.ID == held.ID && (want.Platform == "" || want.Platform == held.Platform)
+}
+
+// underRetention reports whether a retention policy is known to protect a backup. It protects each object from
+// its upload on, so a new backup would lose an older object before its own time is over.
+func underRetention(b state.Backup) bool {
+	return !b.KeptUntil.IsZero() || !b.RemovalRefusedAt.IsZero()
+}
+
+// hasShared reports whether a shared object of another repository lies here, whole. A damaged one may be
+// written over, unless a manifest here means other bytes by its name.
+func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObject) (bool, error) {
+	switch err := r.checkStored(ctx, id, o); {
+	case errors.Is(err, fs.ErrNotExist):
+		return false, nil
+	case !errors.Is(err, ErrDigest):
+		return err == nil, err
+	}
+	all, err := r.backups(ctx)
+	if err != nil {
+		return false, err
+	}
+	for b := range all {
+		if other, ok := find(b, o.Name); ok && other.Shared && other != o {
+			return false, r.refuse(ErrExists, "backup "+b.ID+" has another image under the name "+o.Name, "Nothing is written over", "find out what changed the repository", nil)
+		}
+	}
+	return false, ctx.Err()
+}
+
+// release removes the shared objects of a backup that is gone, unless another backup needs them.
+func (r *Repository) release(ctx context.Context, stored []state.StoredObject, remove remover) error {
+	var objects []object
+	for _, o := range sharedOf(stored) {
+		objects = append(objects, object{key: r.sharedPrefix() + o.Name})
+	}
+	_, err := r.removeUnnamed(ctx, objects, remove)
+	return err
+}
+
+// removeUnnamed removes those of the shared objects that no manifest names, and returns their keys. What the
+// storage keeps stays for a later Sweep.
+func (r *Repository) removeUnnamed(ctx context.Context, objects []object, remove remover) (removed []string, err error) {
+	keys, err := r.unnamed(ctx, objects)
+	if err != nil {
+		return nil, err
+	}
+	for _, key := range keys {
+		if err := remove(ctx, key); err == nil {
+			removed = append(removed, key)
+		} else if !declined(err) {
+			return removed, failed(r.url, "an image that no backup needs can't be removed", "It takes room", "fix what the message names; requeen apply removes it later", err)
+		}
+	}
+	return removed, nil
+}
+
+// unnamed returns the keys of those shared objects that no manifest names. It returns none while a manifest
+// can't be read, which may name any.
+func (r *Repository) unnamed(ctx context.Context, objects []object) ([]string, error) {
+	left := map[string]bool{}
+	for _, o := range objects {
+		if uploadedFor(o.key) != "" {
+			left[o.key] = true
+		}
+	}
+	if len(left) == 0 {
+		return nil, nil
+	}
+	all, err := r.backups(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for b := range all {
+		for _, o := range b.Stored {
+			delete(left, r.objectKey(b.ID, o))
+		}
+		if unreadable := len(b.Stored) == 0; unreadable || len(left) == 0 {
+			return nil, ctx.Err()
+		}
+	}
+	return slices.Sorted(maps.Keys(left)), nil
+}
