@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -51,6 +53,11 @@ func storeCopy(ctx context.Context, t *task) error {
 	if len(backup.Suspect) > 0 {
 		row, _ := diag.Lookup(diag.SuspectBackup)
 		t.note(t.step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), row.Remedy)
+	}
+	for _, d := range backup.Data {
+		if d.ShrunkFrom > 0 {
+			t.note(t.step, "%s has shrunk from %s to %s, so this copy is suspect (%s), and the last good one stays", d.ID(), words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes), diag.DataShrunk)
+		}
 	}
 	if backup.Checked != nil && backup.Checked.Drill != nil {
 		t.noteDrill(backup.ID, *backup.Checked.Drill)
@@ -177,7 +184,7 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 	req := StoreRequest{Run: t.run(), Status: st, MinIndex: t.sequence.Facts.MinIndex, SeenAt: t.sequence.Facts.SeenAt,
 		EngineVersion: t.sequence.Facts.EngineVersion, Address: t.sequence.Facts.Address, ToolVersion: t.req.ToolVersion,
 		DataRoots: dataRoots(t.seen), Data: t.DataOf(t.sequence), Emptied: slices.Contains(t.req.Approval.Codes, diag.SuspectBackup), Drill: t.step.Drill,
-		DrillCommands: t.drillCommands()}
+		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen)}
 	h := t.seen.Host(t.step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
 		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)
@@ -189,6 +196,24 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		}
 	}
 	return req
+}
+
+// backupNodes returns the declared nodes with their entries in the swarm. A host that can't be reached
+// is known by its address, if one entry has that.
+func backupNodes(seen *state.State) (list []state.BackupNode) {
+	if seen.Swarm == nil {
+		return nil
+	}
+	for _, h := range seen.Hosts {
+		entries := slices.DeleteFunc(slices.Clone(seen.Swarm.Nodes), func(n state.SwarmNode) bool {
+			isAtAddress := h.Looked != state.Present && cluster.SameAddress(h.Address, &n)
+			return !h.IsNode(n.ID) && !isAtAddress
+		})
+		if len(entries) == 1 {
+			list = append(list, state.BackupNode{Name: h.Name, NodeID: entries[0].ID, Hostname: entries[0].Hostname})
+		}
+	}
+	return list
 }
 
 // dataRoots are where the managers' engines say that their data is: what a later look

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -261,6 +262,24 @@ func sayLeftOut(l LeftOut) string {
 	return fmt.Sprintf("%s of %s (%s); %s", l.Source, l.Node, strings.TrimSuffix(l.Reason, "."), last)
 }
 
+// failedSources is the error of a run whose backups lack a source that an applications block has found.
+func (r *runner) failedSources() error {
+	var texts []string
+	for _, b := range r.result.Backups {
+		for _, l := range r.result.LeftOut[b.ID] {
+			if d := b.Source(l.Source); d != nil && d.Found {
+				texts = append(texts, fmt.Sprintf("Backup %s was made without %s.", b.ID, sayLeftOut(l)))
+			}
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	row, _ := diag.Lookup(diag.SourcesFailed)
+	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: strings.Join(texts, " ") + " " + row.Meaning, Remedy: row.Remedy}
+	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
+}
+
 // doneText is what a run that came to its end says: also what its backups lack.
 func (r *runner) doneText() string {
 	text := "all steps are done"
@@ -307,7 +326,7 @@ func (r *runner) complaints(ctx context.Context) error {
 		}
 	}
 	if len(texts) == 0 {
-		return r.notBack()
+		return cmp.Or(r.notBack(), r.failedSources())
 	}
 	for _, name := range r.Behind() {
 		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")

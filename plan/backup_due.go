@@ -78,6 +78,10 @@ func (p *planner) lateSource(n *cluster.Need, s cluster.Source) Unmet {
 	}
 	if o := p.cluster.DataObstacle(s.Cfg); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
+		if s.Cfg.Found {
+			u.Remedy = lateFoundRemedy(s)
+			return u
+		}
 		u.Remedy = "Fix that. The next plan then backs it up."
 		if s.Newest != nil {
 			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, then restore it there: requeen plan -restore=latest -only=%s", s.Cfg.Node, s.Cfg.ID(), s.Cfg.ID())

@@ -96,7 +96,10 @@ func dataCommand(d schema.Data, c *schema.Command) DataCommand {
 
 func (p *planner) dataSource(d schema.Data) DataSource {
 	s := DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Quiesce: slices.Clone(d.Quiesce),
-		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive}
+		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive, Exclude: slices.Clone(d.Exclude)}
+	if found, is := p.cluster.Found(d); is {
+		describeFound(&s, found)
+	}
 	switch {
 	case len(d.Quiesce) > 0:
 		s.Consistency = state.DataQuiesced
@@ -209,8 +212,16 @@ func (g dataGroup) readTime() time.Duration {
 
 func sourceNames(list []DataSource) string {
 	var names []string
+	var found []DataSource
 	for _, s := range list {
-		names = append(names, fmt.Sprintf("%s %q on %s", s.Kind, s.Name, s.Node))
+		if s.Found {
+			found = append(found, s)
+		} else {
+			names = append(names, fmt.Sprintf("%s %q on %s", s.Kind, s.Name, s.Node))
+		}
+	}
+	if len(found) > 0 {
+		names = append(names, "what the applications use ("+foundWords(found)+")")
 	}
 	return words.List(names)
 }
@@ -313,12 +324,21 @@ func (p *planner) quiesceHazards(s Step) {
 }
 
 func (p *planner) archiveHazards(s Step) {
+	var live []string
 	for _, d := range s.Data.Sources {
 		switch {
 		case d.LeftOut != "":
 			p.hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
+		case d.Kind == state.DataImage:
+		case d.Found:
+			live = append(live, d.ID())
 		case d.Consistency == state.DataLive:
 			p.hazard(diag.DataWhileWritten, s.ID, d.Node, "%s on %s may be written to while it is read", d.ID(), d.Node)
 		}
+	}
+	if len(live) > 0 {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataWhileWritten, Step: s.ID,
+			Text:   fmt.Sprintf("%s %s read while the applications run. A database that is written to meanwhile may not start from such a copy.", words.Some(live), words.Plural(len(live), "is", "are")),
+			Remedy: `To stop a database while it is read, give its volume a block in the backup, with node = "NODE" and quiesce = ["SERVICE"].`})
 	}
 }

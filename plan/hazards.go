@@ -38,6 +38,7 @@ func (p *planner) hazards(needs []*cluster.Need) {
 	for _, n := range needs {
 		p.backupHazards(n)
 	}
+	p.protectionHazards(needs)
 	p.openableHazards(needs)
 	p.strayScheduleHazards()
 	p.withoutLock()

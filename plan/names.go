@@ -40,22 +40,24 @@ type (
 
 // What a step is about, by its purpose.
 type (
-	DataWork    = document.DataWork
-	DataSource  = document.DataSource
-	DataCommand = document.DataCommand
-	DataRestore = document.DataRestore
-	ObjectsBack = document.ObjectsBack
-	ObjectBack  = document.ObjectBack
-	BackupAt    = document.BackupAt
-	NodeChange  = document.NodeChange
-	SwarmChange = document.SwarmChange
-	JoinAs      = document.JoinAs
-	KeyTo       = document.KeyTo
-	Prune       = document.Prune
-	KeepRules   = document.KeepRules
-	Judged      = document.Judged
-	Copying     = document.Copying
-	Schedule    = document.Schedule
+	DataWork          = document.DataWork
+	DataSource        = document.DataSource
+	UnprotectedSource = document.UnprotectedSource
+	ServiceForecast   = document.ServiceForecast
+	DataCommand       = document.DataCommand
+	DataRestore       = document.DataRestore
+	ObjectsBack       = document.ObjectsBack
+	ObjectBack        = document.ObjectBack
+	BackupAt          = document.BackupAt
+	NodeChange        = document.NodeChange
+	SwarmChange       = document.SwarmChange
+	JoinAs            = document.JoinAs
+	KeyTo             = document.KeyTo
+	Prune             = document.Prune
+	KeepRules         = document.KeepRules
+	Judged            = document.Judged
+	Copying           = document.Copying
+	Schedule          = document.Schedule
 )
 
 // What a recovery brings back, and on which evidence.

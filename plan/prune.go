@@ -144,6 +144,7 @@ func (p *planner) willHold(n *cluster.Need, forget []string) []string {
 
 func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 	rules := keepRules(n.Block.Keep)
+	rules.Forget = append(rules.Forget, p.retired(n, r)...)
 	m, made := p.cluster.Measure(n.Block.Name, p.in.Now), p.added(n, r)
 	m.Restoring = p.in.Here.Restoring
 	if best, _, _ := m.Newest(r.Backups); best == nil {

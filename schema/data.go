@@ -38,6 +38,8 @@ type Data struct {
 	Drill []string `json:",omitempty"`
 	// Exclude are patterns of files that are left out; nil = none.
 	Exclude []string `json:",omitempty"`
+	// Found reports that an applications block has found it, and no block declares it. Load sets it nowhere.
+	Found   bool `json:",omitempty"`
 	Timeout time.Duration
 	OnError string // OnErrorFail or OnErrorContinue
 	Range   diag.Range

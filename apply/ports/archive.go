@@ -53,7 +53,8 @@ type StoreRequest struct {
 	Address       string            // that the node advertised
 	DataRoots     map[string]string // of the managers' engines that answer, by the nodes' names
 	ToolVersion   string
-	Data          []StoredData // read before the stop, and stored under the same ID
+	Data          []StoredData       // read before the stop, and stored under the same ID
+	Nodes         []state.BackupNode // the declared ones that are in the swarm
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it
 	// holds far less than before makes the backup not suspect then.
 	Emptied bool

@@ -29,10 +29,10 @@ func (s *session) lacks(block *schema.Backup, b *state.Backup, left []apply.Left
 }
 
 // afterFailed is the error of a run that made its backup and then says that a command which
-// runs after the data failed, or that a service is not up again; nil of any other.
+// runs after the data failed, that a service is not up again, or that a found source is missing; nil of any other.
 func afterFailed(err error) error {
 	var at *apply.RunError
-	if errors.As(err, &at) && at.Diag.Code == diag.CommandAfterFailed {
+	if errors.As(err, &at) && (at.Diag.Code == diag.CommandAfterFailed || at.Diag.Code == diag.SourcesFailed) {
 		return err
 	}
 	return nil

@@ -64,7 +64,7 @@ func (a *app) observe(cmd *cobra.Command, f observeFlags) error {
 	}
 	// The containers are looked at in any case: a plan of the file may be asked
 	// for a restore.
-	_, st, planErr := s.settled(ctx, wish{}, observe.Options{Containers: true}, false)
+	_, st, planErr := s.settled(ctx, wish{}, observe.Options{Containers: true, Storage: true, SizeTime: planSizeTime}, false)
 	if st == nil {
 		return planErr
 	}

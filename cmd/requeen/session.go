@@ -232,12 +232,15 @@ var lookedBefore time.Duration
 // be judged yet.
 const lookAgain = 5 * time.Second
 
+// planSizeTime is how long hosts may take to measure new sources for a plan.
+const planSizeTime = 100 * time.Millisecond
+
 // decided is the plan of what is there, or of what a file says was there.
 func (s *session) decided(ctx context.Context, w wish, quiet bool) (*plan.Plan, error) {
 	if s.recorded != nil {
 		return s.planOfFile(w)
 	}
-	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.restore != ""}, quiet)
+	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.restore != "", Storage: len(s.cfg.Backups) > 0 || w.restore != "", SizeTime: planSizeTime}, quiet)
 	return p, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -14,13 +15,16 @@ import (
 // once and then only read, but for the voters and nodes that the planner marks as brought back by its own
 // steps.
 type Cluster struct {
-	Declared  *schema.Config
+	Declared  *schema.Config // with the sources that its applications blocks find
 	Observed  *state.State
 	Identity  Identity
 	Nodes     []*Node  // declared, sorted by name
 	Voters    []*Voter // sorted by ID; of Swarm where there is one, else of the declared managers
 	Condition Condition
 	Index     index
+
+	inventory *applications.Inventory        // see Inventory
+	found     map[string]applications.Source // that applications blocks take, by ID
 }
 
 // Node is a declared node with what was found of it.
@@ -71,6 +75,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 	}
 	c.Voters = c.findVoters()
 	c.Condition = c.findCondition()
+	c.addFound()
 	return c
 }
 

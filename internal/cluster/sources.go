@@ -134,7 +134,7 @@ func (c *Cluster) DataDue(n *Need, now time.Time) {
 	switch {
 	case len(lacks) > 0:
 		n.Due, n.Lacks = true, true
-		n.Reason = fmt.Sprintf("the newest verified backup, %s (%s), does not hold %s", n.Newest.ID, words.Time(n.Newest.TakenAt), words.List(lacks))
+		n.Reason = fmt.Sprintf("the newest verified backup, %s (%s), does not hold %s", n.Newest.ID, words.Time(n.Newest.TakenAt), words.Few(lacks, 8))
 	case len(back) > 0 && !n.Due:
 		n.Due, n.Lacks = true, true
 		n.Reason = fmt.Sprintf("%s, and the data can be read now (limit %s)", words.List(back), words.Span(n.Block.MaxAge))
@@ -159,14 +159,18 @@ func (s Source) Copied(now time.Time) string {
 func (c *Cluster) DataObstacle(d schema.Data) Obstacle {
 	n := c.Node(d.Node)
 	switch {
-	case n == nil:
+	case n == nil && !d.Found:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the configuration has no node %q", d.Node)}
+	case n == nil:
 	case n.Host.Looked != state.Present && n.Host.Problem != nil:
 		return Obstacle{Code: diag.DataUnusable, Text: n.Briefly(), Because: n.BrieflyBecause()}
 	case n.Host.Looked != state.Present:
 		return Obstacle{Code: diag.DataUnusable, Text: d.Node + " was not checked"}
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
+	}
+	if s, found := c.Found(d); found {
+		return c.foundObstacle(s)
 	}
 	if c.Observed.Swarm != nil && d.UsesServices() && (n.Entry == nil || !n.Entry.Ready()) && !c.backByPlan(n) {
 		// A task on a node that is gone never says that it has ended, so a service would

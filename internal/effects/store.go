@@ -63,6 +63,10 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	}
 	manifest := w.manifest(req, report, key)
 	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
+	manifest.Nodes = req.Nodes
+	if !req.Emptied {
+		req.Data = markShrunk(req.Data, req.Run.Backup, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
+	}
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}
@@ -72,6 +76,15 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		w.noteDisks(ctx, req.DataRoots)
 	}
 	return stored, err
+}
+
+// markShrunk returns the data with those marked that have lost most of their size.
+func markShrunk(list []ports.StoredData, block string, earlier []state.Backup) []ports.StoredData {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Data.ShrunkFrom = state.ShrunkFrom(list[i].Data, block, earlier)
+	}
+	return list
 }
 
 // noteDisks has every manager note the disk that its state is on: after a power cut any may lack it. One

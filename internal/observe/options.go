@@ -33,6 +33,10 @@ type Options struct {
 	// VolumeHolders asks every engine for the containers that recoveries left to
 	// hold volumes: only who lists or removes them needs it.
 	VolumeHolders bool
+	// Storage asks every host for the volumes, files and images of its applications. SizeTime is how long
+	// it may then take to measure those that no backup lists; 0 measures nothing.
+	Storage  bool
+	SizeTime time.Duration
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
 	// TryLocks finds out of storages that were never used whether they can hold a lock,

@@ -38,6 +38,9 @@ type machine interface {
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
 	// OpenLive streams certificates, snapshots and raft log as a tar archive.
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
+	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
+	Paths(ctx context.Context, paths []string) []state.LocalPath
+	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 }
 
 // probe is what a host is asked for in one remote command.
@@ -73,6 +76,7 @@ type engineAPI interface {
 	Running(ctx context.Context) ([]state.Container, error)
 	VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error)
 	Volume(ctx context.Context, name string) (state.Volume, error)
+	Storage(ctx context.Context) (state.Storage, error)
 	Close() error
 }
 

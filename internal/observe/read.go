@@ -43,6 +43,7 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	s.Swarm, s.SwarmProblem = l.swarm(ctx, rows)
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)
 	l.volumes(ctx, rows)
+	l.storage(ctx, rows, s)
 	for i := range rows {
 		s.Hosts[i] = rows[i].host
 	}

@@ -135,6 +135,13 @@ func FillService(source, id, name string, labels map[string]string) string {
 	})
 }
 
+// FillNode fills in the placeholders of a mount's source that are the same for all tasks on a node.
+func FillNode(source, nodeID, hostname string) string {
+	return fill(source, func(field string) string {
+		return map[string]string{".Node.ID": nodeID, ".Node.Hostname": hostname}[field]
+	})
+}
+
 // FillTask fills in the placeholders of a mount's source for one task. The slot of a global service's
 // task is the ID of its node.
 func FillTask(source string, t PlannedTask, hostname string) string {
@@ -142,8 +149,8 @@ func FillTask(source string, t PlannedTask, hostname string) string {
 	if t.Slot > 0 {
 		slot = strconv.Itoa(t.Slot)
 	}
-	return fill(source, func(field string) string {
-		return map[string]string{".Task.Slot": slot, ".Task.ID": t.ID, ".Node.ID": t.NodeID, ".Node.Hostname": hostname}[field]
+	return fill(FillNode(source, t.NodeID, hostname), func(field string) string {
+		return map[string]string{".Task.Slot": slot, ".Task.ID": t.ID}[field]
 	})
 }
 

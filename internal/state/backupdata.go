@@ -65,6 +65,8 @@ type BackupData struct {
 	File bool `json:"file,omitempty"`
 	// Shared reports that it lies on a server, and was read once for all nodes.
 	Shared bool `json:"shared,omitempty"`
+	// Mounted reports that a volume has options or another driver: its files may outlast it.
+	Mounted bool `json:"mounted,omitempty"`
 	// Containers are those outside the swarm that mount it, by their names.
 	Containers []string `json:"containers,omitempty"`
 	// Image is set for the kind DataImage.
@@ -111,11 +113,11 @@ func (b *Backup) HoldsAny(id string) bool { return b.Holds(id) && !b.Source(id).
 // HoldsAsWell tells whether a backup holds something of a data source, and of one moment if another
 // backup's copy is: it can take its place then.
 func (b *Backup) HoldsAsWell(id string, as *Backup) bool {
-	return b.HoldsAny(id) && (!b.Source(id).Disturbed || as.Source(id).Disturbed)
+	return b.HoldsAny(id) && (!b.Source(id).IsDoubtful() || as.Source(id).IsDoubtful())
 }
 
-// HoldsWhole tells whether a backup holds something of a data source that was not disturbed.
-func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && !b.Source(id).Disturbed }
+// HoldsWhole tells whether a backup holds something of a data source that is not doubtful.
+func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && !b.Source(id).IsDoubtful() }
 
 // SamePlace tells whether two copies were read on the same machine. A node that was renamed has its ID still, and one
 // that has joined anew its machine. Where that is not known, the name tells.
@@ -137,6 +139,7 @@ func MachineMark(machineID string) string {
 
 // Public is what of it a manifest may tell.
 func (d BackupData) Public() BackupData {
+	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
 	d.Exclude = nil
 	return d

@@ -85,6 +85,11 @@ func WithHome(constraints []string, home Home) []string {
 	return list
 }
 
+// OwnConstraints returns the placement constraints of a service without those that requeen has added.
+func OwnConstraints(constraints []string) []string {
+	return slices.DeleteFunc(WithHome(constraints, ""), func(c string) bool { return c == ScaleConstraint })
+}
+
 // WithHomeAt is WithHome for a node whose hostname no other node has; "" is not known.
 func WithHomeAt(constraints []string, home Home, hostname string) []string {
 	list := WithHome(constraints, home)

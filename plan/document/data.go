@@ -3,6 +3,7 @@ package document
 import (
 	"time"
 
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -45,8 +46,16 @@ func (w *DataWork) Words(k Kind) string {
 	names := w.Services
 	if k == ArchiveData {
 		names = nil
+		found := 0
 		for _, s := range w.Sources {
-			names = append(names, s.ID())
+			if s.Found {
+				found++
+			} else {
+				names = append(names, s.ID())
+			}
+		}
+		if found > 0 {
+			names = append(names, words.Count(found, "found source", "found sources"))
 		}
 	}
 	if len(names) == 0 {
@@ -57,7 +66,7 @@ func (w *DataWork) Words(k Kind) string {
 
 // DataSource is a volume or a directory that is read.
 type DataSource struct {
-	Kind   string `json:"kind"`             // volume or directory
+	Kind   string `json:"kind"`             // volume, directory or image
 	Name   string `json:"name"`             // its block's label
 	Node   string `json:"node"`             // the node's name in the configuration
 	Volume string `json:"volume,omitempty"` // its name for the engine
@@ -71,11 +80,31 @@ type DataSource struct {
 	Continue bool `json:"continue,omitempty"`
 	// LeftOut is why it can't be read, as it was seen when the plan was made: the
 	// backup is made without it.
-	LeftOut string `json:"left_out,omitempty"`
+	LeftOut string   `json:"left_out,omitempty"`
+	Exclude []string `json:"exclude,omitempty"` // patterns of the files that are left out
+
+	// Found reports that an applications block has found it. If it can't be read, the backup is made
+	// without it and the run fails.
+	Found      bool               `json:"found,omitempty"`
+	File       bool               `json:"file,omitempty"`       // the path is a single file
+	Shared     bool               `json:"shared,omitempty"`     // it lies on a server, and is read once for all nodes
+	Bytes      int64              `json:"bytes,omitempty"`      // its size, where that is known
+	Services   []string           `json:"services,omitempty"`   // that use it
+	Containers []string           `json:"containers,omitempty"` // outside the swarm that use it
+	Image      *state.BackupImage `json:"image,omitempty"`      // of the kind image
 }
 
 // ID names a source as the command line does: volume.pgdata.
 func (s DataSource) ID() string { return s.Kind + "." + s.Name }
+
+// UnprotectedSource is something that applications use, and that no backup block takes.
+type UnprotectedSource struct {
+	Source     string   `json:"source"`               // such as volume.shop_pgdata
+	Node       string   `json:"node"`                 // the node's name in the configuration
+	Bytes      int64    `json:"bytes,omitempty"`      // its size, where that is known
+	Services   []string `json:"services,omitempty"`   // that use it
+	Containers []string `json:"containers,omitempty"` // outside the swarm that use it
+}
 
 // DataCommand is a command of a data source, as it was reviewed with the plan.
 type DataCommand struct {

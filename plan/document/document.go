@@ -36,6 +36,13 @@ type Plan struct {
 	// of a plan that has nothing to do: it does not say that all is there.
 	Away    []string `json:"away,omitempty"`
 	Hazards []Hazard `json:"hazards"`
+	// Unprotected is what applications use and no backup block takes.
+	Unprotected []UnprotectedSource `json:"unprotected,omitempty"`
+	// Services say of each service of a restored swarm whether it will be able to run, sorted by name.
+	Services []ServiceForecast `json:"services,omitempty"`
+	// FirstBackups are the backup blocks whose first backup of the new cluster follows once its services
+	// run. requeen apply plans it then, since only then can it find their data.
+	FirstBackups []string `json:"first_backups,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Expires is when a plan without a recovery that replaces data may not be begun any

@@ -71,7 +71,7 @@ func keepApart(items []retention.Item, copyOf func(id, source string) *state.Bac
 				newest, at = d, it.At
 			}
 		}
-		if newest == nil {
+		if newest == nil || newest.Kind == state.DataImage { // an image is the same on every machine
 			continue
 		}
 		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
@@ -90,10 +90,10 @@ func keepApart(items []retention.Item, copyOf func(id, source string) *state.Bac
 				of[i] = former(source, d, newest, len(marks[d.Node]) > 1)
 				items[i].Holds = append(slices.Clone(it.Holds), of[i])
 			}
-			disturbed[of[i]] = disturbed[of[i]] || d.Disturbed
+			disturbed[of[i]] = disturbed[of[i]] || d.IsDoubtful()
 		}
 		for i := range items {
-			if good := of[i]; good.Source != "" && disturbed[good] && !copyOf(items[i].ID, source).Disturbed {
+			if good := of[i]; good.Source != "" && disturbed[good] && !copyOf(items[i].ID, source).IsDoubtful() {
 				good.Good = true
 				items[i].Holds = append(slices.Clone(items[i].Holds), good)
 			}

@@ -1,0 +1,192 @@
+package applications
+
+import (
+	"cmp"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// TakenBy returns the sources that a block's applications block takes, none where it has no such block.
+// A directory takes along what lies in it.
+func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
+	if block.Applications == nil {
+		return nil
+	}
+	var left []Source
+	for _, s := range inv.Sources {
+		switch {
+		case s.Unconnected || s.DeclaredIn(block) != nil:
+		case inv.IsLeftOut(s, block.Applications):
+			left = append(left, s)
+		default:
+			list = append(list, s)
+		}
+	}
+	list = outermost(list)
+	for i := range list {
+		if s := &list[i]; s.Kind != state.DataImage {
+			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, inv.leftOutOf(*s, block.Applications, left))
+		}
+	}
+	return list
+}
+
+// outermost leaves out the files and directories that another one of the list holds.
+func outermost(list []Source) []Source {
+	var paths []*Source
+	for i := range list {
+		if list[i].Kind == state.DataDirectory {
+			paths = append(paths, &list[i])
+		}
+	}
+	slices.SortStableFunc(paths, func(a, b *Source) int { return len(a.Subject) - len(b.Subject) })
+	held := map[string]bool{}
+	for i, inner := range paths {
+		if at := slices.IndexFunc(paths[:i], func(outer *Source) bool { return outer.Holds(*inner) }); at >= 0 {
+			paths[at].absorb(inner)
+			held[inner.ID()] = true
+		}
+	}
+	return slices.DeleteFunc(list, func(s Source) bool { return held[s.ID()] })
+}
+
+// Holds reports whether the archive of a directory has another path in it. Links and other file systems
+// lead out of an archive.
+func (s Source) Holds(inner Source) bool {
+	if s.Kind != state.DataDirectory || inner.Kind != state.DataDirectory || !state.Within(inner.Subject, s.Subject) {
+		return false
+	}
+	samePlace := s.Node == inner.Node || s.Shared && s.server == inner.server
+	hasNoLink := strings.TrimPrefix(inner.Subject, s.Subject) == strings.TrimPrefix(inner.real, s.real)
+	areUnknown := s.real == "" && inner.real == ""
+	return samePlace && s.mount == inner.mount && (hasNoLink || areUnknown)
+}
+
+// DeclaredIn returns the volume or directory block that names the same data, nil where there is none.
+func (s Source) DeclaredIn(block schema.Backup) *schema.Data {
+	if at := slices.IndexFunc(block.Data, s.isDeclaredBy); at >= 0 {
+		return &block.Data[at]
+	}
+	return nil
+}
+
+func (s Source) isDeclaredBy(d schema.Data) bool {
+	switch {
+	case d.Found || s.Kind == state.DataImage || d.Node != s.Node && !s.Shared:
+		return false
+	case d.Kind == schema.DataVolume:
+		return s.Kind == state.DataVolume && d.Volume == s.Subject
+	case s.Kind == state.DataVolume:
+		return s.device == d.Path
+	}
+	// What is mounted inside a directory is not in its archive.
+	isOnOtherDisk := s.mount != d.Path && state.Within(s.mount, d.Path)
+	leadsOut := s.real != "" && s.real != s.Subject && !state.Within(s.real, d.Path)
+	return s.Subject == d.Path || state.Within(s.Subject, d.Path) && !isOnOtherDisk && !leadsOut && len(d.Exclude) == 0
+}
+
+// IsLeftOut reports whether a source is not to be backed up: by a label, by the block, or because it is
+// a repository. a may be nil.
+func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
+	if a == nil {
+		a = &schema.Applications{Images: schema.ImagesLocal}
+	}
+	switch {
+	case s.Labelled || state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.onNode()):
+		return true
+	case s.Kind == state.DataImage:
+		return a.Images == schema.ImagesNone || a.Images == schema.ImagesLocal && s.Served
+	}
+	return s.directory() != "" && slices.ContainsFunc(inv.excludedPaths(a, s.Node), func(dir string) bool { return state.Within(s.directory(), dir) })
+}
+
+// onNode returns the source's ID with its node, whether or not its name has that.
+func (s Source) onNode() string { return s.Kind + "." + s.plainName() + "@" + s.Node }
+
+// directory returns the path of the host that a source stands for, "" for none.
+func (s Source) directory() string {
+	if s.Kind == state.DataDirectory {
+		return s.Subject
+	}
+	return s.device
+}
+
+// excludedPaths returns the directories of a node that are left out with all in them: those that exclude
+// names without a wildcard, and repositories.
+func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []string {
+	paths := RepositoryPaths(inv.config)
+	for _, pattern := range a.Exclude {
+		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
+		_, on, _ := strings.Cut(name, "@")
+		if isPath && !strings.ContainsAny(name, "*?[") && cmp.Or(on, node) == node {
+			paths = append(paths, path.Clean(state.SourceSubject(name)))
+		}
+	}
+	return paths
+}
+
+// RepositoryPaths returns the directories of the file:// repositories.
+func RepositoryPaths(cfg *schema.Config) (paths []string) {
+	for _, r := range cfg.Repositories {
+		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "file" && path.IsAbs(u.Path) {
+			paths = append(paths, path.Clean(u.Path))
+		}
+	}
+	return paths
+}
+
+var wildcards = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
+
+// leftOutOf returns patterns for what lies in a directory and is left out by its own name. What only a
+// label leaves out stays in: the directory is another application's.
+func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source) (patterns []string) {
+	paths := inv.excludedPaths(a, s.Node)
+	for _, o := range left {
+		if o.Kind == state.DataDirectory && o.Node == s.Node && !o.Labelled {
+			paths = append(paths, o.Subject)
+		}
+	}
+	for _, p := range paths {
+		if dir := s.directory(); dir != "" && p != dir && state.Within(p, dir) {
+			patterns = with(patterns, wildcards.Replace(strings.TrimPrefix(p, dir)))
+		}
+	}
+	return patterns
+}
+
+// Block returns a found source as if a block declared it. It may be missing without costing the others
+// their backup.
+func (s Source) Block(a *schema.Applications) schema.Data {
+	d := schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Exclude: s.ExcludeFiles, Timeout: a.Timeout, OnError: schema.OnErrorContinue, Found: true, Range: a.Range}
+	switch s.Kind {
+	case state.DataVolume:
+		d.Volume = s.Subject
+	case state.DataDirectory:
+		d.Path = s.Subject
+	}
+	return d
+}
+
+// Listed returns the found sources of the newest backup of each block, whether it holds them or not.
+func Listed(cluster string, repositories []state.Repository) (list []state.BackupData) {
+	newest := map[string]*state.Backup{}
+	var blocks []string
+	for _, r := range repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			isRegular := b.Problem == nil && b.Kind == state.KindRegular && b.Cluster == cluster
+			if isRegular && (newest[b.Backup] == nil || b.TakenAt.After(newest[b.Backup].TakenAt)) {
+				newest[b.Backup], blocks = b, with(blocks, b.Backup)
+			}
+		}
+	}
+	for _, block := range blocks {
+		list = append(list, slices.DeleteFunc(slices.Clone(newest[block].Data), func(d state.BackupData) bool { return !d.Found })...)
+	}
+	return list
+}

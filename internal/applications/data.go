@@ -1,0 +1,263 @@
+package applications
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// volumes finds the named volumes of a node that a service names or a container mounts.
+func (f *finder) volumes(n *Node) {
+	storage := n.storage()
+	use := func(v *state.LocalVolume, u user) {
+		isData := v.Type != "tmpfs" && (v.Device == "" || IsData(v.Device, n.dataRoot()))
+		if !isData {
+			return
+		}
+		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
+		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
+		s.usedBy(u)
+	}
+	mounted := func(m state.DataMount, u user) {
+		switch name := n.volumeIn(m); {
+		case name == "":
+		case state.IsTemplate(name):
+			for i := range storage.Volumes {
+				if state.SourceMatches(name, storage.Volumes[i].Name) {
+					use(&storage.Volumes[i], u)
+				}
+			}
+		case storage.Volume(name) != nil:
+			use(storage.Volume(name), u)
+		}
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if !isPerTask(m) {
+				mounted(m, serviceUser(a))
+			}
+		}
+	}
+	for i := range storage.Containers {
+		c := &storage.Containers[i]
+		for _, m := range c.Mounts {
+			if !f.isOfOneTask(c, m) {
+				mounted(m, f.containerUser(c))
+			}
+		}
+	}
+}
+
+// isPerTask reports whether each task gets a source of its own, which no later task sees.
+func isPerTask(m state.DataMount) bool {
+	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
+}
+
+// isOfOneTask is isPerTask for the mount of a container.
+func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
+	a := f.services[c.Service]
+	if a == nil {
+		return false
+	}
+	matches := func(perTask bool) bool {
+		return slices.ContainsFunc(a.Mounts, func(o state.DataMount) bool {
+			return isPerTask(o) == perTask && state.SourceMatches(o.Source, m.Source)
+		})
+	}
+	return matches(true) && !matches(false)
+}
+
+func (n *Node) dataRoot() string {
+	if n.Host == nil {
+		return ""
+	}
+	return n.Host.Engine.DataRoot
+}
+
+// volumeIn returns the name of the volume that a mount leads to on the node, "" for none. A bind mount
+// may name a volume's directory.
+func (n *Node) volumeIn(m state.DataMount) string {
+	if m.Type == state.MountVolume {
+		return state.FillNode(m.Source, n.ID, n.Hostname)
+	}
+	below, isVolume := strings.CutPrefix(m.Source, n.dataRoot()+"/volumes/")
+	if !isVolume {
+		return ""
+	}
+	name, _, _ := strings.Cut(below, "/")
+	return name
+}
+
+// bind is a path that a user mounts on one node.
+type bind struct {
+	path string
+	user user
+}
+
+// binds returns the paths that may hold data on a node. A service with no task on any node may have them
+// on each one that it can run on.
+func (f *finder) binds(n *Node) (list []bind) {
+	add := func(source string, u user) {
+		if path.IsAbs(source) && !state.IsTemplate(source) && IsData(source, n.dataRoot()) {
+			list = append(list, bind{source, u})
+		}
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if m.Type != state.MountBind || isPerTask(m) {
+				continue
+			}
+			for _, t := range f.tasksOn(a, n) {
+				add(state.FillTask(m.Source, t, n.Hostname), serviceUser(a))
+			}
+		}
+	}
+	if n.storage() == nil {
+		return list
+	}
+	for i := range n.storage().Containers {
+		c := &n.storage().Containers[i]
+		for _, m := range c.Mounts {
+			if m.Type == state.MountBind && !f.isOfOneTask(c, m) {
+				add(m.Source, f.containerUser(c))
+			}
+		}
+	}
+	return list
+}
+
+// tasksOn returns the tasks of a service on a node. If it has none anywhere, a checked node that fulfils
+// its constraints stands for the first.
+func (f *finder) tasksOn(a *state.Application, n *Node) []state.PlannedTask {
+	placed := slices.DeleteFunc(slices.Clone(a.Tasks), func(t state.PlannedTask) bool { return t.NodeID == "" })
+	if len(placed) > 0 || n.storage() == nil {
+		return slices.DeleteFunc(placed, func(t state.PlannedTask) bool { return t.NodeID != n.ID })
+	}
+	at := slices.IndexFunc(f.Swarm.Nodes, func(e state.SwarmNode) bool { return e.ID == n.ID })
+	if at < 0 || len(state.Unfulfilled(&f.Swarm.Nodes[at], state.OwnConstraints(a.Constraints))) > 0 {
+		return nil
+	}
+	return []state.PlannedTask{{Slot: 1, NodeID: n.ID}}
+}
+
+// PathsToCheck returns the paths of which a host has to say what they are, sorted: those that its
+// services and containers mount, and those that the newest backups list. swarm may be nil.
+func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) []string {
+	if swarm == nil {
+		swarm = &state.Swarm{}
+	}
+	var paths []string
+	for _, b := range newFinder(Input{Swarm: swarm}).binds(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
+		paths = with(paths, b.path)
+	}
+	for _, d := range listed {
+		if d.Kind == state.DataDirectory {
+			paths = with(paths, state.SourceSubject(d.Name))
+		}
+	}
+	return paths
+}
+
+// paths finds the bind-mounted files and directories of a node.
+func (f *finder) paths(n *Node) {
+	for _, b := range f.binds(n) {
+		p := n.storage().Path(b.path)
+		if p == nil {
+			p = &state.LocalPath{}
+		}
+		leadsToData := p.Real == "" || IsData(p.Real, n.dataRoot())
+		if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
+			continue
+		}
+		s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
+		s.File, s.Shared, s.Bytes = p.Kind == state.PathFile, p.Server != "", p.Bytes
+		s.real, s.mount, s.server = p.Real, p.Mount, p.Server
+		if p.Kind == "" {
+			s.Unreadable = n.Name + " gives no answer for that path"
+		}
+		s.usedBy(b.user)
+	}
+}
+
+// unchecked lists what the services' specs say of a node whose host was not checked.
+func (f *finder) unchecked(n *Node) {
+	add := func(kind, subject string, shared bool, u user) {
+		s := f.source(sourceKey{kind: kind, node: n.Name, subject: subject})
+		s.Shared, s.Unreadable, s.Unconnected = shared, n.Name+" was not checked", !n.Connected
+		s.usedBy(u)
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, m := range a.Mounts {
+			if m.Type != state.MountVolume || isPerTask(m) || m.Device != "" && !IsData(m.Device, "") {
+				continue
+			}
+			for _, t := range f.tasksOn(a, n) {
+				u := serviceUser(a)
+				u.running = t.Running
+				add(state.DataVolume, state.FillTask(m.Source, t, n.Hostname), m.Shared, u)
+			}
+		}
+	}
+	for _, b := range f.binds(n) {
+		add(state.DataDirectory, b.path, false, b.user)
+	}
+}
+
+// carryOver keeps a source of the newest backups listed while its node can't be checked, or while a service
+// needs it and no node has it. Backups then say that they lack it, and its last copy stays.
+func (f *finder) carryOver() {
+	anywhere := map[sourceKey]bool{}
+	for key := range f.sources {
+		anywhere[sourceKey{kind: key.kind, subject: key.subject}] = true
+	}
+	for _, d := range f.Listed {
+		subject := state.SourceSubject(d.Name)
+		if d.Image != nil {
+			subject = d.Image.Reference
+		}
+		key, n := sourceKey{kind: d.Kind, node: d.Node, subject: subject}, f.node(d.Node)
+		isElsewhere, users := anywhere[sourceKey{kind: d.Kind, subject: subject}], f.needing(d.Kind, subject)
+		isUnchecked := n != nil && n.Connected && n.storage() == nil
+		switch {
+		case isUnchecked && d.Kind != state.DataImage:
+			s := f.source(key)
+			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
+			s.Containers = d.Containers
+		case isElsewhere || len(users) == 0:
+		default:
+			s := f.source(key)
+			if s.Unreadable = "no node that was checked has it any more"; isUnchecked {
+				s.Unreadable = d.Node + " was not checked"
+			}
+			for _, a := range users {
+				s.usedBy(serviceUser(a))
+			}
+			anywhere[sourceKey{kind: d.Kind, subject: subject}] = true
+		}
+	}
+}
+
+// needing returns the services that are to run, and can't without a source.
+func (f *finder) needing(kind, subject string) (list []*state.Application) {
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		isStopped := a.IsJob() || a.Mode == state.ModeReplicated && a.Replicas == 0
+		if !isStopped && names(a, kind, subject) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// names reports whether a service's spec has a source literally.
+func names(a *state.Application, kind, subject string) bool {
+	if kind == state.DataImage {
+		return a.Image == subject
+	}
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return m.Source == subject })
+}

@@ -1,0 +1,120 @@
+package applications
+
+import (
+	"net"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// images finds the image of each service: the one that its tasks run, else the one that they would start
+// from. Nodes may have different images under one tag, and each is a source then.
+func (f *finder) images() {
+	read := map[sourceKey]*Source{}
+	add := func(a *state.Application, n *Node, image *state.LocalImage) {
+		key := sourceKey{kind: state.DataImage, subject: a.Image, variant: image.ID}
+		if read[key] == nil {
+			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: a.Image, variant: image.ID})
+			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(a.Image, n, image)
+			read[key] = s
+		}
+		read[key].usedBy(serviceUser(a))
+	}
+	running := map[string]bool{}
+	for i := range f.Nodes {
+		n := &f.Nodes[i]
+		if n.storage() == nil {
+			continue
+		}
+		for _, c := range n.storage().Containers {
+			if a := f.services[c.Service]; a != nil && c.Running {
+				if image := imageOf(a, c, n.storage()); image != nil {
+					add(a, n, image)
+					running[a.Name] = true
+				}
+			}
+		}
+	}
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for k := 0; k < len(f.Nodes) && !running[a.Name]; k++ {
+			if n := &f.Nodes[k]; n.storage() != nil && n.storage().Resolve(a.Image) != nil {
+				add(a, n, n.storage().Resolve(a.Image))
+				break
+			}
+		}
+	}
+}
+
+// imageOf returns the image of a service that one of its containers runs, nil where that is of a former
+// release. An engine shows an ID in place of a tag that has moved on.
+func imageOf(a *state.Application, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
+	if state.IsPinned(a.Image) {
+		return storage.Resolve(a.Image)
+	}
+	wanted, _ := state.SplitImage(a.Image)
+	tag, _ := state.SplitImage(c.Image)
+	if tag != wanted && !state.IsImageID(c.Image) {
+		return nil
+	}
+	if image := storage.Resolve(c.ImageID); image != nil {
+		return image
+	}
+	return storage.Resolve(a.Image)
+}
+
+// isServed reports whether a registry outside the swarm is known to have an image. A digest is the
+// evidence: in the service's spec, or on an engine that records one only for what it has pulled or pushed.
+// containerd's store has one for every image.
+func (f *finder) isServed(reference string, n *Node, image *state.LocalImage) bool {
+	tag, digest := state.SplitImage(reference)
+	repository := state.ImageRepository(tag)
+	wasPulled := !n.Host.Engine.ContainerdImages && slices.ContainsFunc(image.Digests, func(d string) bool { return strings.HasPrefix(d, repository+"@") })
+	return (digest != "" || wasPulled) && f.isOutside(registryOf(repository))
+}
+
+// registryOf returns the host of the registry in an image's name, without its port.
+func registryOf(repository string) string {
+	first, _, hasPath := strings.Cut(repository, "/")
+	if !hasPath || !strings.ContainsAny(first, ".:") && first != "localhost" {
+		return "docker.io"
+	}
+	if host, _, err := net.SplitHostPort(first); err == nil {
+		return host
+	}
+	return first
+}
+
+// hostedRegistries are services that no swarm of a user runs.
+var hostedRegistries = []string{
+	"docker.io", "ghcr.io", "quay.io", "gcr.io", "pkg.dev", "amazonaws.com", "public.ecr.aws", "azurecr.io",
+	"mcr.microsoft.com", "registry.gitlab.com", "registry.k8s.io", "lscr.io", "docker.elastic.co", "registry.digitalocean.com",
+}
+
+// isOutside reports whether a registry survives the loss of the swarm. A name may lead anywhere, so in a
+// swarm that runs a registry only the hosted ones count.
+func (f *finder) isOutside(host string) bool {
+	if slices.ContainsFunc(hostedRegistries, func(h string) bool { return host == h || strings.HasSuffix(host, "."+h) }) {
+		return true
+	}
+	short, _, _ := strings.Cut(host, ".")
+	isNode := slices.ContainsFunc(f.Nodes, func(n Node) bool { return host == n.Address || host == n.Hostname || short == n.Hostname })
+	isLoopback := host == "localhost" || strings.HasSuffix(host, ".localhost") || net.ParseIP(host).IsLoopback()
+	return !isNode && !isLoopback && !f.runsRegistry()
+}
+
+// registryPrograms are in the names of images that serve images.
+var registryPrograms = []string{"registry", "distribution", "harbor", "zot", "gitea", "forgejo", "gitlab", "nexus", "artifactory", "quay"}
+
+func (f *finder) runsRegistry() bool {
+	serves := func(reference string) bool {
+		name := path.Base(state.ImageRepository(reference))
+		return slices.ContainsFunc(registryPrograms, func(program string) bool { return strings.Contains(name, program) })
+	}
+	return slices.ContainsFunc(f.Swarm.Applications, func(a state.Application) bool { return serves(a.Image) }) ||
+		slices.ContainsFunc(f.Nodes, func(n Node) bool {
+			return n.storage() != nil && slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return serves(c.Image) })
+		})
+}

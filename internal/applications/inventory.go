@@ -1,0 +1,250 @@
+package applications
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// Node is a node of the swarm, or a declared one.
+type Node struct {
+	Name     string // in the configuration, or the hostname of one that is not declared
+	ID       string // in the swarm, "" where it has none
+	Hostname string
+	Address  string
+	// Connected reports that the configuration says how to reach its host.
+	Connected bool
+	Host      *state.Host // nil where it is not declared
+}
+
+// storage returns what the node keeps, nil where that was not checked.
+func (n *Node) storage() *state.Storage {
+	if n.Host == nil {
+		return nil
+	}
+	return n.Host.Storage
+}
+
+// Input is all that sources are found in.
+type Input struct {
+	Config *schema.Config
+	Swarm  *state.Swarm
+	Nodes  []Node
+	// Listed are the found sources of the newest backups. They stay listed while nobody can tell
+	// that they are not needed any more.
+	Listed []state.BackupData
+}
+
+// Source is a volume, a file, a directory or an image that applications use.
+type Source struct {
+	Kind    string // state.DataVolume, state.DataDirectory or state.DataImage
+	Name    string // unique in its kind, see state.SourceName
+	Subject string // the volume's name, the path, or the image's reference
+	Node    string // where it is read
+	File    bool   // the path is a single file
+	Shared  bool   // it lies on a server, and stands for its copies on all nodes
+	Bytes   int64  // 0 where it was not measured
+	// Services and Containers use it; the containers are outside the swarm.
+	Services, Containers []string
+	// Labelled reports that it, or everything that uses it, has state.BackupLabel with the value false.
+	Labelled bool
+	// Unreadable is why it can't be read now, as a clause; "" where it can.
+	Unreadable string
+	// Unconnected reports that it is on a node that the configuration gives no way to.
+	Unconnected bool
+	// ExcludeFiles are the patterns of files that a block leaves out of it.
+	ExcludeFiles []string
+
+	ImageID string
+	// Served reports that a registry outside the swarm is known to have the image.
+	Served bool
+
+	inUse  bool   // a running container mounts it
+	wanted bool   // something uses it that is not labelled
+	device string // the directory behind a volume with the option o=bind
+	real   string // a path without links
+	mount  string // the mount point of a path's file system
+	server string // the share that a path lies on
+}
+
+// ID returns the name by which plans and flags call the source.
+func (s Source) ID() string { return s.Kind + "." + s.Name }
+
+// Words returns the source's ID with its node, and its size where that is known.
+func (s Source) Words() string {
+	text := s.ID()
+	if !strings.HasSuffix(text, "@"+s.Node) {
+		text += " on " + s.Node
+	}
+	if s.Bytes > 0 {
+		text += " (" + words.DecimalSize(s.Bytes) + ")"
+	}
+	return text
+}
+
+// Inventory is what the applications of a swarm use.
+type Inventory struct {
+	Sources []Source // volumes, directories, then images; each sorted by Name
+	// Unchecked are the nodes whose hosts were not checked, by name.
+	Unchecked []string
+
+	config *schema.Config
+}
+
+// finder gathers an inventory.
+type finder struct {
+	Input
+	services map[string]*state.Application
+	sources  map[sourceKey]*Source
+}
+
+type sourceKey struct{ kind, node, subject, variant string }
+
+// Find returns what the applications use on all nodes. It is empty without a swarm that answers.
+func Find(in Input) *Inventory {
+	inv := &Inventory{config: in.Config}
+	if in.Swarm == nil {
+		return inv
+	}
+	f := newFinder(in)
+	for i := range in.Nodes {
+		switch n := &in.Nodes[i]; {
+		case n.storage() != nil:
+			f.volumes(n)
+			f.paths(n)
+		case n.ID != "" || n.Connected:
+			inv.Unchecked = append(inv.Unchecked, n.Name)
+			f.unchecked(n)
+		}
+	}
+	f.images()
+	f.carryOver()
+	inv.Sources = f.named(f.sharedOnce())
+	return inv
+}
+
+func newFinder(in Input) *finder {
+	f := &finder{Input: in, services: map[string]*state.Application{}, sources: map[sourceKey]*Source{}}
+	for i := range in.Swarm.Applications {
+		f.services[in.Swarm.Applications[i].Name] = &in.Swarm.Applications[i]
+	}
+	return f
+}
+
+// source returns the source of a key, and makes it where there is none yet.
+func (f *finder) source(key sourceKey) *Source {
+	if f.sources[key] == nil {
+		f.sources[key] = &Source{Kind: key.kind, Node: key.node, Subject: key.subject}
+	}
+	return f.sources[key]
+}
+
+func (f *finder) node(name string) *Node {
+	if at := slices.IndexFunc(f.Nodes, func(n Node) bool { return n.Name == name }); at >= 0 {
+		return &f.Nodes[at]
+	}
+	return nil
+}
+
+// user is a service, or a container outside the swarm.
+type user struct {
+	service, container string
+	running, labelled  bool
+}
+
+func serviceUser(a *state.Application) user { return user{service: a.Name, labelled: a.Excluded} }
+
+func (f *finder) containerUser(c *state.LocalContainer) user {
+	if c.Service == "" {
+		return user{container: c.Name, running: c.Running, labelled: c.Excluded}
+	}
+	u := user{service: c.Service, running: c.Running, labelled: c.Excluded}
+	if a := f.services[c.Service]; a != nil {
+		u.labelled = a.Excluded // its spec is newer than a container that has ended
+	}
+	return u
+}
+
+func (s *Source) usedBy(u user) {
+	s.inUse, s.wanted = s.inUse || u.running, s.wanted || !u.labelled
+	s.Services, s.Containers = with(s.Services, u.service), with(s.Containers, u.container)
+}
+
+// with adds a name to a sorted list, once; "" is none.
+func with(list []string, name string) []string {
+	at, there := slices.BinarySearch(list, name)
+	if there || name == "" {
+		return list
+	}
+	return slices.Insert(list, at, name)
+}
+
+// sorted returns the sources in an order that depends on nothing but themselves.
+func (f *finder) sorted() []*Source {
+	var list []*Source
+	for _, s := range f.sources {
+		s.Labelled = s.Labelled || !s.wanted
+		list = append(list, s)
+	}
+	slices.SortFunc(list, func(a, b *Source) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Node, b.Node), cmp.Compare(a.ImageID, b.ImageID))
+	})
+	return list
+}
+
+// sharedOnce returns the sources with one of each share: a copy that can be read, and if possible one
+// that is in use.
+func (f *finder) sharedOnce() (list []*Source) {
+	first := map[sourceKey]int{}
+	for _, s := range f.sorted() {
+		key := sourceKey{kind: s.Kind, subject: s.Subject, variant: s.server}
+		at, again := first[key]
+		if !s.Shared || !again {
+			if s.Shared {
+				first[key] = len(list)
+			}
+			list = append(list, s)
+			continue
+		}
+		kept, other := list[at], s
+		if other.rank() > kept.rank() {
+			kept, other = other, kept
+		}
+		kept.absorb(other)
+		kept.Labelled = kept.Labelled && other.Labelled
+		list[at] = kept
+	}
+	return slices.DeleteFunc(list, func(s *Source) bool { // a share that another node shows
+		return s.Shared && s.Unreadable != "" && slices.ContainsFunc(list, func(o *Source) bool {
+			return o.Shared && o.Unreadable == "" && o.Kind == s.Kind && o.Subject == s.Subject
+		})
+	})
+}
+
+// rank orders the copies of a share by how well they serve to read it.
+func (s *Source) rank() int {
+	switch {
+	case s.Unconnected:
+		return 0
+	case s.Unreadable != "":
+		return 1
+	case !s.inUse:
+		return 2
+	}
+	return 3
+}
+
+// absorb takes over the users of a source that is backed up with this one.
+func (s *Source) absorb(other *Source) {
+	s.Services, s.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
+	for _, name := range other.Services {
+		s.Services = with(s.Services, name)
+	}
+	for _, name := range other.Containers {
+		s.Containers = with(s.Containers, name)
+	}
+}

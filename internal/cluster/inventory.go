@@ -1,0 +1,138 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Inventory returns what the applications use. It is empty unless the swarm answers.
+func (c *Cluster) Inventory() *applications.Inventory {
+	if c.inventory == nil {
+		in := applications.Input{Config: c.Declared, Nodes: c.inventoryNodes(), Listed: applications.Listed(c.Declared.Cluster.Name, c.Observed.Repositories)}
+		if c.Usable() {
+			in.Swarm = c.Observed.Swarm
+		}
+		c.inventory = applications.Find(in)
+	}
+	return c.inventory
+}
+
+// inventoryNodes returns the declared nodes, and the others of the swarm that are not down.
+func (c *Cluster) inventoryNodes() (list []applications.Node) {
+	for _, n := range c.Nodes {
+		out := applications.Node{Name: n.Declared.Name, Hostname: n.Host.Hostname, Address: n.Declared.Address, Connected: !n.Declared.Connection.None}
+		if n.Doubt == nil {
+			out.Host = &n.Host
+		}
+		if n.Entry != nil {
+			out.ID, out.Hostname = n.Entry.ID, n.Entry.Hostname
+		}
+		list = append(list, out)
+	}
+	if c.Observed.Swarm == nil {
+		return list
+	}
+	for i := range c.Observed.Swarm.Nodes {
+		if m := &c.Observed.Swarm.Nodes[i]; c.DeclaredAs(m.ID) == nil && !m.Down() {
+			list = append(list, applications.Node{Name: c.Called(m, nil), ID: m.ID, Hostname: m.Hostname, Address: placeOf(m)})
+		}
+	}
+	return list
+}
+
+// addFound adds what each applications block finds to its backup's data, in a copy of the configuration.
+func (c *Cluster) addFound() {
+	if !slices.ContainsFunc(c.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil }) {
+		return
+	}
+	inventory, cfg := c.Inventory(), *c.Declared
+	cfg.Backups, c.found = slices.Clone(cfg.Backups), map[string]applications.Source{}
+	for i := range cfg.Backups {
+		b := &cfg.Backups[i]
+		b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
+		for _, s := range inventory.TakenBy(*b) {
+			b.Data, c.found[s.ID()] = append(b.Data, s.Block(b.Applications)), s
+		}
+	}
+	c.Declared = &cfg
+}
+
+// Found returns what was found of a source that an applications block takes; ok is false for any other.
+func (c *Cluster) Found(d schema.Data) (s applications.Source, ok bool) {
+	s, ok = c.found[d.ID()]
+	return s, ok && d.Found
+}
+
+// foundObstacle is why a found source on a host that answers can't be read.
+func (c *Cluster) foundObstacle(s applications.Source) Obstacle {
+	if s.Unreadable != "" {
+		return Obstacle{Code: diag.DataUnusable, Text: s.Unreadable}
+	}
+	for _, r := range c.PendingRestores() {
+		if s.Kind != state.DataImage && slices.Contains(r.Sources, s.ID()) && !r.Ending {
+			return Obstacle{Code: diag.DataUnusable, Text: "an interrupted restore is still to bring it back; a backup now would hold the wrong data"}
+		}
+	}
+	return Obstacle{}
+}
+
+// Protection is how a source that applications use is backed up.
+type Protection struct {
+	applications.Source
+	// Block is a backup block that takes it, and As its ID there; both are empty where none does.
+	Block, As string
+	// LeftOut reports that no block takes it, and that this is meant: by a label, by exclude or images, or
+	// because a registry has it.
+	LeftOut bool
+	// Newest is the newest sound backup of Block that holds it, nil where none does.
+	Newest *state.Backup
+}
+
+// IsUnprotected reports whether no block takes the source, and nobody has said that it is to be so.
+func (p Protection) IsUnprotected() bool { return p.Block == "" && !p.LeftOut }
+
+// Protections returns how each source of the inventory is backed up, in its order. needs are those of
+// all blocks.
+func (c *Cluster) Protections(needs []*Need) (list []Protection) {
+	inventory := c.Inventory()
+	for _, s := range inventory.Sources {
+		p := Protection{Source: s, LeftOut: inventory.IsLeftOut(s, nil)}
+		for _, n := range needs {
+			p.LeftOut = p.LeftOut || n.Block.Applications != nil && inventory.IsLeftOut(s, n.Block.Applications)
+			id := c.takenAs(n.Block, s)
+			if id == "" || p.Newest != nil {
+				continue
+			}
+			p.Block, p.As = n.Block.Name, id
+			if at := slices.IndexFunc(n.Sources, func(o Source) bool { return o.Cfg.ID() == id }); at >= 0 {
+				p.Newest = n.Sources[at].Newest
+			}
+		}
+		if p.LeftOut = p.LeftOut && p.Block == ""; p.Newest != nil && p.As == s.ID() {
+			p.Bytes = cmp.Or(p.Bytes, p.Newest.Source(p.As).Bytes)
+		}
+		list = append(list, p)
+	}
+	return list
+}
+
+// takenAs returns the ID under which a block takes a source, "" where it does not.
+func (c *Cluster) takenAs(block schema.Backup, s applications.Source) string {
+	if d := s.DeclaredIn(block); d != nil {
+		return d.ID()
+	}
+	if block.Applications == nil || s.Unconnected || c.Inventory().IsLeftOut(s, block.Applications) {
+		return ""
+	}
+	for _, d := range block.Data {
+		if d.Found && d.Path != "" && c.found[d.ID()].Holds(s) {
+			return d.ID()
+		}
+	}
+	return s.ID()
+}

@@ -1,0 +1,121 @@
+package host
+
+import (
+	"context"
+	_ "embed" // the script
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+//go:embed paths.sh
+var pathsScript string
+
+// Paths reports what lies at each of the paths, in their order. One for which the host gives no answer
+// before ctx ends has no Kind.
+func (h *Host) Paths(ctx context.Context, paths []string) []state.LocalPath {
+	list := make([]state.LocalPath, len(paths))
+	var asked []int
+	var input strings.Builder
+	for i, p := range paths {
+		if list[i].Path = p; !strings.ContainsAny(p, "\x00\n\r") {
+			asked = append(asked, i)
+			input.WriteString(p + "\n")
+		}
+	}
+	var mounts []mountEntry
+	for _, line := range h.linesUntil(ctx, Command{Script: pathsScript, Stdin: strings.NewReader(input.String()), Root: true}) {
+		word, rest, _ := strings.Cut(line, " ")
+		if word == "mount" {
+			mounts = append(mounts, parseMount(rest))
+		} else if number, err := strconv.Atoi(word); err == nil && number >= 0 && number < len(asked) {
+			p := &list[asked[number]]
+			p.Kind, p.Real, _ = strings.Cut(rest, " ")
+			locate(p, mounts)
+		}
+	}
+	return list
+}
+
+// Sizes returns the bytes in those of the paths that the host can count within the limit.
+func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
+	const script = `timeout -s KILL "$1" du --summarize --bytes --one-file-system --count-links --dereference-args --files0-from=- 2>/dev/null; true`
+	sizes := map[string]int64{}
+	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
+	for _, line := range h.linesUntil(ctx, Command{Script: script, Args: []string{seconds}, Stdin: strings.NewReader(strings.Join(paths, "\x00")), Root: true}) {
+		number, path, _ := strings.Cut(line, "\t")
+		if size, err := strconv.ParseInt(number, 10, 64); err == nil {
+			sizes[path] = size
+		}
+	}
+	return sizes
+}
+
+// linesUntil returns the whole lines that a command has printed when it ends or ctx does. What it has
+// not printed is unknown to the caller, whatever the reason.
+func (h *Host) linesUntil(ctx context.Context, c Command) []string {
+	out := &lockedText{}
+	c.Stdout = out
+	_ = h.Run(ctx, c)
+	out.mu.Lock()
+	defer out.mu.Unlock()
+	lines := strings.Split(out.text.String(), "\n")
+	return lines[:len(lines)-1]
+}
+
+type lockedText struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write appends p.
+func (l *lockedText) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+// mountEntry is a line of the kernel's mount table.
+type mountEntry struct{ root, point, kind, source string }
+
+var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+
+func parseMount(line string) mountEntry {
+	before, after, _ := strings.Cut(line, " - ")
+	place, system := strings.Fields(before), strings.Fields(after)
+	if len(place) < 5 || len(system) < 2 {
+		return mountEntry{}
+	}
+	return mountEntry{root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]), kind: system[0], source: mountEscapes.Replace(system[1])}
+}
+
+var (
+	memorySystems  = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
+	networkSystems = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone", "fuse.juicefs", "fuse.seaweedfs"}
+)
+
+// locate adds the file system that a path lies on. Of several at one point the last hides the others.
+func locate(p *state.LocalPath, mounts []mountEntry) {
+	var on mountEntry
+	for _, m := range mounts {
+		if m.point != "" && state.Within(p.Real, m.point) && len(m.point) >= len(on.point) {
+			on = m
+		}
+	}
+	p.Mount = on.point
+	switch {
+	case p.Kind == state.PathMissing:
+	case slices.Contains(memorySystems, on.kind):
+		p.Kind = state.PathSpecial
+	case slices.Contains(networkSystems, on.kind):
+		share := on.source
+		if on.kind == "fuse.glusterfs" || on.kind == "ceph" { // each node may name another server of the cluster
+			share = share[strings.LastIndexByte(share, ':')+1:]
+		}
+		p.Server = on.kind + " " + share + " " + on.root
+	}
+}
