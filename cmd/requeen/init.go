@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/savedtext"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
@@ -31,13 +33,18 @@ type initFlags struct {
 // initFile is the one file that init writes.
 const initFile = "cluster.rq.hcl"
 
+// initSizeTime is how long hosts may take to measure what the applications use.
+const initSizeTime = 3 * time.Second
+
 func newInitCommand(a *app) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Write a configuration from a running swarm",
 		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a
-repository and a backup. Nothing on the hosts is changed, and no file is overwritten.
+repository, a backup of the swarm and its applications, and what a recovery may do. It
+lists the volumes, files and images that the first backup will take. Nothing on the
+hosts is changed, and no file is overwritten.
 
 requeen asks the manager of -from, and reaches the other nodes as the same user and with
 the same -become. Without -recipient, you have to complete the repository block
@@ -85,6 +92,10 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
+	used, err := a.look(ctx, f.name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
+	if err != nil {
+		return err
+	}
 	if err := writeNew(f.out, text); err != nil {
 		return err
 	}
@@ -94,7 +105,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 			screenOf(a.err).Diagnostics(asWarnings(r.diagnostics()))
 		}
 	}
-	a.saidInit(made, in, f)
+	a.saidInit(made, in, f, status.Used(made.Config, used, a.now()))
 	return nil
 }
 
@@ -169,7 +180,7 @@ func roomFor(dir string) error {
 // survey looks at the manager of -from, and then at every node that it tells.
 func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (adopt.Input, error) {
 	const name = "from"
-	st, err := a.look(ctx, f.name, []schema.Node{{Name: name, Role: schema.RoleManager, Connection: from}})
+	st, err := a.look(ctx, f.name, []schema.Node{{Name: name, Role: schema.RoleManager, Connection: from}}, observe.Options{})
 	if err != nil {
 		return adopt.Input{}, err
 	}
@@ -189,7 +200,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 	if len(nodes) > 0 {
 		fmt.Fprintf(a.err, "%s is in a swarm of %d nodes. Checking the other %d …\n", f.from, len(st.Swarm.Nodes), len(nodes))
 	}
-	others, err := a.look(ctx, f.name, nodes)
+	others, err := a.look(ctx, f.name, nodes, observe.Options{})
 	if err != nil {
 		return adopt.Input{}, err
 	}
@@ -205,14 +216,15 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 }
 
 // look observes nodes that no configuration declares yet.
-func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node) (*state.State, error) {
+func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o observe.Options) (*state.State, error) {
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: cluster}, Nodes: nodes}
 	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
 	if err != nil {
 		return nil, err
 	}
 	defer pool.Close()
-	return observe.Read(ctx, cfg, pool, observe.Options{Now: a.now})
+	o.Now = a.now
+	return observe.Read(ctx, cfg, pool, o)
 }
 
 // noSwarm says why the host of -from tells of no swarm.
@@ -298,7 +310,7 @@ func writeNew(dir string, text []byte) error {
 	return nil
 }
 
-func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags) {
+func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *status.Applications) {
 	managers := 0
 	for _, n := range made.Config.Nodes {
 		if n.Role == schema.RoleManager {
@@ -307,6 +319,7 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags) {
 	}
 	path := filepath.Join(f.out, initFile)
 	fmt.Fprintf(a.out, "Wrote %s: the swarm %s with %s and %s.\n\n", path, in.Swarm.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
+	statusScreen(a).FirstSources(used)
 	chdir := ""
 	if filepath.Clean(f.out) != "." {
 		chdir = " -chdir=" + f.out

@@ -57,6 +57,7 @@ func Config(in Input) Adopted {
 	m.cluster()
 	m.nodes()
 	m.repository()
+	m.recovery()
 	return m.out
 }
 
@@ -145,7 +146,20 @@ func (m *maker) repository() {
 	}
 	m.out.Config.Repositories = []schema.Repository{r}
 	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
-		From: schema.FromFollower, Consistency: schema.ConsistencyLive}}
+		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
+		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
+	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and local images that services and\n"+
+		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
+}
+
+// recovery allows every kind of recovery, so that none begins with an edit.
+func (m *maker) recovery() {
+	m.out.Config.Recovery = &schema.Recovery{Allow: []string{schema.AllowForceNewCluster, schema.AllowRestore, schema.AllowStart, schema.AllowUnlock}}
+	m.comment("recovery", "What a plan may propose when the swarm is down. It picks the mildest that works:\n"+
+		"  start              start Docker on the managers\n"+
+		"  unlock             give them the unlock key\n"+
+		"  force_new_cluster  make a new cluster from a surviving manager; needs approval\n"+
+		"  restore            make a new cluster from a backup; needs approval")
 }
 
 func hostOf(address string) string {

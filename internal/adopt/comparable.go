@@ -28,7 +28,15 @@ func Comparable(cfg *schema.Config) string {
 	}
 	c.Backups = slices.Clone(c.Backups)
 	for i := range c.Backups {
-		c.Backups[i].Range = diag.Range{}
+		b := &c.Backups[i]
+		if b.Range = (diag.Range{}); b.Applications != nil {
+			a := *b.Applications
+			a.Range, b.Applications = diag.Range{}, &a
+		}
+	}
+	if c.Recovery != nil {
+		r := *c.Recovery
+		r.Range, c.Recovery = diag.Range{}, &r
 	}
 	text, err := json.Marshal(c) // plain data: only a channel or a function could fail
 	if err != nil {
