@@ -93,10 +93,10 @@ func (w *World) movesImage(ctx context.Context, node string, moved func() int64,
 func putImage(ctx context.Context, repo *repository.Repository, id string, out *ports.StoredData, saved io.Reader, progress func(int64)) error {
 	checked, checking := io.Pipe()
 	defer func() { _ = checked.Close() }()
-	verdict := make(chan error, 1)
+	outcome := make(chan error, 1)
 	go func() {
 		err := checkImage(io.TeeReader(saved, checking))
-		verdict <- err
+		outcome <- err
 		_ = checking.CloseWithError(err)
 	}()
 	d, listed := &out.Data, newListing(checked)
@@ -104,7 +104,7 @@ func putImage(ctx context.Context, repo *repository.Repository, id string, out *
 	if err != nil {
 		listed.giveUp()
 		select {
-		case unfit := <-verdict:
+		case unfit := <-outcome:
 			if unfit != nil { // no fault of the repository
 				return fmt.Errorf("%s: %w", d.ID(), unfit)
 			}

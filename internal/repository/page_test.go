@@ -3,6 +3,7 @@ package repository
 import (
 	"archive/tar"
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"io"
 	"os"
@@ -157,6 +158,23 @@ func TestPageOpensABackup(t *testing.T) {
 	for _, words := range []string{testID + "\n", "swarm.tar.zst.age: OK", "config.tar.zst.age: OK", "this is swarm/docker-state.json", "this is config/prod.rq.hcl"} {
 		if !strings.Contains(string(out), words) {
 			t.Errorf("the page's commands do not say %q:\n%s", words, out)
+		}
+	}
+}
+
+// TestPageLoadsAnImage has a docker that only says what it is given.
+func TestPageLoadsAnImage(t *testing.T) {
+	r, root := newRepository(t)
+	o := backUpImage(t, r, testID, 1)
+	script := fmt.Sprintf("set -eu\ncluster='%s'\nidentity='%s'\nbackup=%s\n", filepath.Join(root, "prod"), r.identity, testID) +
+		`docker() { if [ "$1" = load ]; then echo "Loaded image ID: $(sha256sum | cut -c 1-64)"; else echo "$@"; fi; }` + "\n" +
+		pageBlock(t, "check") + "{\n" + pageBlock(t, "images") + "} | { read -r file reference\n" + pageBlock(t, "load") + "}\n"
+	cmd := exec.Command("sh", "-c", script)
+	cmd.Env = append(os.Environ(), "PATH="+standIn(t), "LC_ALL=C")
+	out, err := cmd.CombinedOutput()
+	for _, words := range []string{o.Name + ": OK", fmt.Sprintf("tag %x shop/app:1\n", sha256.Sum256(content(1, 5000)))} {
+		if err != nil || !strings.Contains(string(out), words) {
+			t.Errorf("the page's commands do not say %q: %v\n%s", words, err, out)
 		}
 	}
 }
