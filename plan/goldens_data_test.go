@@ -69,10 +69,10 @@ func dataCases() []golden {
 			old(st)
 			member(st, "w1").Status = "down"
 		}).want("", "RQ261"),
-		holding("data-nfs", "A volume that is mounted only while a container uses it can't be read.", pgdata, func(st *state.State) {
+		holding("data-nfs", "A volume that is mounted only while a container uses it is read like any other.", pgdata, func(st *state.State) {
 			old(st)
 			st.Host("w1").Volumes[0].Options = map[string]string{"type": "nfs", "device": ":/export", "o": "addr=10.0.0.9"}
-		}).want("", "RQ261"),
+		}).want(steps, "RQ160", "RQ103"),
 		holding("data-continue", "The same, and on_error lets the backup be made without it: nobody is down for it.", continues, func(st *state.State) {
 			old(st)
 			st.Host("w1").Volumes[0] = state.Volume{Name: "pgdata", Looked: state.Absent}

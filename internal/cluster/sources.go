@@ -227,10 +227,6 @@ func volumeObstacle(n *Node, d schema.Data) Obstacle {
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has no volume %q", d.Node, d.Volume)}
 	case v.Problem != nil:
 		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the engine of %s does not show the volume %s: %s", d.Node, d.Volume, words.Clause(v.Problem.Text))}
-	case v.Looked == state.Present && v.Driver != "local":
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the volume %s on %s uses the driver %s, and only volumes of the driver local can be read", d.Volume, d.Node, v.Driver)}
-	case v.Looked == state.Present && !v.Plain():
-		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the volume %s on %s has driver options, with which it is mounted only while a container uses it", d.Volume, d.Node)}
 	}
 	return Obstacle{}
 }

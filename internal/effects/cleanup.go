@@ -30,7 +30,9 @@ func (w *World) RemoveAside(ctx context.Context, a Aside) error {
 		return err
 	}
 	if a.Restore != "" {
-		return h.RemoveDataAside(ctx, a.Cluster, a.Token, a.Host.MachineID, a.Restore, a.Path)
+		return w.inRestoredVolume(ctx, h, a.Node, a.Restore, func(in host.MountedVolume) error {
+			return h.RemoveMountedAside(ctx, host.Guard{Cluster: a.Cluster, Token: a.Token, MachineID: a.Host.MachineID}, a.Restore, a.Path, in)
+		})
 	}
 	return h.RemoveAside(ctx, host.AsideRemoval{Cluster: a.Cluster, Token: a.Token, MachineID: a.Host.MachineID,
 		SwarmDir: a.Host.SwarmDir.Path, Path: a.Path})

@@ -140,19 +140,36 @@ func (b *bounded) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// StoreData streams a directory from its host into the repository: nothing of it is kept
+// StoreData streams a volume, a directory or a file from its host into the repository: nothing of it is kept
 // here, in memory or on a disk. What passes is listed on the way, so that only an archive
 // that can be unpacked counts as stored.
 func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	if req.Source.Kind == state.DataImage {
 		return w.storeImage(ctx, req, progress)
 	}
-	out := ports.StoredData{Data: req.Source}
-	d := &out.Data
-	directory, err := w.dataDirectory(ctx, d)
+	d := &req.Source
+	if d.Kind != state.DataVolume {
+		return w.storePlace(ctx, req, dataPlace{path: d.Path}, progress)
+	}
+	out := ports.StoredData{Data: *d}
+	v, err := w.volume(ctx, d.Node, d.Volume)
 	if err != nil {
 		return out, err
 	}
+	if v.Looked == state.Absent {
+		return out, fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
+	}
+	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, w.withholdOptions(d.Node, v)
+	err = w.inVolume(ctx, d.Node, v, func(place dataPlace) (err error) {
+		out, err = w.storePlace(ctx, req, place, progress)
+		return err
+	})
+	return out, err
+}
+
+func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	out := ports.StoredData{Data: req.Source}
+	d := &out.Data
 	h, err := w.host(d.Node)
 	if err != nil {
 		return out, err
@@ -162,7 +179,7 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 		return out, err
 	}
 	defer repo.Close()
-	stream, err := h.OpenData(ctx, req.Host.MachineID, directory)
+	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{Path: place.path, Exclude: d.Exclude, Witness: place.mounted.Witness})
 	if err != nil {
 		return out, err
 	}
@@ -179,37 +196,14 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 		listed.giveUp()
 	}
 	if err = errors.Join(err, stream.Close()); err != nil {
-		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), directory, err)
+		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
 	}
-	d.Object = out.Object.Name
+	d.Object, d.File = out.Object.Name, stream.File()
 	if text := stream.Changed(); text != "" {
 		d.Changed, d.Failure = true, text
 	}
 	out.Apart = stream.Apart()
 	return out, nil
-}
-
-// dataDirectory is where the data lies on its host; of a volume it also takes down what it
-// is made again from.
-func (w *World) dataDirectory(ctx context.Context, d *state.BackupData) (string, error) {
-	if d.Kind != state.DataVolume {
-		return d.Path, nil
-	}
-	var v state.Volume
-	err := w.onEngine(ctx, d.Node, func(ctx context.Context, c *engine.Client) (err error) {
-		v, err = c.Volume(ctx, d.Volume)
-		return err
-	})
-	switch {
-	case err != nil:
-		return "", err
-	case v.Looked == state.Absent:
-		return "", fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
-	case !v.Plain() || v.Mountpoint == "":
-		return "", fmt.Errorf("%s: the volume %s is of the driver %s or has options of it: its files can't be read from the host", d.Node, d.Volume, v.Driver)
-	}
-	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, v.Options
-	return v.Mountpoint, nil
 }
 
 // listing lists an archive while it passes.
@@ -275,6 +269,7 @@ func (w *World) putData(ctx context.Context, writer *repository.Writer, manifest
 	}
 	var full []state.BackupData
 	for _, d := range list {
+		d.Data.Options = w.optionsOf(ctx, d.Data)
 		full = append(full, d.Data)
 		manifest.Data = append(manifest.Data, d.Data.Public())
 	}

@@ -2,6 +2,7 @@ package effects
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -155,31 +156,34 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 	if err != nil {
 		return out, err
 	}
-	place, err := w.place(ctx, d, held)
-	if err != nil {
-		return out, err
-	}
 	h, err := w.host(d.Node)
 	if err != nil {
 		return out, err
 	}
-	done, err := h.RestoreData(ctx, host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID,
-		Place: place, Fill: !d.Replace, Backup: d.Backup, SHA256: stored.SHA256, Bytes: held.Bytes, Files: held.Files,
-		Unused: func(ctx context.Context) error {
-			err := w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error { return unused(ctx, c, d, place, w.beside(d)) })
-			if err != nil {
+	open := func(ctx context.Context) (io.ReadCloser, error) {
+		object, err := repo.OpenObject(ctx, d.Backup, stored.Name)
+		if err != nil {
+			return nil, err
+		}
+		return readCounted(object, held.Bytes, progress), nil
+	}
+	err = w.inPlace(ctx, d, held, func(place dataPlace) error {
+		if err := w.unusedPlace(ctx, d, place); err != nil {
+			return err
+		}
+		r := hostRestore(d, place)
+		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.Bytes, held.Files
+		r.Unused = func(ctx context.Context) error {
+			if err := w.unusedPlace(ctx, d, place); err != nil {
 				return err
 			}
 			return d.Replacing()
-		}},
-		func(ctx context.Context) (io.ReadCloser, error) {
-			object, err := repo.OpenObject(ctx, d.Backup, stored.Name)
-			if err != nil {
-				return nil, err
-			}
-			return readCounted(object, held.Bytes, progress), nil
-		})
-	return ports.DataRestored{Place: place, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}, err
+		}
+		done, err := h.RestoreData(ctx, r, open)
+		out = ports.DataRestored{Place: place.path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
+		return err
+	})
+	return out, err
 }
 
 // dataReader is what of a repository a restore of data reads.
@@ -246,21 +250,32 @@ func dataFile(ctx context.Context, repo dataReader, backup string) (list []state
 	return list, err
 }
 
-// place is the directory that the data belong into, which no container uses. A volume
-// that is not there is made, as it was.
-func (w *World) place(ctx context.Context, d ports.DataRestore, held state.BackupData) (place string, err error) {
-	err = w.guardedEngine(ctx, d.Node, host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, func(ctx context.Context, c *engine.Client) error {
-		place = d.Path
-		if d.Kind == state.DataVolume {
-			v, err := volumeOf(ctx, c, d, held)
-			if err != nil {
-				return err
-			}
-			place = v.Mountpoint
-		}
-		return unused(ctx, c, d, place, w.beside(d))
+// inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
+func (w *World) inPlace(ctx context.Context, d ports.DataRestore, held state.BackupData, use func(dataPlace) error) error {
+	if d.Kind != state.DataVolume {
+		return use(dataPlace{path: d.Path})
+	}
+	var v state.Volume
+	err := w.guardedEngine(ctx, d.Node, host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, func(ctx context.Context, c *engine.Client) (err error) {
+		v, err = volumeOf(ctx, c, d, held)
+		return err
 	})
-	return place, err
+	if err != nil {
+		return err
+	}
+	return w.inVolume(ctx, d.Node, v, use)
+}
+
+// unusedPlace asks the engine of the data who uses their place.
+func (w *World) unusedPlace(ctx context.Context, d ports.DataRestore, place dataPlace) error {
+	return w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+		err := unused(ctx, c, d, place.path, w.beside(d))
+		if err == nil && place.bound { // containers may also reach it as the directory that it is
+			d.Volume = ""
+			return unused(ctx, c, d, place.path, w.beside(d))
+		}
+		return err
+	})
 }
 
 // userLister is what of an engine tells who uses a place.
@@ -322,39 +337,40 @@ func unused(ctx context.Context, c userLister, d ports.DataRestore, place string
 
 func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held state.BackupData) (state.Volume, error) {
 	v, err := c.Volume(ctx, d.Volume)
-	if err == nil && v.Looked == state.Absent {
-		if err := makeable(d, held); err != nil {
-			return v, err
-		}
-		if err := c.CreateVolume(ctx, d.Volume, held.Labels); err != nil {
-			return v, err
-		}
-		v, err = c.Volume(ctx, d.Volume)
-	}
-	switch {
-	case err != nil:
+	if err != nil || v.Looked != state.Absent {
 		return v, err
-	case v.Looked != state.Present || v.Mountpoint == "":
-		return v, fmt.Errorf("the engine does not say where the volume %s is", d.Volume)
-	case !v.Plain():
-		return v, otherDriver(d, v.Driver)
 	}
-	return v, nil
+	if optionsWithheld(held) {
+		return v, notMakeable(d, optionsUnknown)
+	}
+	err = c.CreateVolume(ctx, volumeAsHeld(d, held))
+	if engineSilent(err) || ctx.Err() != nil {
+		return v, cmp.Or(err, ctx.Err())
+	}
+	if err != nil {
+		return v, notMakeable(d, err.Error())
+	}
+	if v, err = c.Volume(ctx, d.Volume); err == nil && v.Looked != state.Present {
+		err = fmt.Errorf("the volume %s was removed as soon as it was made", d.Volume)
+	}
+	return v, err
 }
 
-// makeable refuses a volume that was of another driver than the host's own directories,
-// or mounted something: made anew it would be another one.
-func makeable(d ports.DataRestore, held state.BackupData) error {
-	if held.Driver != "" && held.Driver != "local" || len(held.Options) > 0 {
-		return otherDriver(d, held.Driver)
-	}
-	return nil
+// volumeAsHeld is the volume that a restore makes where there is none.
+func volumeAsHeld(d ports.DataRestore, held state.BackupData) state.Volume {
+	return state.Volume{Name: d.Volume, Driver: cmp.Or(held.Driver, "local"), Labels: held.Labels, Options: held.Options}
 }
 
-func otherDriver(d ports.DataRestore, driver string) error {
+func engineSilent(err error) bool {
+	return errors.Is(err, engine.ErrUnreachable) || errors.Is(err, engine.ErrUndecided)
+}
+
+const optionsUnknown = "the backup does not hold the options of its driver"
+
+func notMakeable(d ports.DataRestore, why string) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node, Summary: "The volume " + d.Volume + " can't be restored",
-		Detail: fmt.Sprintf("On %s it is of the driver %q, or has options that mount something: its files are not in a directory of the host's own.", d.Node, driver),
-		Remedy: "Get its archive with requeen backup get, and unpack it where the volume's files are; leave it out here with -exclude=volume." + d.Name + "."}
+		Detail: fmt.Sprintf("%s has no such volume, and it can't be made as it was: %s.", d.Node, why),
+		Remedy: "Make it there with the driver and the options that it is to have, then apply again: docker volume create " + d.Volume}
 }
 
 // readCounted tells how much of an archive was read.

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -14,27 +13,55 @@ import (
 // them. A volume that is not there is still to be made, and has its place then; an engine
 // that does not answer may be started by a step before.
 func (w *World) readyPlace(ctx context.Context, d ports.DataRestore, held state.BackupData) error {
-	place := d.Path
-	err := w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		if d.Kind == state.DataVolume {
-			if place, err = placeOfVolume(ctx, c, d, held); err != nil || place == "" {
-				return err
-			}
-		}
-		return noStranger(unused(ctx, c, d, place, w.beside(d)))
-	})
-	if d.Host.MachineID == "" || errors.Is(err, engine.ErrUnreachable) || errors.Is(err, engine.ErrUndecided) || err == nil && place == "" {
+	if d.Host.MachineID == "" {
 		return nil
-	}
-	if err != nil {
-		return err
 	}
 	h, err := w.host(d.Node)
 	if err != nil {
 		return err
 	}
-	return h.ReadyData(ctx, host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, MachineID: d.Host.MachineID,
-		Place: place, Fill: !d.Replace, Bytes: held.Bytes, Files: held.Files})
+	ready := func(place dataPlace) error {
+		if err := noStranger(w.unusedPlace(ctx, d, place)); err != nil {
+			return err
+		}
+		r := hostRestore(d, place)
+		r.File, r.Bytes, r.Files = held.File, held.Bytes, held.Files
+		return h.ReadyData(ctx, r)
+	}
+	if d.Kind != state.DataVolume {
+		err = ready(dataPlace{path: d.Path})
+	} else {
+		err = w.readyVolume(ctx, d, held, ready)
+	}
+	if engineSilent(err) {
+		return nil
+	}
+	return err
+}
+
+func (w *World) readyVolume(ctx context.Context, d ports.DataRestore, held state.BackupData, ready func(dataPlace) error) error {
+	v, err := w.volume(ctx, d.Node, d.Volume)
+	if err != nil {
+		return err
+	}
+	v, now, err := volumeToCheck(v, d, held)
+	if err != nil || !now {
+		return err
+	}
+	return w.inVolume(ctx, d.Node, v, ready)
+}
+
+// volumeToCheck returns the volume that data will go into, and whether its place can be checked before the
+// services are stopped. A plugin may mount a volume on one node at a time.
+func volumeToCheck(found state.Volume, d ports.DataRestore, held state.BackupData) (v state.Volume, now bool, err error) {
+	switch {
+	case found.Looked != state.Absent:
+		return found, found.Driver == "local", nil
+	case optionsWithheld(held):
+		return found, false, notMakeable(d, optionsUnknown)
+	}
+	v = volumeAsHeld(d, held)
+	return v, v.BindDevice() != "", nil
 }
 
 // dataRestoreID is what one source of a restore is called on its host.
@@ -52,55 +79,50 @@ func noStranger(err error) error {
 	return err
 }
 
-// volumes is what of an engine tells of a volume.
-type volumes interface {
-	Volume(ctx context.Context, name string) (state.Volume, error)
-}
-
-// placeOfVolume is "" where the volume is still to be made.
-func placeOfVolume(ctx context.Context, c volumes, d ports.DataRestore, held state.BackupData) (string, error) {
-	v, err := c.Volume(ctx, d.Volume)
-	switch {
-	case err != nil:
-		return "", err
-	case v.Looked == state.Absent:
-		return "", makeable(d, held)
-	case !v.Plain():
-		return "", otherDriver(d, v.Driver)
+// LookData tells how the place of a volume or directory stands. A volume that is not there has no place.
+func (w *World) LookData(ctx context.Context, d ports.DataRestore) (out ports.DataPlace, err error) {
+	h, err := w.host(d.Node)
+	if err != nil {
+		return out, err
 	}
-	return v.Mountpoint, nil
-}
-
-// LookData tells how the place of a volume or directory stands.
-func (w *World) LookData(ctx context.Context, d ports.DataRestore) (ports.DataPlace, error) {
-	h, r, err := w.hostRestore(ctx, d)
-	if err != nil || r.Place == "" {
-		return ports.DataPlace{}, err
-	}
-	place, err := h.LookData(ctx, r)
-	return ports.DataPlace(place), err
+	err = w.inExistingPlace(ctx, h, d, func(place dataPlace) error {
+		seen, err := h.LookData(ctx, hostRestore(d, place))
+		out = ports.DataPlace(seen)
+		return err
+	})
+	return out, err
 }
 
 // ForgetData gives up what a restore has begun in one place.
 func (w *World) ForgetData(ctx context.Context, d ports.DataRestore) (replaced bool, err error) {
-	h, r, err := w.hostRestore(ctx, d)
-	if err != nil || r.Place == "" {
+	h, err := w.host(d.Node)
+	if err != nil {
 		return false, err
 	}
-	return h.ForgetData(ctx, r)
-}
-
-// hostRestore is the restore as its host knows it. A volume that is not there has no place.
-func (w *World) hostRestore(ctx context.Context, d ports.DataRestore) (*host.Host, host.DataRestore, error) {
-	r := host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID, Place: d.Path}
-	h, err := w.host(d.Node)
-	if err != nil || r.Place != "" {
-		return h, r, err
-	}
-	err = w.onEngine(ctx, d.Node, func(ctx context.Context, c *engine.Client) error {
-		v, err := c.Volume(ctx, d.Volume)
-		r.Place = v.Mountpoint
+	err = w.inExistingPlace(ctx, h, d, func(place dataPlace) (err error) {
+		replaced, err = h.ForgetData(ctx, hostRestore(d, place))
 		return err
 	})
-	return h, r, err
+	return replaced, err
+}
+
+// inExistingPlace is inPlace that makes no volume, and does not call use where there is none.
+func (w *World) inExistingPlace(ctx context.Context, h *host.Host, d ports.DataRestore, use func(dataPlace) error) error {
+	switch {
+	case d.Kind != state.DataVolume:
+		return use(dataPlace{path: d.Path})
+	case d.Path != "": // from the host's own record
+		return w.inRestoredVolume(ctx, h, d.Node, dataRestoreID(d), func(m host.MountedVolume) error { return use(dataPlace{path: d.Path, mounted: m}) })
+	}
+	v, err := w.volume(ctx, d.Node, d.Volume)
+	if err != nil || v.Looked == state.Absent {
+		return err
+	}
+	return w.inVolume(ctx, d.Node, v, use)
+}
+
+// hostRestore is the restore as its host knows it.
+func hostRestore(d ports.DataRestore, place dataPlace) host.DataRestore {
+	return host.DataRestore{ID: dataRestoreID(d), Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID,
+		Place: place.path, Mounted: place.mounted, Fill: !d.Replace}
 }

@@ -1,7 +1,6 @@
 package effects
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"testing"
@@ -25,35 +24,28 @@ func TestStrangersAreToldFirst(t *testing.T) {
 	}
 }
 
-type theVolume state.Volume
-
-func (v theVolume) Volume(context.Context, string) (state.Volume, error) { return state.Volume(v), nil }
-
-type noEngine struct{ error }
-
-func (e noEngine) Volume(context.Context, string) (state.Volume, error) { return state.Volume{}, e }
-
-// TestPlaceOfVolume: what no directory of the host holds is refused before a service is
-// stopped for it.
-func TestPlaceOfVolume(t *testing.T) {
+// TestVolumeToCheck: what can be known of a volume's place is checked before a service is stopped for it.
+func TestVolumeToCheck(t *testing.T) {
 	nfs := map[string]string{"type": "nfs", "device": ":/srv"}
-	absent := theVolume{Looked: state.Absent}
+	absent := state.Volume{Looked: state.Absent}
 	for name, tt := range map[string]struct {
-		engine volumes
-		held   state.BackupData
-		want   string
-		good   bool
+		found        state.Volume
+		held         state.BackupData
+		directory    string
+		now, refused bool
 	}{
-		"there":           {theVolume{Looked: state.Present, Driver: "local", Mountpoint: "/v/_data"}, state.BackupData{Driver: "local"}, "/v/_data", true},
-		"to be made":      {absent, state.BackupData{Driver: "local"}, "", true},
-		"a share there":   {theVolume{Looked: state.Present, Driver: "local", Mountpoint: "/v/_data", Options: nfs}, state.BackupData{Driver: "local"}, "", false},
-		"a share then":    {absent, state.BackupData{Driver: "local", Options: nfs}, "", false},
-		"another driver":  {absent, state.BackupData{Driver: "rexray"}, "", false},
-		"nothing is told": {noEngine{errors.New("down")}, state.BackupData{}, "", false},
+		"there":             {found: state.Volume{Looked: state.Present, Driver: "local", Mountpoint: "/v/_data"}, directory: "/v/_data", now: true},
+		"with a size":       {found: state.Volume{Looked: state.Present, Driver: "local", Mountpoint: "/v/_data", Options: map[string]string{"size": "1G"}}, directory: "/v/_data", now: true},
+		"a share there":     {found: state.Volume{Looked: state.Present, Driver: "local", Mountpoint: "/v/_data", Options: nfs}, now: true},
+		"of a plugin":       {found: state.Volume{Looked: state.Present, Driver: "rexray"}},
+		"to be made":        {found: absent},
+		"a share then":      {found: absent, held: state.BackupData{Driver: "local", Options: nfs}},
+		"a bind then":       {found: absent, held: state.BackupData{Driver: "local", Options: map[string]string{"type": "none", "o": "rw,bind", "device": "/srv/a/"}}, directory: "/srv/a", now: true},
+		"options not known": {found: absent, held: state.BackupData{Driver: "local", Options: map[string]string{"o": withheldOption}}, refused: true},
 	} {
-		place, err := placeOfVolume(t.Context(), tt.engine, ports.DataRestore{Kind: "volume", Name: "pg", Volume: "pg"}, tt.held)
-		if place != tt.want || (err == nil) != tt.good {
-			t.Errorf("%s: %q, %v", name, place, err)
+		v, now, err := volumeToCheck(tt.found, ports.DataRestore{Kind: "volume", Name: "pg", Volume: "pg"}, tt.held)
+		if v.Directory() != tt.directory || now != tt.now || (err != nil) != tt.refused {
+			t.Errorf("%s: %q, %v, %v", name, v.Directory(), now, err)
 		}
 	}
 }

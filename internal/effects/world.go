@@ -69,6 +69,8 @@ type World struct {
 
 	mu   sync.Mutex
 	keys map[string][]byte // unlock keys by swarm ID, in memory only
+	// volumeOptions are those of the volumes that were read, in memory only.
+	volumeOptions map[volumeKey]map[string]string
 	// replaced are the unlock keys, by swarm ID, that were valid before a restore:
 	// what its managers left on their disks is sealed with them.
 	replaced map[string][][]byte

@@ -47,6 +47,7 @@ func (c *Client) Running(ctx context.Context) ([]state.Container, error) {
 	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
 		return c.api.ContainerList(ctx, container.ListOptions{})
 	})
+	list = slices.DeleteFunc(list, isHolder)
 	running := make([]state.Container, 0, len(list))
 	for _, s := range list {
 		running = append(running, containerOf(s))

@@ -92,12 +92,11 @@ func (c *Client) WithheldServices(ctx context.Context, id string) ([]string, err
 	return names, nil
 }
 
-// CreateVolume makes a volume of the local driver without options; one that is there
-// stays as it is.
-func (c *Client) CreateVolume(ctx context.Context, name string, labels map[string]string) error {
+// CreateVolume makes a volume with its driver, options and labels; one that is there stays as it is.
+func (c *Client) CreateVolume(ctx context.Context, v state.Volume) error {
 	return c.do(ctx, "create volume", func(ctx context.Context) error {
-		_, err := c.api.VolumeCreate(ctx, volume.CreateOptions{Name: name, Driver: "local", Labels: labels})
-		return err
+		_, err := c.api.VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Driver: cmp.Or(v.Driver, "local"), DriverOpts: v.Options, Labels: v.Labels})
+		return withoutOptions(err, v.Options)
 	})
 }
 
@@ -120,6 +119,7 @@ func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (
 	if err != nil {
 		return nil, err
 	}
+	list = slices.DeleteFunc(list, isHolder)
 	var dirs []string
 	for _, s := range list {
 		for _, m := range s.Mounts {

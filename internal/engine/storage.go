@@ -43,7 +43,7 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 		}
 	}
 	for _, o := range containers {
-		if o.Labels[LabelRecovery] == "" {
+		if o.Labels[LabelRecovery] == "" && !isHolder(o) {
 			s.Containers = append(s.Containers, localContainer(o))
 		}
 	}

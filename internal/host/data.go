@@ -20,12 +20,16 @@ var (
 	dataCommandScript string
 )
 
-// DataStream is a directory as a tar archive. Close says whether it came whole.
+// DataStream is a directory or a single file as a tar archive. Close says whether it came whole.
 type DataStream struct {
 	copyStream
 	changed string
 	apart   []string
+	file    bool
 }
+
+// File reports whether the path was a single file, after Close.
+func (d *DataStream) File() bool { return d.file }
 
 // Changed is what tar said of files that changed or vanished while they were read, after
 // Close; empty where none did.
@@ -51,6 +55,8 @@ func (d *DataStream) told(stderr string) (rest string) {
 			top = dir
 		} else if point, is := strings.CutPrefix(line, "requeen-apart "); is {
 			apart(point)
+		} else if line == "requeen-file" {
+			d.file = true
 		} else if skipped {
 			_, name, _ := strings.Cut(left, ": ")
 			apart(path.Join(top, name))
@@ -64,12 +70,27 @@ func (d *DataStream) told(stderr string) (rest string) {
 // OpenData streams a directory of the machine by the host's own tar; its error is in the
 // stream, at the end of which also Close gives it.
 func (h *Host) OpenData(ctx context.Context, machineID, directory string) (*DataStream, error) {
-	if machineID == "" || !path.IsAbs(directory) || strings.ContainsAny(machineID+directory, "\x00\n\r") {
-		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", directory)
+	return h.OpenSource(ctx, machineID, DataSource{Path: directory})
+}
+
+// DataSource is a directory or a single file to be read.
+type DataSource struct {
+	Path    string
+	Exclude []string // patterns of the files of a directory that are left out
+	// Witness is set for a volume that is mounted on Path only while a container uses it: the path of
+	// the volume in such a container, through /proc. Nothing is read unless the two are the same.
+	Witness string
+}
+
+// OpenSource is OpenData for any source.
+func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error) {
+	if machineID == "" || !path.IsAbs(source.Path) || strings.ContainsAny(machineID+source.Path, "\x00\n\r") {
+		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", source.Path)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
-	s, err := h.start(ctx, h.slots, Command{Script: guardScript + mountsScript + dataScript, Args: []string{machineID, directory}, Stdout: w, Root: true})
+	args := append([]string{machineID, source.Path, source.Witness, renameOption(source.Path)}, excludeOptions(source.Exclude)...)
+	s, err := h.start(ctx, h.slots, Command{Script: guardScript + mountsScript + dataScript, Args: args, Stdout: w, Root: true})
 	if err != nil {
 		cancel()
 		return nil, err

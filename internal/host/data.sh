@@ -1,17 +1,31 @@
 # Streams a directory as a tar archive, as root: owners by number, modes, links, extended
 # attributes, holes; no other file system that is mounted below it, which it names. A
 # nested btrfs subvolume is part of the directory's own: it is read along.
-# Arguments: MACHINE DIRECTORY. Ends with tar's own 1 where files changed while they were
-# read: the archive is whole then.
-need tar stat
+# Of a single file the archive has one entry. Arguments: MACHINE PATH WITNESS RENAME EXCLUDE…, of which
+# the last are options of tar for a file and for a directory. Ends with tar's own 1 where files
+# changed while they were read: the archive is whole then.
+need tar stat readlink
 guard_machine "$1"
 case $(tar --version 2>/dev/null) in
 *GNU*) ;;
 *) refuse 105 "the tar of this host is not GNU tar, which keeps owners, extended attributes and holes" ;;
 esac
-[ -d "$2" ] || refuse 101 "$2 is no directory"
+archive() { # OPTION… NAME
+	case $(tar --help 2>/dev/null) in *--xattrs-include*) set -- --xattrs '--xattrs-include=*' "$@" ;; esac
+	case $(tar --help 2>/dev/null) in *--acls*) set -- --acls "$@" ;; esac
+	tar --create --file=- --format=posix --sparse --numeric-owner "$@"
+}
+if [ -f "$2" ]; then
+	file=$(readlink -e -- "$2") && cd -P -- "${file%/*}/" || refuse 101 "$2 can't be read"
+	echo requeen-file >&2
+	archive "$4" --no-recursion --no-unquote "./${file##*/}"
+	exit
+fi
+[ -d "$2" ] || refuse 101 "$2 is no directory and no regular file"
 cd -P -- "$2" || refuse 101 "$2 can't be entered"
 top=$(pwd -P)
+[ -z "$3" ] || guard_witness "$top" "$3"
+shift 4
 printf 'requeen-reads %s\n' "$top" >&2
 if [ -z "$(ls -A | head -c 1)" ]; then
 	away=$(unmounted_above "$top" 'the directory' && printf '%s' "$why")
@@ -38,11 +52,16 @@ while read -r _ _ device _ point _; do
 	case $point in *\\*) point=$(printf '%b' "$point") ;; esac
 	case $top/ in "${point%/}"/*) [ "${#point}" -lt "${#best}" ] || best=$point on=$device ;; esac
 done <"${mount_table:-/proc/self/mountinfo}"
-set --
+set -- "$@" --anchored --wildcards --wildcards-match-slash
+# A new file system has it, and holds no data for that.
+if [ "$best" = "$top" ] && [ -d lost+found ] && [ -z "$(ls -A lost+found | head -c 1)" ]; then
+	set -- "$@" --exclude=./lost+found
+fi
 while read -r _ _ device _ point _; do
 	case $point in *\\*) point=$(printf '%b' "$point") ;; esac
 	case $point in "${top%/}"/*) [ "$device" != "$on" ] || continue ;; *) continue ;; esac
 	printf 'requeen-apart %s\n' "$point" >&2
+	[ -n "$btrfs" ] || continue
 	inside "$point"
 	set -- "$@" "--exclude=$pattern"
 done <"${mount_table:-/proc/self/mountinfo}"
@@ -51,15 +70,11 @@ if [ -n "$btrfs" ] && [ -d .snapshots ] && [ "$(stat -c %i .snapshots)" = 256 ];
 	printf 'requeen-apart %s\n' "${top%/}/.snapshots" >&2
 	set -- "$@" '--exclude=./.snapshots/*'
 fi
-if [ -n "$btrfs" ]; then
-	set -- --anchored --wildcards --wildcards-match-slash "$@"
-else
+if [ -z "$btrfs" ]; then
 	# Only when it is to tell every name does tar tell what it leaves out.
-	set -- --one-file-system --verbose --index-file=/dev/null --quoting-style=literal
+	set -- --one-file-system --verbose --index-file=/dev/null --quoting-style=literal "$@"
 fi
-case $(tar --help 2>/dev/null) in *--xattrs-include*) set -- --xattrs '--xattrs-include=*' "$@" ;; esac
-case $(tar --help 2>/dev/null) in *--acls*) set -- --acls "$@" ;; esac
-tar --create --file=- --format=posix --sparse --numeric-owner "$@" .
+archive "$@" .
 code=$?
 # Of a directory that somebody removes meanwhile tar says no more than that files vanished.
 [ "$(stat -c %d:%i "$top" 2>/dev/null)" = "$(stat -c %d:%i .)" ] ||

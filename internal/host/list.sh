@@ -54,10 +54,11 @@ list_data_asides() {
 	for r in "$dir"/restores/*/; do
 		r=${r%/}
 		[ -f "$r/meta" ] || continue
-		place='' of=''
+		place='' of='' inside=''
 		while IFS= read -r line; do
 			case $line in
 			place=/*) place=${line#place=} ;;
+			inside=1) inside=1 ;;
 			cluster=*) of=${line#cluster=} ;;
 			esac
 		done <"$r/meta"
@@ -70,7 +71,7 @@ list_data_asides() {
 		done <"$r/status"
 		coded_place=$(printf %s "$place" | base64 -w 0)
 		printf 'data_restore=%s %s %s %s %s\n' "${r##*/}" "$last" "$was" "${of:--}" "$coded_place"
-		beside_data "$place.requeen-${r##*/}" | while IFS= read -r line; do
+		if [ -n "$inside" ]; then inside_data "$r" "$place"; else beside_data "$place.requeen-${r##*/}"; fi | while IFS= read -r line; do
 			printf 'data_aside=%s %s %s %s %s %s\n' "${line%% *}" "$over" "${r##*/}" "${of:--}" \
 				"$(printf %s "${line#* }" | base64 -w 0)" "$coded_place"
 		done &
@@ -78,12 +79,19 @@ list_data_asides() {
 	wait
 }
 
+# What was set aside inside a mount point is listed by the record: a volume may not be mounted now.
+inside_data() { # RECORD PLACE
+	for marker in "$1"/asides/.requeen-*; do
+		[ -f "$marker" ] && printf '%s %s\n' "$(stat -c %Y "$marker")" "$2/${marker##*/}"
+	done
+}
+
 # Who waits for a share of FUSE, as GlusterFS and sshfs are, can't be killed and keeps its output
 # open: so nobody waits for the end of that.
-beside_data() { # BASE: the directories that are called so, each with when it was changed
+beside_data() { # BASE: the directories and files that are called so, each with when it was changed
 	# shellcheck disable=SC2016
 	timeout -s KILL "${look_seconds:-2}" /bin/sh -c 'for d in "$1" "$1".*; do
-		[ -d "$d" ] && ! [ -L "$d" ] && stat -c "%Y %n" "$d"
+		[ -e "$d" ] && ! [ -L "$d" ] && stat -c "%Y %n" "$d"
 	done' requeen "$1" 2>/dev/null | timeout -s KILL "${look_seconds:-2}" cat
 }
 

@@ -58,3 +58,10 @@ unmounted_above() { # PATH WHAT-IT-IS: sets why
 	set +f
 	[ -n "$lost" ]
 }
+
+# The mount point of a volume is an empty directory while nothing is mounted on it. The witness is
+# the volume as a running container sees it.
+guard_witness() { # PATH WITNESS
+	witnessed=$(stat -L -c %d:%i "$2" 2>/dev/null) && [ "$witnessed" = "$(stat -L -c %d:%i "$1" 2>/dev/null)" ] ||
+		refuse 101 "the volume is not mounted on $1: the container that held it has ended, or the engine hides its mounts from the host"
+}

@@ -2,10 +2,14 @@
 # asks before whether it could, look how far it has come, and forget gives it up. What is
 # in the place is renamed beside it and never overwritten. The upload goes without the
 # host's lock, as that of a swarm directory.
-# Arguments: DIR ID CLUSTER TOKEN MACHINE PLACE; then ready BYTES FILES FILL, look, forget,
+# A mount point is restored from the inside, by restore_inside.sh.
+# Arguments: FILE VOLUME WITNESS DIR ID CLUSTER TOKEN MACHINE PLACE. FILE is 1 for a single file;
+# VOLUME and WITNESS are of a volume that a container holds mounted. Then ready BYTES FILES FILL, look, forget,
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
 # left as it is.
+single=$1 volume=$2 witness=$3
+shift 3
 dir=$1 id=$2 cluster=$3 token=$4 machine=$5
 act=$7
 need tar mv stat df readlink base64 sync timeout head
@@ -36,23 +40,51 @@ follow() { # PATH: sets place
 	done
 }
 follow "$6"
+rec=$dir/restores/$id
 parent=${place%/*}
 parent=${parent:-/}
-rec=$dir/restores/$id
-aside=$place.requeen-$id new=$place.requeen-$id.new
+
+there() { [ -e "$1" ] || [ -L "$1" ]; }
+
+# A restore that has begun stays on its side of the mount point.
+inside=
+if [ -f "$rec/meta" ]; then
+	inside=$(meta "$rec" inside)
+elif [ "$single" != 1 ]; then
+	mounts_at "$place"
+	[ -z "$witness$mounted_at" ] || ! [ -d "$place" ] || inside=1
+fi
+[ -z "$inside" ] || parent=$place
+stem=$place${inside:+/}.requeen-
+aside=$stem$id new=$stem$id.new
 
 mark() { # PHASE: durably, once
 	reached "$rec" "$1" && return
 	{ note "$rec" "$1" '' && sync "$rec/status"; } || refuse 104 "$rec/status can't be written"
 }
 
+guard_mounted() {
+	if [ -n "$witness" ]; then
+		guard_witness "$place" "$witness"
+	elif [ -n "$inside" ]; then
+		mounts_at "$place"
+		[ -n "$mounted_at" ] || refuse 101 "$place is not mounted, and was when the restore began there"
+	fi
+}
+
 # Nothing can be renamed out of a mount point, and what is mounted inside would be left
 # behind.
 guard_place() {
+	guard_mounted
 	mounts_at "$place"
-	[ -z "$mounted_at" ] || refuse 101 "$place is a mount point: what it holds can't be set aside by a rename"
 	[ -z "$mounted_below" ] || refuse 101 "something is mounted on $mounted_below, inside $place"
-	if [ -e "$place" ] || [ -L "$place" ]; then
+	[ -z "$inside" ] || return 0
+	[ -z "$mounted_at" ] || refuse 101 "$place is a mount point: what it holds can't be set aside by a rename"
+	if [ "$single" = 1 ]; then # the engine makes an empty directory where the source of a bind mount is missing
+		if there "$place" && ! [ -f "$place" ]; then
+			{ [ -d "$place" ] && ! filled; } || refuse 101 "$place is not a regular file, and the backup holds one"
+		fi
+	elif there "$place"; then
 		{ [ -d "$place" ] && ! [ -L "$place" ]; } || refuse 101 "$place is not a directory"
 		# A subvolume of btrfs can be renamed where it is, though stat tells another device.
 		[ "$(stat -c %d "$place")" = "$(stat -c %d "$parent")" ] || [ "$(stat -f -c %T "$place")" = btrfs ] ||
@@ -73,9 +105,13 @@ room() { # BYTES FILES
 # is empty, or holds what somebody made there since, which is kept too.
 exchange() { # RECORD PLACE BASE
 	rec=$1
-	if [ -d "$3.new" ]; then
+	if [ -n "$inside" ]; then
+		exchange_inside "$1" "$3"
+		return
+	fi
+	if there "$3.new"; then
 		mark swapping
-		if [ -d "$2" ] && ! rmdir "$2" 2>/dev/null; then
+		if there "$2" && ! rmdir "$2" 2>/dev/null; then
 			to=$3 n=0
 			while [ -e "$to" ] || [ -L "$to" ]; do
 				n=$((n + 1))
@@ -98,12 +134,17 @@ earlier() {
 	for r in "$dir"/restores/*/; do
 		r=${r%/}
 		[ -f "$r/meta" ] && [ "${r##*/}" != "$id" ] && [ "$(meta "$r" place)" = "$place" ] && ! reached "$r" restored || continue
-		old=$place.requeen-${r##*/}
-		if reached "$r" swapping && { ! filled || ! [ -d "$old.new" ]; }; then
+		[ "$(meta "$r" inside)" = "$inside" ] || continue
+		old=$stem${r##*/}
+		if [ -n "$inside" ]; then
+			mine=$rec
+			settle_inside "$r" "$old"
+			rec=$mine
+		elif reached "$r" swapping && { ! filled || ! there "$old.new"; }; then
 			mine=$rec
 			exchange "$r" "$place" "$old"
 			rec=$mine
-		elif reached "$r" swapping && [ -d "$old" ]; then # the record tells whose that was
+		elif reached "$r" swapping && there "$old"; then # the record tells whose that was
 			rm -rf "$old.new" || refuse 101 "what the cut restore ${r##*/} left beside $place can't be removed"
 			mine=$rec rec=$r
 			mark restored
@@ -116,12 +157,17 @@ earlier() {
 
 tell() {
 	for d in "$aside" "$aside".[0-9]*; do
-		[ -d "$d" ] && printf 'aside=%s\n' "$(printf '%s' "$d" | base64 | tr -d '\n')"
+		there "$d" && printf 'aside=%s\n' "$(printf '%s' "$d" | base64 | tr -d '\n')"
 	done
 	return 0
 }
 
 filled() { # whether the place holds anything
+	if [ -n "$inside" ]; then
+		holds_data "$place"
+		return
+	fi
+	[ -f "$place" ] && return 0
 	for f in "$place"/* "$place"/.[!.]* "$place"/..?*; do
 		{ [ -e "$f" ] || [ -L "$f" ]; } && return 0
 	done
@@ -148,14 +194,17 @@ begin() { # ATTEMPT FILL BYTES FILES META META
 	guards
 	about="$5
 place=$place
-$6"
+$6${inside:+
+inside=1}${volume:+
+volume=$volume}"
+	guard_mounted
 	if [ -f "$rec/meta" ]; then
 		[ "$(cat "$rec/meta")" = "$about" ] || refuse 101 "restore $id began on this host with another backup or place; compare $rec/meta"
 		if reached "$rec" restored; then
 			echo state=restored
 			tell
 			exit
-		elif reached "$rec" unpacked && { [ -d "$new" ] || { reached "$rec" swapping && [ -d "$place" ]; }; }; then
+		elif reached "$rec" unpacked && { there "$new" || { reached "$rec" swapping && there "$place"; }; }; then
 			echo state=unpacked
 			exit
 		elif reached "$rec" unpacked; then # somebody removed it, with the volume as a rule
@@ -213,6 +262,16 @@ kept() {
 	exit
 }
 
+only_file() { # DIRECTORY: sets unpacked to the one file in it
+	unpacked=
+	for f in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+		there "$f" || continue
+		[ -z "$unpacked" ] && [ -f "$f" ] && ! [ -L "$f" ] || refuse 101 "the archive for $place holds something else than one file"
+		unpacked=$f
+	done
+	[ -n "$unpacked" ] || refuse 101 "the archive for $place holds no file"
+}
+
 # One sync of the whole file system: one for each of a million files would take hours.
 finish() { # ATTEMPT, empty where it was unpacked before; FILL
 	guards
@@ -222,11 +281,13 @@ finish() { # ATTEMPT, empty where it was unpacked before; FILL
 		if ! reached "$rec" unpacked; then
 			part=$aside.part.$1
 			[ -n "$1" ] && [ -d "$part/data" ] || refuse 101 "nothing is unpacked beside $place"
-			{ sync -f "$part" && rm -rf "$new" && mv -T "$part/data" "$new" && rmdir "$part" && sync "$parent/"; } ||
+			unpacked=$part/data
+			[ "$single" != 1 ] || only_file "$part/data"
+			{ sync -f "$part" && rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
 				refuse 104 "$new can't be written"
 			mark unpacked
 		fi
-		if [ -d "$new" ]; then
+		if there "$new"; then
 			unused
 			guard_place
 			[ "$2" != 1 ] || reached "$rec" swapping || ! filled || kept
@@ -237,13 +298,13 @@ finish() { # ATTEMPT, empty where it was unpacked before; FILL
 }
 
 # Whether the data are in place: a cut between the renames has left the new ones beside it.
-replaced() { reached "$rec" restored || { reached "$rec" swapping && ! [ -d "$new" ]; }; }
+replaced() { reached "$rec" restored || { reached "$rec" swapping && ! there "$new" && { [ -z "$inside" ] || [ -f "$rec/cleared" ]; }; }; }
 
 # What was set aside last, "" where nothing was.
 set_aside() {
 	last='' n=1
-	[ -d "$aside" ] && last=$aside
-	while [ -d "$aside.$n" ]; do
+	there "$aside" && last=$aside
+	while there "$aside.$n"; do
 		last=$aside.$n n=$((n + 1))
 	done
 }
@@ -260,6 +321,7 @@ was_empty() { # when the restore began here
 # anything, or does once the restore is given up.
 look() {
 	guard_machine "$machine"
+	reached "$rec" restored || guard_mounted
 	set_aside
 	if replaced; then
 		echo state=restored
@@ -278,8 +340,17 @@ look() {
 forget() {
 	guards
 	[ -f "$rec/meta" ] || exit 0
+	if [ -n "$volume" ] && [ -z "$witness" ] && ! reached "$rec" restored; then # the volume was removed
+		rm -rf "$rec" || refuse 104 "$rec can't be removed"
+		exit
+	fi
+	reached "$rec" restored || guard_mounted
 	if replaced; then
 		echo state=restored
+		exit
+	elif [ -n "$inside" ]; then
+		settle_inside "$rec" "$aside"
+		! [ -f "$rec/cleared" ] || echo state=restored
 		exit
 	fi
 	set_aside
@@ -287,7 +358,7 @@ forget() {
 		if [ -n "$last" ]; then
 			{ ! [ -d "$place" ] || rmdir "$place"; } && mv -T "$last" "$place" || refuse 101 "$last can't be moved back to $place"
 			set_aside
-		elif ! [ -d "$place" ]; then
+		elif ! [ -d "$place" ] && ! [ -f "$new" ]; then
 			(umask 022 && mkdir "$place") || refuse 101 "$place can't be made"
 		fi
 		sync "$parent/" || refuse 101 "$parent can't be synced"

@@ -29,6 +29,10 @@ type DataRestore struct {
 	// Place is the directory whose content is restored: a volume's mountpoint as the
 	// engine tells it, or the declared one.
 	Place string
+	// File reports that Place is a single file, and the archive's only entry.
+	File bool
+	// Mounted is set for a volume that is mounted on Place only while a container uses it.
+	Mounted MountedVolume
 	// Fill leaves a place that holds anything as it is.
 	Fill bool
 	// Backup and SHA256 say what is restored: the backup's ID, and the digest of the
@@ -40,6 +44,13 @@ type DataRestore struct {
 	// while the host's lock is held: its error says who uses the place, and ends the
 	// restore with nothing moved. The next try goes on from there.
 	Unused func(context.Context) error
+}
+
+// MountedVolume is a volume that a container holds mounted.
+type MountedVolume struct {
+	Name string
+	// Witness is as in a DataSource. It is empty where the volume no longer exists.
+	Witness string
 }
 
 // DataRestored tells what came of a restore.
@@ -215,6 +226,23 @@ func parseDataAsides(lines []string) []state.SetAside {
 // last of them what the host keeps of the restore. What has another name, is a link or
 // a mount point, or belongs to a restore that is not over is refused (ErrGuard).
 func (h *Host) RemoveDataAside(ctx context.Context, cluster string, token uint64, machineID, restore, dir string) error {
+	return h.RemoveMountedAside(ctx, Guard{Cluster: cluster, Token: token, MachineID: machineID}, restore, dir, MountedVolume{})
+}
+
+// RestoredVolume returns the name of the volume that was held mounted for a restore, "" where the host
+// knows no such restore, or its place is always there.
+func (h *Host) RestoredVolume(ctx context.Context, restore string) (string, error) {
+	if err := checkName("restore ID", restore); err != nil {
+		return "", err
+	}
+	out, err := h.Output(ctx, Command{Script: guardScript + `printf '\nvolume=%s\n' "$([ -f "$1/meta" ] && meta "$1" volume)"`,
+		Args: []string{h.pool.stateDir() + "/restores/" + restore}, Root: true})
+	return strings.TrimPrefix(lastLine(out), "volume="), err
+}
+
+// RemoveMountedAside is RemoveDataAside for what may lie in the volume that RestoredVolume names.
+func (h *Host) RemoveMountedAside(ctx context.Context, g Guard, restore, dir string, in MountedVolume) error {
+	cluster, token, machineID := g.Cluster, g.Token, g.MachineID
 	err := errors.Join(checkName("cluster", cluster), checkToken(token), checkName("restore ID", restore))
 	if err != nil {
 		return err
@@ -224,7 +252,7 @@ func (h *Host) RemoveDataAside(ctx context.Context, cluster string, token uint64
 	}
 	return h.refused(h.Run(ctx, Command{
 		Script: guardScript + mountsScript + removeDataAsideScript,
-		Args:   []string{h.pool.stateDir(), cluster, strconv.FormatUint(token, 10), machineID, restore, dir},
+		Args:   []string{h.pool.stateDir(), cluster, strconv.FormatUint(token, 10), machineID, restore, dir, in.Witness},
 		Root:   true,
 	}))
 }
@@ -236,9 +264,13 @@ func (h *Host) dataCommand(ctx context.Context, r DataRestore, stdin io.Reader, 
 // dataCommandTo also gives what the command prints to another writer, as it comes.
 func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader, also io.Writer, act string, more ...string) (state string, asides []string, err error) {
 	var out bytes.Buffer
+	file := "0"
+	if r.File {
+		file = "1"
+	}
 	err = h.Run(ctx, Command{
-		Script: guardScript + mountsScript + unpackScript + restoreDataScript,
-		Args: append([]string{h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
+		Script: guardScript + mountsScript + unpackScript + restoreInsideScript + restoreDataScript,
+		Args: append([]string{file, r.Mounted.Name, r.Mounted.Witness, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
 			r.Place, act}, more...),
 		Stdin: stdin, Stdout: io.MultiWriter(&out, also), Root: true,
 	})

@@ -87,8 +87,8 @@ func TestReadyData(t *testing.T) {
 		"well":            {func(*dataHost) {}, nil},
 		"not there":       {func(d *dataHost) { _ = os.RemoveAll(filepath.Dir(d.r.Place)) }, nil},
 		"another machine": {func(d *dataHost) { d.r.MachineID = "other" }, ErrGuard},
-		"a mount point": {func(d *dataHost) {
-			write(d.t, d.path("mounts"), "31 30 8:2 / "+strings.ReplaceAll(d.r.Place, " ", `\040`)+" rw shared:2 - ext4 /dev/sdb1 rw\n", 0o644)
+		"a mount inside": {func(d *dataHost) {
+			write(d.t, d.path("mounts"), "31 30 8:2 / "+strings.ReplaceAll(d.r.Place, " ", `\040`)+"/sub rw shared:2 - ext4 /dev/sdb1 rw\n", 0o644)
 		}, ErrGuard},
 		"a link of another user": {func(d *dataHost) { d.linkOfAnother() }, ErrGuard},
 		"no room":                {func(d *dataHost) { d.r.Bytes = 1 << 60 }, ErrNoRoom},

@@ -260,7 +260,7 @@ func TestRestoreDataRefuses(t *testing.T) {
 	}{
 		"another machine": {func(d *dataHost) { d.r.MachineID = "other" }, ErrGuard, "not other"},
 		"a higher token":  {func(d *dataHost) { write(d.t, d.path("state/tokens/prod"), "8\n", 0o644) }, ErrToken, "token 8"},
-		"a mount point":   {func(d *dataHost) { mounted(d, d.r.Place) }, ErrGuard, "is a mount point"},
+		"not mounted":     {func(d *dataHost) { d.r.Mounted = MountedVolume{Name: "pg", Witness: d.path("from")} }, ErrGuard, "is not mounted on"},
 		"a mount inside":  {func(d *dataHost) { mounted(d, d.r.Place+"/sub") }, ErrGuard, "is mounted on"},
 		"no room":         {func(d *dataHost) { d.r.Bytes = 1 << 60 }, ErrNoRoom, "are needed"},
 		"a file": {func(d *dataHost) {

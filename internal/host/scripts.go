@@ -68,6 +68,8 @@ var (
 	unpackScript string
 	//go:embed restore_data.sh
 	restoreDataScript string
+	//go:embed restore_inside.sh
+	restoreInsideScript string
 	//go:embed guarded.sh
 	guardedScript string
 )

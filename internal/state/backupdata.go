@@ -88,8 +88,8 @@ type BackupData struct {
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
 
 // Empty tells that it was read and that nothing was there: an archive has at least the
-// directory itself.
-func (d BackupData) Empty() bool { return !d.Missing && d.Files == 1 }
+// directory itself. A single file is never empty.
+func (d BackupData) Empty() bool { return !d.Missing && !d.File && d.Files == 1 }
 
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {

@@ -1,5 +1,11 @@
 package state
 
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
 // The modes of a service whose tasks are to stay, in the engine's words.
 const (
 	ModeReplicated = "replicated"
@@ -61,7 +67,34 @@ type Volume struct {
 
 // Plain tells whether the volume's files lie in Mountpoint whether or not a container
 // mounts it: the local driver without options that mount something.
-func (v Volume) Plain() bool { return v.Driver == "local" && len(v.Options) == 0 }
+func (v Volume) Plain() bool {
+	_, sized := v.Options["size"]
+	return v.Driver == "local" && (len(v.Options) == 0 || sized && len(v.Options) == 1)
+}
+
+// BindDevice returns the directory of the host that a volume with the option o=bind stands for, "" for
+// any other volume.
+func (v Volume) BindDevice() string {
+	flags := strings.Split(v.Options["o"], ",")
+	binds := slices.Contains(flags, "bind") || slices.Contains(flags, "rbind")
+	if v.Driver != "local" || !binds || !path.IsAbs(v.Options["device"]) {
+		return ""
+	}
+	return path.Clean(v.Options["device"])
+}
+
+// Directory returns where the volume's files lie whether or not a container mounts it, "" for a volume
+// that is mounted only while one does.
+func (v Volume) Directory() string {
+	if v.Plain() {
+		return v.Mountpoint
+	}
+	return v.BindDevice()
+}
+
+// HolderLabel marks a container of requeen's own that keeps a volume mounted or an image in use. It
+// belongs to no application, and uses no data.
+const HolderLabel = "io.requeen.holder"
 
 // Volume finds a volume that was looked at on the host; nil where it was not.
 func (h *Host) Volume(name string) *Volume {
@@ -81,4 +114,11 @@ func (s *Swarm) Service(name string) *ServiceScale {
 		}
 	}
 	return nil
+}
+
+// Program is a program of a host, with all that it needs to run.
+type Program struct {
+	Name   string
+	Loader string            // the name of its dynamic loader, empty for a static program
+	Files  map[string]string // paths on the host by names: of the program, its loader and its libraries
 }

@@ -1,4 +1,4 @@
-# A volume that is mounted only while a container uses it can't be read.
+# A volume that is mounted only while a container uses it is read like any other.
 
 cluster "prod" {
 }

@@ -1,0 +1,151 @@
+package engine
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/mount"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+const (
+	holderVolume = "/volume" // where a holder mounts its volume
+	// mountTimeout is how long an engine may take to mount a volume: a plugin may have to attach a disk.
+	mountTimeout = 3 * time.Minute
+	// unmountTimeout is how long the removal of a holder is waited for. It ends by itself too.
+	unmountTimeout = 20 * time.Second
+)
+
+// HeldVolume is a volume that a holder keeps mounted.
+type HeldVolume struct {
+	Directory string // on the host
+	Witness   string // the same directory as the holder sees it, through the host's /proc
+}
+
+// HoldVolume keeps a volume mounted while use runs. cat is the host's program of that name: the holder reads
+// from a connection of this client, so that it also ends when requeen dies.
+func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Program, use func(HeldVolume) error) error {
+	name, tag := "requeen-holder-volume-"+state.FileName(v.Name), "requeen-holder:"+state.FileName(v.Name)
+	clean := func(ctx context.Context) error {
+		if err := c.removeHolder(ctx, name); err != nil {
+			return err
+		}
+		if _, err := c.api.ImageRemove(ctx, tag, image.RemoveOptions{}); !errdefs.IsNotFound(err) {
+			return err
+		}
+		return nil
+	}
+	connected, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	var line io.Closer
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unmountTimeout)
+		defer cancel()
+		_ = c.do(ctx, "remove the holder of a volume", clean) // what stays holds no data, and goes with the next holder
+		if line != nil {
+			_ = line.Close()
+		}
+	}()
+	starting, cancel := context.WithTimeout(ctx, mountTimeout)
+	defer cancel()
+	keepConnection := context.AfterFunc(starting, disconnect)
+	held, err := call(starting, c, "mount the volume "+v.Name, func(ctx context.Context) (HeldVolume, error) {
+		if err := clean(ctx); err != nil {
+			return HeldVolume{}, err
+		}
+		if err := c.importEmptyImage(ctx, tag); err != nil {
+			return HeldVolume{}, err
+		}
+		config, host := holderSpec("volume", tag, cat)
+		config.OpenStdin, config.StdinOnce, config.AttachStdin = true, true, true
+		host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: v.Name, Target: holderVolume, VolumeOptions: &mount.VolumeOptions{NoCopy: true}})
+		made, err := c.api.ContainerCreate(ctx, config, host, nil, nil, name)
+		if err != nil {
+			return HeldVolume{}, withoutOptions(err, v.Options)
+		}
+		attached, err := c.api.ContainerAttach(connected, made.ID, container.AttachOptions{Stream: true, Stdin: true, Stdout: true})
+		if err != nil {
+			return HeldVolume{}, err
+		}
+		line = attached.Conn
+		if err := c.api.ContainerStart(ctx, made.ID, container.StartOptions{}); err != nil {
+			return HeldVolume{}, withoutOptions(err, v.Options)
+		}
+		return c.heldBy(ctx, made.ID)
+	})
+	keepConnection()
+	if err != nil {
+		return err
+	}
+	return use(held)
+}
+
+// heldBy returns where the volume of a holder is mounted.
+func (c *Client) heldBy(ctx context.Context, id string) (HeldVolume, error) {
+	found, err := c.api.ContainerInspect(ctx, id)
+	if errdefs.IsNotFound(err) || err == nil && !found.State.Running {
+		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
+	}
+	if err != nil {
+		return HeldVolume{}, err
+	}
+	for _, m := range found.Mounts {
+		if m.Destination == holderVolume && path.IsAbs(m.Source) {
+			return HeldVolume{Directory: path.Clean(m.Source), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
+		}
+	}
+	return HeldVolume{}, errors.New("the engine does not say where it is mounted")
+}
+
+func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
+	emptyArchive := bytes.NewReader(make([]byte, 1024))
+	progress, err := c.api.ImageImport(ctx, image.ImportSource{Source: emptyArchive, SourceName: "-"}, tag, image.ImportOptions{})
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, progress)
+	return errors.Join(err, progress.Close())
+}
+
+// withoutOptions takes the values of a volume's options out of an error: engines and plugins repeat them
+// when a mount fails, and one may be a password.
+func withoutOptions(err error, options map[string]string) error {
+	if err == nil {
+		return nil
+	}
+	var values []string
+	for key, value := range options {
+		if key == "type" {
+			continue
+		}
+		values = append(values, value)
+		for _, part := range strings.Split(value, ",") {
+			if _, v, has := strings.Cut(part, "="); has {
+				values = append(values, part, v)
+			}
+		}
+	}
+	slices.SortFunc(values, func(a, b string) int { return cmp.Compare(len(b), len(a)) })
+	text := err.Error()
+	for _, value := range values {
+		if len(value) > 2 { // a shorter one is part of any sentence
+			text = strings.ReplaceAll(text, value, "…")
+		}
+	}
+	if text == err.Error() {
+		return err
+	}
+	return errors.New(text)
+}
