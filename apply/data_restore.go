@@ -166,6 +166,7 @@ func (t *task) opens(epoch string) bool {
 }
 
 func withholdServices(ctx context.Context, t *task) error {
+	t.holdImages(ctx, t.step.DataRestore.Services)
 	return t.dataTell(ctx, "Scaling the services to 0", t.Recoverer.Withhold)
 }
 
@@ -192,6 +193,7 @@ func waitWithheld(ctx context.Context, t *task) (string, error) {
 // waitReleased waits for the tasks, too, where a swarm that lives gets data back: that they do not come is told
 // at the run's end.
 func waitReleased(ctx context.Context, t *task) (string, error) {
+	t.releaseImagesLater(t.step.DataRestore.Services...)
 	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
 	if err != nil || t.Data == nil || t.undoes {
 		return seen, err

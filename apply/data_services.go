@@ -59,6 +59,7 @@ func (e *restError) Unwrap() error { return e.error }
 // they are gone: for minutes, however long the reading may take. Sources for which that
 // can't be are left out, where they may be, and no service stays down for them.
 func (t *task) restServices(ctx context.Context) error {
+	t.holdImages(ctx, t.needed())
 	defer t.boundWaits(t.step.Data.StopTime())()
 	t.rememberHomes()
 	again := map[string]bool{}
@@ -166,6 +167,7 @@ func (t *task) quiescedNow(ctx context.Context, name string) (bool, string, erro
 
 // resume gives a service its scale back, and forgets it: its owner may scale it to 0 afterwards.
 func (t *task) resume(ctx context.Context, s Shape) error {
+	t.releaseImagesLater(s.Service)
 	if err := t.Data.ResumeService(ctx, s); err != nil || s.Scale == "" {
 		return err
 	}

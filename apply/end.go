@@ -38,6 +38,7 @@ func (t *task) failed(err error) error {
 func (r *runner) end(ctx context.Context, err error) (Result, error) {
 	switch {
 	case err == nil:
+		r.releaseImages(ctx, true)
 		r.emit(Event{Type: RunDone, Digest: r.req.Digest, Text: r.doneText(), LeftOut: r.result.LeftOut})
 		return r.result, nil
 	case ctx.Err() != nil:
@@ -56,6 +57,7 @@ func (r *runner) end(ctx context.Context, err error) (Result, error) {
 			r.wakeRecovered(ctx)
 		}
 	}
+	r.releaseImages(ctx, false)
 	stale := r.closeIfOver(ctx, err)
 	r.releaseLocks(ctx)
 	if errors.Is(err, ErrInterrupted) {

@@ -49,6 +49,7 @@ type runner struct {
 	awoke       bool     // the swarm that a recovery has brought back has no service left at rest
 	tied        []string // services that have their scale back, and for whose tasks nobody waited
 	woken       []string // services that had no tasks, and have their scale back since
+	images      heldImages
 	// homes are the nodes on which services are to start again that this run has brought to rest,
 	// since they have volumes of their own there.
 	homes    map[string]state.Home

@@ -30,7 +30,9 @@ func newBackupFilesCommand(a *app) *cobra.Command {
 		Short: "List the files of a volume or directory in a backup, or get some back",
 		Long: `Lists what a backup holds of a volume or a directory: the mode, the size, the time and the
 name of each file. VOLUME is the label of its block, such as pgdata; write volume.pgdata or
-directory.pgdata if both exist. latest is the newest backup that holds it.
+directory.pgdata if both exist. What applications found goes by its Docker name or its path, such
+as shop_uploads or /etc/traefik; add @NODE if several nodes have it. latest is the newest backup
+that holds it.
 
 PATH picks files by their names in the list. * stands for any part of a name, and a directory
 for all that is in it. Quote a PATH with a *, so that your shell leaves it alone.
@@ -46,6 +48,7 @@ requeen plan -restore=latest -only=volume.pgdata.
 Exit status: 0 if all went well; 1 after an error, if no file fits a PATH, or if something was
 left out.`,
 		Example: `  requeen backup files latest pgdata
+  requeen backup files latest /etc/traefik/acme.json -out -
   requeen backup files latest uploads "2025/*.pdf" -out found
   requeen backup files 20250310T030001Z-5f0c9a directory.etc app/main.conf -out -`,
 		Args:              cobra.MinimumNArgs(2),
@@ -66,9 +69,6 @@ func (a *app) backupFiles(cmd *cobra.Command, f filesFlags, id, source string, p
 	if err != nil {
 		return err
 	}
-	if f.out == "-" && len(paths) == 0 {
-		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH", Detail: "One file goes to the standard output.", Remedy: "name the file behind the volume"}
-	}
 	open, err := a.openRepositories(ctx, &f.repositoryFlags)
 	if err != nil {
 		return err
@@ -80,6 +80,9 @@ func (a *app) backupFiles(cmd *cobra.Command, f filesFlags, id, source string, p
 	d, err := sourceIn(&b, source)
 	if err != nil {
 		return err
+	}
+	if f.out == "-" && len(paths) == 0 && !d.File {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH", Detail: "One file goes to the standard output.", Remedy: "name the file behind the volume"}
 	}
 	stream, err := repo.OpenObject(ctx, b.ID, d.Object)
 	if err != nil {
@@ -109,6 +112,9 @@ func (o opened) findHolder(ctx context.Context, id, source string) (*repository.
 	var none error // of the newest backup that holds any data
 	known := false
 	repo, b, err := findWholeIn(ctx, o.places(), id, func(b state.Backup) bool {
+		if len(sourcesNamed(&b, source)) > 1 { // an older backup that has one of them is not what is meant
+			return b.Problem == nil
+		}
 		_, err := sourceIn(&b, source)
 		if none == nil || !known && len(b.Data) > 0 {
 			none, known = err, len(b.Data) > 0
@@ -120,33 +126,6 @@ func (o opened) findHolder(ctx context.Context, id, source string) (*repository.
 		return nil, b, none
 	}
 	return repo, b, err
-}
-
-// sourceIn is what a backup says of a volume or directory, by its block's label.
-func sourceIn(b *state.Backup, name string) (*state.BackupData, error) {
-	var ids []string
-	var found []*state.BackupData
-	for i := range b.Data {
-		d := &b.Data[i]
-		ids = append(ids, d.ID())
-		if d.ID() == name || d.Name == name {
-			found = append(found, d)
-		}
-	}
-	refuse := func(summary, detail, remedy string) error {
-		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
-	}
-	switch {
-	case len(found) > 1:
-		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.", "name one of them: "+words.List(ids))
-	case len(found) == 1 && found[0].Missing:
-		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(), "It could not be read then.", "use another backup: requeen backup list")
-	case len(found) == 1:
-		return found[0], nil
-	case len(ids) == 0:
-		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm alone.", "use another backup: requeen backup list")
-	}
-	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", "name one of them")
 }
 
 // picks are the files that were asked for; all where there is no pattern.

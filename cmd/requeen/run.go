@@ -61,7 +61,7 @@ func (s *session) giveUp(ctx context.Context, f applyFlags, c cutRun) error {
 func (s *session) ports(f applyFlags, p *plan.Plan) apply.Ports {
 	world := effects.New(s.effects())
 	world.Knows(s.world)
-	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, Clock: realClock{}, Sink: watched(s, p, s.sink(f.json, p))}
+	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Clock: realClock{}, Sink: watched(s, p, s.sink(f.json, p))}
 }
 
 // watched is the sink as it is. The program of the end-to-end tests looks at the

@@ -55,9 +55,10 @@ func TestData(t *testing.T) {
 
 	s.leavesOddFiles(s.lab.Disk("w1", "volumes", "appdata", "_data"))
 	if torture() {
-		s.killedWhileQuiet(3)
+		s.killedWhileQuiet(3, func() {})
 	}
-	s.comesBackToItsData(func() { s.killedWhileQuiet(5) })
+	s.comesBackToItsData(func() { s.killedWhileQuiet(5, s.prunesWhileQuiet) })
+	s.declaresPlaces()
 	before := s.rows()
 	s.does("apply", "-auto-approve")
 	s.databaseRuns()
@@ -65,6 +66,7 @@ func TestData(t *testing.T) {
 	s.nothingToDo()
 	s.nothingLeft()
 	s.does("backup", "verify", "latest")
+	s.placesComeBack()
 
 	// The application loses its data, the swarm lives.
 	digest := s.digestOf(before)
@@ -215,7 +217,7 @@ func (s *swarm) hasBack(before, after int, digest string) {
 
 // killedWhileQuiet kills apply after a journal write of a backup, and goes on without
 // the journal: the service is at its scale again, with no word of it left.
-func (s *swarm) killedWhileQuiet(write int) {
+func (s *swarm) killedWhileQuiet(write int, meanwhile func()) {
 	s.t.Helper()
 	p := s.planFile("backup.plan")
 	r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-digest", p.Digest, "backup.plan")
@@ -224,10 +226,12 @@ func (s *swarm) killedWhileQuiet(write int) {
 	}
 	must(s.t, os.RemoveAll(s.journal))
 	s.t.Logf("killed after write %d, db is at %s", write, s.on("m1", "docker service ls --filter name=db --format '{{.Replicas}}'"))
+	meanwhile()
 	p = s.planFile("again.plan")
 	s.does("apply", "-digest", p.Digest, "again.plan")
 	s.databaseRuns()
 	s.unlabelled()
+	s.noHolders()
 	must(s.t, os.RemoveAll(filepath.Join(s.repository(), s.lab.Name())))
 	must(s.t, os.RemoveAll(s.journal))
 }
