@@ -40,7 +40,7 @@ func (t *task) rememberHomes() {
 func (t *task) readsElsewhere(s *state.ServiceScale) bool {
 	return slices.ContainsFunc(t.step.Data.Sources, func(d plan.DataSource) bool {
 		h := t.seen.Host(d.Node)
-		return slices.Contains(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name) && h != nil && h.NodeID() != "" && !h.IsNode(cluster.LoneNode(s))
+		return state.AnySourceMatches(s.OwnVolumes, d.Volume) && slices.Contains(d.Quiesce, s.Name) && h != nil && h.NodeID() != "" && !h.IsNode(cluster.LoneNode(s))
 	})
 }
 
@@ -51,7 +51,10 @@ func (t *task) restoredHomes(restore string) map[string]state.Home {
 	if t.seen.Swarm == nil {
 		return homes
 	}
-	for _, b := range t.restoredSources(restore) {
+	sources := t.restoredSources(restore)
+	// What comes later wins: a volume before a directory, and the copy in use before one that was left behind.
+	slices.SortStableFunc(sources, func(a, b restoredSource) int { return a.weight() - b.weight() })
+	for _, b := range sources {
 		home := state.Home(b.host.Engine.NodeID)
 		if t.homeNode(home) == nil { // it joins once the swarm lives, and gets another ID then
 			home = state.HomeNamed(b.host.Hostname)
@@ -59,19 +62,44 @@ func (t *task) restoredHomes(restore string) map[string]state.Home {
 		if b.host.Hostname == "" && home.Comes() {
 			continue
 		}
-		if b.volume != "" {
-			for _, v := range cluster.UsersOf(t.seen.Swarm, b.services, b.volume, home, b.from) {
-				homes[v.Name] = home
-			}
-			continue
-		}
-		for _, name := range b.services { // what it mounts, if no volume, is a directory of the node that it is tied to
-			if v := t.seen.Swarm.Service(name); v != nil && v.Home != "" && v.Home == b.from && len(v.OwnVolumes) == 0 {
-				homes[name] = home
-			}
+		for _, name := range t.followers(b, home) {
+			homes[name] = home
 		}
 	}
 	return homes
+}
+
+// followers returns the services that start where a source was restored.
+func (t *task) followers(b restoredSource, home state.Home) (names []string) {
+	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.from || v.Home == home) }
+	if b.volume != "" {
+		for _, v := range cluster.UsersOf(t.seen.Swarm, b.services, b.volume, home, b.from) {
+			if !b.oneOfSeveral || workedThere(v) {
+				names = append(names, v.Name)
+			}
+		}
+		return names
+	}
+	for _, name := range b.services { // one with volumes stays with them, as long as their node is there
+		v := t.seen.Swarm.Service(name)
+		if v == nil || !workedThere(v) {
+			continue
+		}
+		if was := t.homeNode(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (b restoredSource) weight() int {
+	switch {
+	case b.volume == "":
+		return 0
+	case b.oneOfSeveral:
+		return 1
+	}
+	return 2
 }
 
 // restoredSource is a volume or directory that a restore has put in its place.
@@ -80,6 +108,8 @@ type restoredSource struct {
 	volume   string     // "" of a directory
 	from     state.Home // where it was read, "" where the backup does not tell
 	services []string   // that have waited
+	// oneOfSeveral reports that the backup has copies of that name from several nodes.
+	oneOfSeveral bool
 }
 
 // restoredSources are the data of a restore that are in their places: those that this run has restored, and those that
@@ -89,17 +119,18 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 	for _, s := range t.plan.Steps {
 		if h := t.seen.Host(s.Node); s.Kind == plan.RestoreVolume && s.DataRestore.ID == restore && h != nil && t.journal.Done(s.ID) && !t.journal.Outcomes[s.ID].LeftOut {
 			source := s.DataRestore.Kind + "." + s.DataRestore.Name
-			from, _ := t.readOn(s.DataRestore.Backup, source)
-			list = append(list, restoredSource{host: h, volume: s.DataRestore.Volume, from: from, services: t.waitFor(s.DataRestore)})
-			planned[source] = true
+			b := t.heldAs(s.DataRestore.Backup, source)
+			b.host, b.volume, b.services = h, s.DataRestore.Volume, t.waitFor(s.DataRestore)
+			list, planned[state.SourceKey(source)] = append(list, b), true
 		}
 	}
 	for i := range t.seen.Hosts {
 		h := &t.seen.Hosts[i]
 		for _, r := range h.DataRestores {
 			if source, of := strings.CutPrefix(r.ID, restore+"."); of && r.Phase == state.RestoreDone && !planned[source] {
-				from, volume := t.readOn(t.step.DataRestore.Backup, source)
-				list = append(list, restoredSource{host: h, volume: volume, from: from, services: waited})
+				b := t.heldAs(t.step.DataRestore.Backup, source)
+				b.host, b.services = h, waited
+				list = append(list, b)
 			}
 		}
 	}
@@ -121,19 +152,24 @@ func (t *task) waitFor(r *plan.DataRestore) []string {
 	return names
 }
 
-// readOn is the ID that the node had from which a backup's source was read, "" where the backup does not tell,
-// and the name of the volume.
-func (t *task) readOn(backup, source string) (from state.Home, volume string) {
+// heldAs returns what a backup says of a source, which may be named as a host knows it.
+func (t *task) heldAs(backup, source string) restoredSource {
 	for _, r := range t.seen.Repositories {
-		for i := range r.Backups {
-			if b := &r.Backups[i]; b.ID == backup {
-				if d := b.Source(source); d != nil {
-					return state.Home(d.NodeID), d.Volume
-				}
+		at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.ID == backup })
+		if at < 0 {
+			continue
+		}
+		for _, d := range r.Backups[at].Data {
+			if state.SourceKey(d.ID()) != state.SourceKey(source) {
+				continue
 			}
+			if d.Found && d.Kind == state.DataVolume {
+				d.Volume = state.SourceSubject(d.Name)
+			}
+			return restoredSource{from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@")}
 		}
 	}
-	return "", ""
+	return restoredSource{}
 }
 
 // homeNode is the node of a home, nil where the swarm does not have it.
@@ -183,6 +219,8 @@ func (t *task) untie(ctx context.Context, names []string, complain func(text str
 func (t *task) whyDown(name string, home state.Home) string {
 	text, n := "the service "+name+" has no task, because ", t.homeNode(home)
 	switch {
+	case n == nil && !home.Comes():
+		return text + "the node that has its data is not in the swarm any more. To start it without them: requeen apply"
 	case n == nil:
 		return text + home.Hostname() + " has its data and is not in the swarm yet. It starts there once it is."
 	case !n.Ready():
@@ -223,7 +261,7 @@ func (r *runner) untieLater(ctx context.Context) error {
 		if s == nil || s.Home == "" {
 			continue
 		}
-		if n := t.homeNode(s.Home); n != nil && n.Ready() {
+		if n := t.homeNode(s.Home); n != nil && n.Ready() && !r.servicesAwaited {
 			t.comesUp(ctx, name, "it is tied to the node that has its data", late)
 		}
 	}

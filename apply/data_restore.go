@@ -21,6 +21,8 @@ import (
 var dataRestoreKinds = map[plan.Kind]kind{
 	plan.Quiesce:       {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
 	plan.RestoreVolume: {guard: guardDataRestore, act: restoreVolume, wait: waitRestored},
+	plan.LoadImage:     {guard: guardLoad, act: loadImage},
+	plan.Adapt:         {guard: guardDataRestore, act: adaptServices},
 	plan.Resume:        {guard: guardDataRestore, act: releaseServices, wait: waitReleased},
 }
 
@@ -41,7 +43,7 @@ func (t *task) replaces() error { return t.record(journal.Record{Type: journal.R
 func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	for _, s := range p.Steps {
 		d := s.DataRestore
-		if d == nil || s.Kind != plan.RestoreVolume || d.ID != id {
+		if d == nil || !s.RestoresSource() || d.ID != id {
 			continue
 		}
 		source := d.Kind + "." + d.Name
@@ -60,7 +62,7 @@ func withheld(p *plan.Plan, seen *state.State) Withheld {
 	w := Withheld{Label: record.Waits(), Record: record}
 	for _, s := range p.Steps {
 		r := s.DataRestore
-		if r == nil || s.Kind != plan.RestoreVolume {
+		if r == nil || !s.RestoresSource() {
 			continue
 		}
 		if r.Volume != "" {
@@ -111,7 +113,7 @@ func guardDataRestore(ctx context.Context, t *task) error {
 	defer t.boundWaits(min(answerPatience, t.step.Timeout()))()
 	return t.guarded(ctx, func() []plan.Change {
 		switch {
-		case t.step.Kind == plan.Resume:
+		case t.step.Kind == plan.Resume || t.step.Kind == plan.Adapt:
 			return nil
 		case t.step.Kind == plan.RestoreVolume && t.endedMeanwhile():
 			return []plan.Change{change(plan.ServicesBack, t.step.Node, "The restore %s was ended or given up meanwhile: its services are to run on what is there", t.step.DataRestore.ID)}
@@ -348,7 +350,7 @@ func dataPayload(s plan.Step) error {
 		s.Kind == plan.RestoreVolume && (r.Kind == "" || r.Name == "" || r.Volume == "" && r.Path == "" || s.Repository == "") {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
 	}
-	return nil
+	return applicationsPayload(s)
 }
 
 // dataNotReady says of data that can't be put back why, before a service was stopped for

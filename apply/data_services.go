@@ -383,7 +383,7 @@ func (r *runner) wakeForgotten(ctx context.Context) {
 // are let back into it.
 func (r *runner) recovered() bool {
 	return r.plan.Recovery != nil && !slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
-		return s.OfRecovery() && s.Kind != plan.Check && !r.plan.LetsBack(s) && !r.journal.Done(s.ID) && !r.ByStep[s.ID].Met
+		return s.OfRecovery() && !s.Kind.Judges() && !r.plan.LetsBack(s) && !r.journal.Done(s.ID) && !r.ByStep[s.ID].Met
 	})
 }
 

@@ -285,6 +285,9 @@ func (r *runner) failedSources() error {
 // doneText is what a run that came to its end says: also what its backups lack.
 func (r *runner) doneText() string {
 	text := "all steps are done"
+	if tally := r.serviceTally(); tally != "" {
+		text += ", and " + tally
+	}
 	for _, b := range r.result.Backups {
 		for _, l := range r.result.LeftOut[b.ID] {
 			text += fmt.Sprintf(". Backup %s was made without %s", b.ID, sayLeftOut(l))
@@ -315,6 +318,9 @@ const slowStart = 15 * time.Minute
 // it end as a failure once every step is done. A service that has its tasks by then took long to
 // start, and no more.
 func (r *runner) complaints(ctx context.Context) error {
+	if err := r.servicesNotBack(); err != nil {
+		return err
+	}
 	late := r.Clock.Now().Add(slowStart)
 	var texts []string
 	for _, s := range r.plan.Steps {

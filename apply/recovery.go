@@ -33,8 +33,9 @@ var recoveryKinds = map[plan.Kind]kind{
 		owed: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
 	plan.RotateUnlockKey: {act: rotateUnlockKey, wait: waitResealed,
 		owed: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
-	plan.Check: {act: runCheck},
-	plan.Join:  {probe: probeJoined, guard: guardClocks, act: joinSwarm, wait: waitJoined},
+	plan.Check:         {act: runCheck},
+	plan.AwaitServices: {wait: awaitAll},
+	plan.Join:          {probe: probeJoined, guard: guardClocks, act: joinSwarm, wait: waitJoined},
 }
 
 // operation is what a port is told of the step, or of another node's part in it.

@@ -50,6 +50,8 @@ type runner struct {
 	tied        []string // services that have their scale back, and for whose tasks nobody waited
 	woken       []string // services that had no tasks, and have their scale back since
 	images      heldImages
+	// servicesAwaited reports that a step has waited for all services.
+	servicesAwaited bool
 	// homes are the nodes on which services are to start again that this run has brought to rest,
 	// since they have volumes of their own there.
 	homes    map[string]state.Home
@@ -140,7 +142,7 @@ func (r *runner) run(ctx context.Context) error {
 		if r.isLate(s) {
 			continue
 		}
-		if r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() { // the applications have their data
+		if r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() || s.Kind == plan.AwaitServices { // the applications have their data
 			if err := r.tryLate(ctx); err != nil {
 				return err
 			}

@@ -331,6 +331,9 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 		if s.BringsObjects() && p.Objects == nil {
 			return errors.New("nothing here can bring objects back")
 		}
+		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt) && p.Applications == nil {
+			return errors.New("nothing here can load images or adapt services")
+		}
 		if s.Schedules() && p.Scheduler == nil {
 			return errors.New("nothing here can put a schedule on a host")
 		}

@@ -102,6 +102,7 @@ func refuse(p *plan.Plan) error {
 		case plan.ForObjects:
 			err = objectsPayload(s)
 		case plan.ForRecovery:
+			err = applicationsPayload(s)
 		}
 		if err != nil {
 			return err
@@ -212,7 +213,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 // journalled before anything else, so that a later try does not restore it either.
 func (r *runner) leaveOut() error {
 	for _, s := range r.plan.Steps {
-		if s.Kind != plan.RestoreVolume {
+		if !s.RestoresSource() {
 			continue
 		}
 		t, part, text := r.task(s), s.DataRestore.Kind+"."+s.DataRestore.Name, "left out: what is there stays"
@@ -221,7 +222,8 @@ func (r *runner) leaveOut() error {
 				return t.failed(err)
 			}
 		}
-		if !slices.Contains(r.req.LeaveOut, part) || r.journal.Effective(s.ID) {
+		isIrrevocable := r.journal.Done(s.ID) || s.Kind == plan.RestoreVolume && r.journal.Effective(s.ID)
+		if !slices.Contains(r.req.LeaveOut, part) || isIrrevocable {
 			continue
 		}
 		if err := t.record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {

@@ -126,6 +126,10 @@ func (p *planner) freshBackups(needs []*cluster.Need) {
 			p.unmetNeed(n, *u)
 			continue
 		}
+		if n.Block.Applications != nil {
+			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
+			continue
+		}
 		if from == nil || !spare || n.Block.From != "" && n.Block.From != schema.FromFollower && n.Block.From != from.Declared.Name {
 			continue // which notHealthy says
 		}

@@ -43,6 +43,9 @@ type Input struct {
 	// Prune plans the removal of backups that no rule keeps, and nothing else
 	// (backup prune).
 	Prune bool
+	// First plans the first backups after a recovery (Plan.FirstBackups): they stop no manager, and no
+	// backup is removed.
+	First bool
 	// HelperSystems are the systems ("linux/amd64") for which a helper is at
 	// hand; nil says that there is one for any.
 	HelperSystems []string
@@ -140,6 +143,11 @@ func (p *planner) decide() []*cluster.Need {
 		}
 	}
 	needs := p.cluster.Needs(p.in.Now, func(block string) bool { return p.in.Backup && !slices.Contains(p.in.Made, block) })
+	if p.in.First {
+		for _, n := range needs {
+			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil
+		}
+	}
 	if p.recoveryTargeted() {
 		return needs
 	}

@@ -100,7 +100,9 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
-	next := dataRestore{id: r.ID, from: c, list: list, replace: r.Replace, through: through, withheld: r.Waiting, why: "Continues data restore " + r.ID + ", which was interrupted"}
+	next := dataRestore{id: r.ID, from: c, list: list, replace: r.Replace, through: through, withheld: r.Waiting, why: "Continues data restore " + r.ID + ", which was interrupted", continues: true}
+	next.to = p.liveDestination(c.Backup)
+	next.images = p.imageLoads(c.Backup, next.to, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	if len(r.Again) == 0 {
 		p.restoreDataSteps(next)
 		return
@@ -155,7 +157,8 @@ func outOf(backup string) string {
 // asked for by name.
 func (p *planner) comesAlong(c *cluster.Candidate) func(id string) bool {
 	return func(id string) bool {
-		return p.wantsPart(id) && (slices.Contains(p.in.Only, id) || !madeWithout(c.Backup, id))
+		staysAsItIs := p.in.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
+		return p.wantsPart(id) && !staysAsItIs && (slices.Contains(p.in.Only, id) || !madeWithout(c.Backup, id))
 	}
 }
 
@@ -173,7 +176,7 @@ func (p *planner) lackingData(c *cluster.Candidate, target *cluster.Node) {
 	for _, block := range p.cluster.Declared.Backups {
 		for _, d := range block.Data {
 			id := d.ID()
-			if c.Backup.Holds(id) || !p.wantsPart(id) || slices.Contains(list, id) {
+			if d.Found || c.Backup.Holds(id) || !p.wantsPart(id) || slices.Contains(list, id) {
 				continue
 			}
 			list = append(list, id)
@@ -246,13 +249,21 @@ func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
 	case len(lacks) == 0:
 		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || newest.Backup.HoldsWhole(id) })
-		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: a service may have run before it was read to its end. To use that all the same: -restore=%[3]s",
-			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), newest.Backup.ID, words.List(disturbed))
+		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: %s. To use that all the same: -restore=%[3]s",
+			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), newest.Backup.ID, words.List(disturbed), doubtOf(newest.Backup, disturbed))
 	default:
 		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
 			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
 	}
 	return p.firstCopy(best), ""
+}
+
+// doubtOf says why the first of a backup's sources is doubtful.
+func doubtOf(b *state.Backup, sources []string) string {
+	if len(sources) == 0 {
+		return doubt(&state.BackupData{})
+	}
+	return doubt(b.Source(sources[0]))
 }
 
 // newestUsable is the newest backup of this cluster that has something and is in doubt by

@@ -27,15 +27,6 @@ const (
 	releaseTimeout     = 5 * time.Minute
 )
 
-// restoredData is a volume or directory of a backup with the place that the
-// configuration gives it now.
-type restoredData struct {
-	held   state.BackupData
-	cfg    schema.Data
-	node   *cluster.Node
-	object state.StoredObject
-}
-
 // wantsPart tells whether a part of a backup is to be restored.
 func (p *planner) wantsPart(part string) bool { return p.in.wantsPart(part) }
 
@@ -46,104 +37,48 @@ func (in Input) wantsPart(part string) bool {
 	return !NamedBy(in.Exclude, part)
 }
 
-// dataOf are the data of a backup that are wanted, or why one of them can't be
-// restored: then nothing is, since a service must not find half of its data.
-func (p *planner) dataOf(c *cluster.Candidate, wanted func(id string) bool) ([]restoredData, *Unmet) {
-	var list []restoredData
-	for _, held := range c.Backup.Data {
-		if !wanted(held.ID()) {
-			continue
-		}
-		d, u := p.restorableData(c.Backup, held)
-		if u != nil {
-			return nil, u
-		}
-		list = append(list, d)
-	}
-	for _, part := range p.in.Only {
-		if part != PartSwarm && !IsObject(part) && !slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return NamedBy([]string{part}, d.ID()) }) {
-			return nil, &Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + part + " from backup " + c.Backup.ID},
-				Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, part, words.List(partsOf(c.Backup))),
-				Remedy: "Name one of those, or another backup. To see what a backup holds: requeen backup show"}
-		}
-	}
-	return list, nil
-}
-
-// partsOf are the parts of a backup, as -only names them.
-func partsOf(b *state.Backup) []string {
-	parts := []string{PartSwarm}
-	for _, d := range b.Data {
-		parts = append(parts, d.ID())
-	}
-	return parts
-}
-
-// restorableData is where one volume or directory goes, or why it can't.
-func (p *planner) restorableData(b *state.Backup, held state.BackupData) (restoredData, *Unmet) {
-	id := held.ID()
-	refuse := func(code, node, remedy, format string, args ...any) (restoredData, *Unmet) {
-		return restoredData{}, &Unmet{Code: code, About: cluster.Goal{Value: "restore " + id + " from backup " + b.ID}, Node: node, Reason: words.Sentence(fmt.Sprintf(format, args...)),
-			Remedy: remedy + " To go on without it (its services then start without their data): -exclude=" + id}
-	}
-	if held.Missing {
-		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
-	}
-	cfg, declared := p.cluster.DeclaredData(b, id)
-	if !declared {
-		return refuse(diag.DataUnfit, "", fmt.Sprintf("Declare %s %q in backup %q, with the node to restore it to.", held.Kind, held.Name, b.Backup),
-			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs", b.ID, id, held.Node)
-	}
-	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
-	n := p.cluster.Node(cfg.Node)
-	switch {
-	case at < 0:
-		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
-	case n == nil || n.Doubt != nil || n.Host.Looked != state.Present:
-		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
-	}
-	if free, known := n.Host.SwarmDir.RootRoom(); cfg.Kind == schema.DataVolume && known && free < held.Bytes+cluster.ExtraRoom {
-		return refuse(diag.NoRoom, cfg.Node, "Free space on "+cfg.Node+".", "%s has %s free, but %s needs %s more than the current data", cfg.Node, words.DecimalSize(free), id, words.DecimalSize(held.Bytes+cluster.ExtraRoom))
-	}
-	return restoredData{held: held, cfg: cfg, node: n, object: b.Stored[at]}, nil
-}
-
 // dataRestore is a restore of data that is being planned.
 type dataRestore struct {
 	id      string
 	from    *cluster.Candidate
 	list    []restoredData
+	images  []imageLoad
+	to      *destination
 	replace bool
 	through *cluster.Node // the manager by which the swarm is told
 	why     string
 	// withheld are the names of services that wait for it already, or will when
 	// they are first there.
-	withheld  []string
-	inPlaceOf []string // the IDs of former restores that end with it
-	recovers  bool     // the swarm is restored before it, with its services withheld
+	withheld      []string
+	inPlaceOf     []string // the IDs of former restores that end with it
+	recovers      bool     // the swarm is restored before it, with its services withheld
+	continues     bool     // the swarm has a record of it, which ends with it
+	withoutImages bool     // the backup can't be read for them
 }
 
 // restoreDataSteps plan a restore of data: its services are without tasks from before the
 // first of them is touched until all are in their places.
 func (p *planner) restoreDataSteps(r dataRestore) {
-	if len(r.list) == 0 {
-		return
-	}
 	services := slices.Clone(r.withheld)
 	for _, d := range r.list {
 		services = append(services, d.cfg.Quiesce...)
 	}
 	slices.Sort(services)
 	services = slices.Compact(services)
-	if !r.recovers && len(services) > 0 {
+	brings := len(r.list)+len(r.images) > 0
+	if brings && !r.recovers && len(services) > 0 {
 		p.dataStep(r.through, Quiesce, Interrupts, withholdTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID, Services: services, InPlaceOf: r.inPlaceOf},
 			"%s. Scales the services that use the data to 0 (%s). The swarm remembers their scale. If this run is interrupted, the next plan continues it",
 			r.why, words.List(services))
 	}
+	for _, load := range r.images {
+		p.loadImageStep(r, load)
+	}
+	p.adaptStep(r)
 	for _, d := range r.list {
 		p.restoreVolumeStep(r, d)
 	}
-	if r.recovers || len(services) > 0 {
+	if brings && r.recovers || len(services) > 0 || r.continues && len(r.list) == 0 {
 		words := "Scales the services back up, now that their data are restored"
 		p.dataStep(r.through, Resume, Safe, releaseTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID, Services: services, InPlaceOf: r.inPlaceOf}, "%s", words)
 	}
@@ -151,14 +86,27 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 
 // disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.
 func (p *planner) disturbed(step int, from *cluster.Candidate, held state.BackupData) {
-	if !held.Disturbed {
+	if !held.IsDoubtful() {
 		return
 	}
 	better := ""
 	if c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsWhole(held.ID()) }); c != nil {
 		better = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", c.Backup.ID, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), held.ID())
 	}
-	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: a service may have run before it was read to its end%s", held.ID(), from.Backup.ID, better)
+	if held.ShrunkFrom > 0 {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataShrunk, Step: step, Remedy: "If it should not have shrunk, restore the better copy afterwards, or name that backup with -restore.",
+			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), from.Backup.ID, doubt(&held), better))})
+		return
+	}
+	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), from.Backup.ID, doubt(&held), better)
+}
+
+// doubt says in a clause why a copy is doubtful.
+func doubt(d *state.BackupData) string {
+	if d.ShrunkFrom > 0 {
+		return fmt.Sprintf("it has shrunk from %s to %s", words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes))
+	}
+	return "a service may have run before it was read to its end"
 }
 
 func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
@@ -166,8 +114,7 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	if d.cfg.Kind == schema.DataDirectory {
 		where = d.cfg.Path
 	}
-	v := d.node.Host.Volume(d.cfg.Volume)
-	gone := d.cfg.Kind == schema.DataVolume && v != nil && v.Looked == state.Absent
+	gone := d.isGone()
 	was := p.cluster.Remembered(r.id, d.held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	risk, what := Safe, "There are no data in that place now"
@@ -220,15 +167,6 @@ func (p *planner) dataStep(n *cluster.Node, kind Kind, risk Risk, timeout time.D
 	return p.add(n, Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(timeout), DataRestore: &r, Reason: words.Sentence(fmt.Sprintf(format, args...))})
 }
 
-// restoreDataWith ends the restore of a swarm with that of its data.
-func (p *planner) restoreDataWith(c *cluster.Candidate, target *cluster.Node) {
-	list, u := p.dataOf(c, p.comesAlong(c))
-	if u != nil {
-		return // restorable has said so
-	}
-	p.restoreDataSteps(dataRestore{id: p.plan.Recovery.ID, from: c, list: list, replace: p.in.Restore != "", through: target, recovers: true})
-}
-
 // restoreDataAsked plans the restore of data into a swarm that lives, of which nothing
 // else is touched.
 func (p *planner) restoreDataAsked() {
@@ -244,8 +182,8 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"})
 		return
 	}
-	if repo := p.cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
-		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository), Remedy: diag.Remedy(diag.BackupUnfit)})
+	if why := p.unreadable(c); why != "" {
+		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
 	if p.refusesTwoVersions(goal) {
@@ -262,8 +200,8 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(*u)
 		return
 	}
-	if len(list) == 0 {
-		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.List(partsOf(c.Backup))),
+	if !slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return p.wantsPart(d.ID()) }) {
+		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(partsOf(c.Backup), mostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return
 	}
@@ -272,7 +210,14 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(*u)
 		return
 	}
-	p.restoreDataSteps(dataRestore{id: p.newRestoreID(c), from: c, list: list, replace: true, through: through, why: "You asked for a data restore", withheld: withheld, inPlaceOf: former})
+	to := p.liveDestination(c.Backup)
+	images := p.imageLoads(c.Backup, to, p.wantsPart, true)
+	if len(list)+len(images) == 0 {
+		p.allThere = "every node that needs them has the images of backup " + c.Backup.ID
+		return
+	}
+	p.restoreDataSteps(dataRestore{id: p.newRestoreID(c), from: c, list: list, images: images, to: to, replace: true, through: through,
+		why: "You asked for a data restore", withheld: withheld, inPlaceOf: former})
 }
 
 // newRestoreID names a restore of data as a recovery is named. Each has a name of its own:
@@ -284,8 +229,8 @@ func (p *planner) newRestoreID(c *cluster.Candidate) string {
 
 // dataSummary names what is restored, and the steps in their order.
 func (p *planner) dataSummary() string {
-	var parts []string
-	backup := ""
+	var parts, sources []string
+	backup, at := "", 0
 	for _, s := range p.plan.Steps {
 		r := s.DataRestore
 		if r == nil {
@@ -293,16 +238,25 @@ func (p *planner) dataSummary() string {
 		}
 		backup = r.Backup
 		switch s.Kind {
-		case RestoreVolume:
-			parts = append(parts, "restore "+r.Kind+"."+r.Name+" on "+s.Node)
+		case RestoreVolume, LoadImage:
+			if sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node); len(sources) == 1 {
+				at = len(parts)
+			}
+			parts = append(parts, sources[len(sources)-1])
 		case Quiesce:
 			parts = append(parts, "quiesce "+words.List(r.Services))
+		case Adapt:
+			parts = append(parts, "adapt services")
 		default:
 			parts = append(parts, "resume")
 		}
 	}
 	if len(parts) == 0 {
 		return ""
+	}
+	if len(sources) > 3 {
+		parts = slices.DeleteFunc(parts, func(part string) bool { return slices.Contains(sources, part) })
+		parts = slices.Insert(parts, at, fmt.Sprintf("restore %d sources", len(sources)))
 	}
 	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
 }
@@ -328,7 +282,8 @@ func (p *planner) former(goal cluster.Goal, list []restoredData) (ids, withheld 
 			continue
 		}
 		for _, source := range r.Sources {
-			if r.Ending || NamedBy(p.in.Exclude, source) || brings(list, source) {
+			isDispensable := r.Ending || NamedBy(p.in.Exclude, source) || strings.HasPrefix(source, state.DataImage+".")
+			if isDispensable || brings(list, source) {
 				continue
 			}
 			return nil, nil, &Unmet{Code: diag.DataUnfit, About: goal,

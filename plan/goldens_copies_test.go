@@ -108,6 +108,6 @@ func copiesRestored() golden {
 	})
 	g.config += "\nrecovery {\n" + allRungs + "}\n"
 	g.restore = "latest"
-	return g.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, stop m1, archive m1, start m1, verify m1, copy nas",
+	return g.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, await-services m2, stop m1, archive m1, start m1, verify m1, copy nas",
 		"RQ112", "RQ125", "RQ134", "RQ103")
 }

@@ -72,7 +72,7 @@ func damageCases() []golden {
 		damagedAlone("damaged-alone", "The only manager's log is damaged, and the backup is older than what can be read of it.", allRungs, reaches(900)).
 			want("hold m1, save m1, prepare m1, restore m1, start m1, init m1, await w1", "RQ209", "RQ120", "RQ122"),
 		damagedAlone("damaged-alone-backup", "The only manager's log is damaged, and the backup reaches further than what can be read of it.", allRungs, reaches(950)).
-			want("prepare m1, hold m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1", "RQ209", "RQ125", "RQ134"),
+			want("prepare m1, hold m1, restore m1, start m1, init m1, rotate-join-tokens m1, await w1, await-services m1", "RQ209", "RQ125", "RQ134"),
 		damagedAlone("damaged-alone-stopped", "The only manager's log is damaged and its engine was stopped: no start is tried.", allRungs, func(st *state.State) {
 			reaches(900)(st)
 			down(st, "m1")

@@ -94,7 +94,7 @@ func identityCases() []golden {
 			b := aged(time.Hour)
 			b.Raft = *log("m2", 7, 940)
 			keep(st, b)
-		}).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1", "RQ209", "RQ145", "RQ124", "RQ125", "RQ134"),
+		}).want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2", "RQ209", "RQ145", "RQ124", "RQ125", "RQ134"),
 		of("two-swarms", "m3 belongs to another swarm, and nothing says which one is meant.", func(st *state.State) { abroad(st, "m3") }).
 			want("", "RQ212"),
 		func() golden {

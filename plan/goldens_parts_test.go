@@ -44,7 +44,7 @@ func partsCases() []golden {
 	older.Data = older.Data[:1]
 	lacks.restore, lacks.state.Repositories[0].Backups = "", append(lacks.state.Repositories[0].Backups, older)
 	return []golden{
-		lacks.want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1",
+		lacks.want("prepare m2, hold m2, fence m1, fence m3, restore m2, start m2, init m2, join m1, update-node m1, remove-node m1, join m3, update-node m3, remove-node m3, rotate-join-tokens m2, await w1, await-services m2",
 			"RQ209", "RQ137", "RQ137", "RQ125", "RQ134"),
 		holding("data-node-cut", "The data's node is the manager that a cut run left stopped: it is started, and its data is read by the same plan.", onM2, cut).
 			want("clean-up m2, start m2, quiesce m2, archive-data m2, resume m2, "+strings.ReplaceAll(backupM2, "m2", "m3"), "RQ401", "RQ160", "RQ103"),

@@ -43,6 +43,10 @@ type (
 	DataWork          = document.DataWork
 	DataSource        = document.DataSource
 	UnprotectedSource = document.UnprotectedSource
+	Adaptation        = document.Adaptation
+	Successor         = document.Successor
+	ServiceWait       = document.ServiceWait
+	VolumeAt          = document.VolumeAt
 	ServiceForecast   = document.ServiceForecast
 	DataCommand       = document.DataCommand
 	DataRestore       = document.DataRestore
@@ -111,6 +115,9 @@ const (
 	ArchiveData      = document.ArchiveData
 	Resume           = document.Resume
 	RestoreVolume    = document.RestoreVolume
+	LoadImage        = document.LoadImage
+	Adapt            = document.Adapt
+	AwaitServices    = document.AwaitServices
 	CreateObjects    = document.CreateObjects
 	UpdateService    = document.UpdateService
 	PruneBackups     = document.PruneBackups

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -47,12 +46,7 @@ func Renamed(part string) (pattern, as string) {
 }
 
 // NamedBy tells whether one of the patterns names a part; * stands for anything.
-func NamedBy(patterns []string, part string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool {
-		fits, err := path.Match(pattern, part)
-		return pattern == part || err == nil && fits
-	})
-}
+func NamedBy(patterns []string, part string) bool { return state.NamedBy(patterns, part) }
 
 // names tells whether a pattern names an object, by itself or by its stack.
 func names(pattern string, s state.Spec) bool {

@@ -62,6 +62,7 @@ func (p *recovering) rungForce(list []*cluster.Node) {
 	p.step(best, Prepare, Safe, prepareTimeout, "Builds a new swarm state with %s as the only manager, at %s. The current state is not touched yet%s",
 		best.Declared.Name, r.Address, p.prepareWords(best))
 	p.takeOver(best, list)
+	p.forceApplications(best)
 }
 
 // saveStep stores what a held host holds, where a repository can be used. Where

@@ -336,7 +336,7 @@ func (p *recovering) restoreSteps(c *cluster.Candidate, target *cluster.Node) {
 	p.restoreHazards(b, target)
 	p.lackingData(c, target)
 	p.running(b.Opening.Content())
-	p.restoreDataWith(c, target)
+	p.restoreApplications(c, target)
 }
 
 // hasNodeID tells whether a declared host holds a node ID.

@@ -30,6 +30,9 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.dataSummary(); text != "" {
 		parts = append(parts, text)
 	}
+	if len(p.plan.FirstBackups) > 0 {
+		parts = append(parts, "then the first backup")
+	}
 	if text := p.objectsSummary(); text != "" {
 		parts = append(parts, text)
 	}

@@ -15,6 +15,10 @@ import (
 type App struct {
 	Uses  string // the key in Places, "" none
 	Scale int    // that it has now
+	// Image has to be in World.Images of its host, unless it is empty.
+	Image       string
+	Constraints []string
+	Crashes     bool // its task ends at once
 	// Recorded is the value of state.ScaleLabel, and Waits that of state.ScaleWaitsLabel.
 	Recorded string
 	Waits    string

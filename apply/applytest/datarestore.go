@@ -23,6 +23,7 @@ const tasksEnd = 7 * time.Second
 type appData struct {
 	Places   map[string]*Place              // by node and source: "m1 volume.pgdata"
 	Apps     map[string]*App                // by service
+	Images   map[string][]string            // the tags on each host; nil: no host's storage is observed
 	Damaged  string                         // the name of the source whose archive is damaged
 	restores int                            // archives that were unpacked
 	records  map[string]state.RestoreRecord // in the swarm's own spec, by the restore's ID

@@ -65,6 +65,7 @@ func (w *World) hostState(h *host) state.Host {
 	w.diskState(h, &s)
 	s.Schedules = seenSchedules(h)
 	s.Volumes = w.seenVolumes(h)
+	s.Storage = w.seenStorage(h)
 	s.DataRestores = w.seenDataRestores(h)
 	for _, id := range h.order() {
 		s.Runs = append(s.Runs, h.runs[id].HostRun)
@@ -107,6 +108,7 @@ func (w *World) swarm() *state.Swarm {
 		}
 	}
 	sort.Slice(sw.Nodes, func(i, j int) bool { return sw.Nodes[i].ID < sw.Nodes[j].ID })
+	sw.Applications = w.seenApplications(sw.Nodes)
 	return sw
 }
 

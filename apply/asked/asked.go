@@ -142,7 +142,7 @@ func (w Wish) covers(c Cut) bool {
 func restored(p *plan.Plan) (backups, parts []string) {
 	for _, s := range p.Steps {
 		switch {
-		case s.Kind == plan.RestoreVolume:
+		case s.RestoresSource():
 			backups, parts = append(backups, s.DataRestore.Backup), append(parts, part(s))
 		case s.BringsObjects():
 			backups = append(backups, s.Objects.Backup)
@@ -164,7 +164,7 @@ func part(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.
 // swarm says so: a new plan ends that, or goes on with the rest. A recovery goes on without them.
 func (w Wish) LeavesOut(c Cut) bool {
 	return c.Plan.Recovery == nil && !c.Running && slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool {
-		return s.Kind == plan.RestoreVolume && plan.NamedBy(w.Exclude, part(s))
+		return s.RestoresSource() && plan.NamedBy(w.Exclude, part(s))
 	})
 }
 
@@ -224,7 +224,7 @@ func (w Wish) wants(part string) bool {
 func (w Wish) Unwanted(p *plan.Plan) (parts []string) {
 	swarm := p.Recovery != nil && w.Restore != "" && w.wants(plan.PartSwarm)
 	for _, s := range p.Steps {
-		if s.Kind == plan.RestoreVolume && (plan.NamedBy(w.Exclude, part(s)) || swarm && !w.wants(part(s))) {
+		if s.RestoresSource() && (plan.NamedBy(w.Exclude, part(s)) || swarm && !w.wants(part(s))) {
 			parts = append(parts, part(s))
 		}
 	}
@@ -234,7 +234,7 @@ func (w Wish) Unwanted(p *plan.Plan) (parts []string) {
 // Wanted are the parts of a plan that are asked for by a restore, by their names.
 func (w Wish) Wanted(p *plan.Plan) (parts []string) {
 	for _, s := range p.Steps {
-		if w.Restore != "" && s.Kind == plan.RestoreVolume && w.wants(part(s)) {
+		if w.Restore != "" && s.RestoresSource() && w.wants(part(s)) {
 			parts = append(parts, part(s))
 		}
 	}

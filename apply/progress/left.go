@@ -54,7 +54,7 @@ func (t *Tracker) BackupLeft() bool {
 // itself by a command is back, and needs a backup.
 func (t *Tracker) Restores() bool {
 	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return !t.journal.Done(s.ID) && !t.ByStep[s.ID].Met && s.Kind != plan.Check && (s.Purpose() == plan.ForRecovery || s.Purpose() == plan.ForData)
+		return !t.journal.Done(s.ID) && !t.ByStep[s.ID].Met && !s.Kind.Judges() && (s.Purpose() == plan.ForRecovery || s.Purpose() == plan.ForData)
 	})
 }
 

@@ -23,6 +23,13 @@ import (
 
 // runPlan runs a plan and shows what happens.
 func (s *session) runPlan(ctx context.Context, f applyFlags, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	if err := s.runSteps(ctx, f, p, digest, raw, typed); err != nil || len(p.FirstBackups) == 0 || !f.lock {
+		return err
+	}
+	return s.firstBackups(ctx, f, p)
+}
+
+func (s *session) runSteps(ctx context.Context, f applyFlags, p *plan.Plan, digest string, raw []byte, typed bool) error {
 	interrupt, stop := s.interrupts(p)
 	defer stop()
 	began := s.app.now()
@@ -61,7 +68,7 @@ func (s *session) giveUp(ctx context.Context, f applyFlags, c cutRun) error {
 func (s *session) ports(f applyFlags, p *plan.Plan) apply.Ports {
 	world := effects.New(s.effects())
 	world.Knows(s.world)
-	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Clock: realClock{}, Sink: watched(s, p, s.sink(f.json, p))}
+	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Clock: realClock{}, Sink: watched(s, p, s.sink(f.json, p))}
 }
 
 // watched is the sink as it is. The program of the end-to-end tests looks at the

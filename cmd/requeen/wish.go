@@ -26,6 +26,7 @@ type wish struct {
 	only, exclude []string
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
+	first bool // the first backups after a recovery
 	prune bool // the removal of backups that no rule keeps, and nothing else
 }
 

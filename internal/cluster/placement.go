@@ -49,7 +49,7 @@ func (c *Cluster) LeaveData(v *Voter) int {
 func UsersOf(sw *state.Swarm, names []string, volume string, home, from state.Home) []*state.ServiceScale {
 	var users []*state.ServiceScale
 	for _, name := range names {
-		if s := sw.Service(name); s != nil && s.Mode == state.ModeReplicated && slices.Contains(s.OwnVolumes, volume) {
+		if s := sw.Service(name); s != nil && s.Mode == state.ModeReplicated && state.AnySourceMatches(s.OwnVolumes, volume) {
 			users = append(users, s)
 		}
 	}

@@ -16,7 +16,7 @@ func (c *Cluster) DeclaredData(b *state.Backup, id string) (schema.Data, bool) {
 		for k := range c.Declared.Backups[i].Data {
 			d := &c.Declared.Backups[i].Data[k]
 			switch {
-			case d.ID() != id:
+			case d.ID() != id || d.Found:
 			case c.Declared.Backups[i].Name == b.Backup:
 				return *d, true
 			case other == nil:

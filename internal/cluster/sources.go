@@ -94,7 +94,7 @@ func (c *Cluster) WorksElsewhere(d schema.Data) string {
 	for _, name := range d.Quiesce {
 		s := c.Observed.Swarm.Service(name)
 		switch {
-		case s == nil || !slices.Contains(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
+		case s == nil || !state.AnySourceMatches(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
 			continue
 		case slices.Contains(s.RunsOn, n.NodeID()):
 			return ""

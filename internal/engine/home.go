@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/mount"
@@ -147,6 +148,31 @@ func (c *Client) whereNow(ctx context.Context, home state.Home) (state.Home, err
 		}
 	}
 	return state.HomeNamed(was.Hostname), nil
+}
+
+// usefulHome returns the home of a service, or "" where its owner's constraints decide: they keep it away from
+// there, and a second constraint would keep it from every node; or they allow no other node.
+func (c *Client) usefulHome(ctx context.Context, spec *swarm.ServiceSpec, home state.Home) (state.Home, error) {
+	own := state.OwnConstraints(placedBy(spec))
+	if home == "" || len(own) == 0 {
+		return home, nil
+	}
+	nodes, err := c.Nodes(ctx)
+	if err != nil {
+		return "", err
+	}
+	at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return home.Is(&n) && !n.Down() })
+	if at < 0 { // it is still to join, and only its hostname is known
+		namesAnother := func(constraint string) bool { return strings.HasPrefix(strings.TrimSpace(constraint), "node.hostname") }
+		if home.Comes() && slices.ContainsFunc(state.Unfulfilled(&state.SwarmNode{Hostname: home.Hostname()}, own), namesAnother) {
+			return "", nil
+		}
+		return home, nil
+	}
+	if len(state.Unfulfilled(&nodes[at], own)) > 0 || !state.FitsElsewhere(nodes, own, nodes[at].ID) {
+		return "", nil
+	}
+	return home, nil
 }
 
 // isUp tells whether the node of a home works.

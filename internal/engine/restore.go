@@ -48,7 +48,7 @@ func (c *Client) WithholdService(ctx context.Context, name, restore, scale strin
 // that is known any more. One that waits for another restore is left alone: its data may
 // be on their way. One that waits and was never scaled to 0 only loses the label. scale is what
 // the swarm's record of the restore says that it is to have, for one that has lost its own label. home is
-// the node that has got its data: a service of one task starts there. With "" it starts where it was.
+// the node that has got its data: a service that worked on one node starts there. With "" it starts where it was.
 func (c *Client) ReleaseService(ctx context.Context, name, scale string, home state.Home, restores ...string) error {
 	found, err := c.service(ctx, scalingBack, name)
 	if err != nil {
@@ -57,7 +57,8 @@ func (c *Client) ReleaseService(ctx context.Context, name, scale string, home st
 	if waits, ok := state.ParsePendingRestore(found.Spec.Labels[state.ScaleWaitsLabel]); ok && !slices.Contains(restores, waits.ID) {
 		return nil
 	}
-	if home == "" || cmp.Or(recordedScale(found), scale) != state.ScaleValue(1) {
+	workedOnOneNode := recordedHome(found) != "" || cmp.Or(recordedScale(found), scale) == state.ScaleValue(1)
+	if home == "" || !workedOnOneNode {
 		if home, err = c.formerHome(ctx, found); err != nil {
 			return err
 		}
@@ -66,6 +67,9 @@ func (c *Client) ReleaseService(ctx context.Context, name, scale string, home st
 		} else if !up { // its data may have come back elsewhere
 			home = ""
 		}
+	}
+	if home, err = c.usefulHome(ctx, &found.Spec, home); err != nil {
+		return err
 	}
 	if err := c.resume(ctx, name, scale, home); err != nil {
 		return err

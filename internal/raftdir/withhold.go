@@ -44,16 +44,26 @@ func (w Withheld) concerned(services []*api.Service) []*api.Service {
 	}
 	return slices.DeleteFunc(slices.Clone(services), func(s *api.Service) bool {
 		return !slices.Contains(w.Services, s.Spec.Annotations.Name) && !slices.ContainsFunc(mountsOf(s), func(m api.Mount) bool {
-			return m.Type == api.MountTypeVolume && slices.Contains(w.Volumes, m.Source) || w.sees(directory(m), m.ReadOnly, names)
+			standsFor := func(name string) bool { return state.SourceMatches(m.Source, name) }
+			if m.Type == api.MountTypeVolume && slices.ContainsFunc(w.Volumes, standsFor) {
+				return true
+			}
+			return m.Type == api.MountTypeBind && slices.ContainsFunc(w.Paths, standsFor) || w.sees(directory(m), m.ReadOnly, names)
 		})
 	})
 }
 
+// mountsOf returns the mounts of a service, with the placeholders filled in that are the same for all its tasks.
 func mountsOf(s *api.Service) []api.Mount {
-	if c := s.Spec.Task.GetContainer(); c != nil {
-		return c.Mounts
+	c := s.Spec.Task.GetContainer()
+	if c == nil {
+		return nil
 	}
-	return nil
+	mounts := slices.Clone(c.Mounts)
+	for i := range mounts {
+		mounts[i].Source = state.FillService(mounts[i].Source, s.ID, s.Spec.Annotations.Name, s.Spec.Annotations.Labels)
+	}
+	return mounts
 }
 
 // directory is the one of a host that a mount names, "" where it names none.

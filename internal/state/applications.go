@@ -32,7 +32,8 @@ type Application struct {
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
 	// Failure is the engine's reason why its newest task that does not run was refused or has ended.
 	// It may repeat anything of the spec, so no file has it.
-	Failure string `json:"-"`
+	Failure    string `json:"-"`
+	FailedTask string `json:"-"` // the ID of that task
 }
 
 // PlannedTask is a task that is to run.
@@ -67,6 +68,15 @@ func (a *Application) IsJob() bool { return strings.HasSuffix(a.Mode, "-job") }
 // Ran reports whether the service is no job and has a running task.
 func (a *Application) Ran() bool {
 	return !a.IsJob() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Running })
+}
+
+// IsUnplaced reports whether the swarm finds no node for the service.
+func (a *Application) IsUnplaced() bool { return strings.HasPrefix(a.Failure, "no suitable node") }
+
+// IsRefused reports whether a node lacks the service's image or a path that it mounts.
+func (a *Application) IsRefused() bool {
+	return slices.ContainsFunc([]string{"No such image", "pull access denied", "invalid mount config", "failed to mount local volume"},
+		func(reason string) bool { return strings.Contains(a.Failure, reason) })
 }
 
 // MountsVolume reports whether a task of the service may mount the volume.
@@ -174,6 +184,11 @@ func SourceMatches(source, name string) bool {
 		}
 	}
 	return false
+}
+
+// AnySourceMatches reports whether one of the sources of mounts stands for a name.
+func AnySourceMatches(sources []string, name string) bool {
+	return slices.ContainsFunc(sources, func(source string) bool { return SourceMatches(source, name) })
 }
 
 // slotForm is a slot's number, or a node's ID.

@@ -22,7 +22,10 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 	var list []state.Application
 	for i := range services {
 		a := application(&services[i])
-		a.Tasks, a.Failure = plannedTasks(byService[services[i].ID])
+		var failed *swarm.Task
+		if a.Tasks, failed = plannedTasks(byService[services[i].ID]); failed != nil {
+			a.FailedTask, a.Failure = failed.ID, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
+		}
 		list = append(list, a)
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
@@ -82,10 +85,9 @@ func BindDevice(options map[string]string) string {
 	return path.Clean(options["device"])
 }
 
-// plannedTasks returns the tasks that are to run. Unless all of them do, failure is the newest reason
-// that the swarm has for a task.
-func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failure string) {
-	var failed *swarm.Task
+// plannedTasks returns the tasks that are to run. Unless all of them do, failed is the newest one
+// for which the swarm has an error.
+func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
 	for _, t := range tasks {
 		if t.Status.Err != "" && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
 			failed = t
@@ -98,10 +100,10 @@ func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failure string
 		return cmp.Or(a.Slot-b.Slot, cmp.Compare(a.NodeID, b.NodeID), cmp.Compare(a.ID, b.ID))
 	})
 	allRun := len(list) > 0 && !slices.ContainsFunc(list, func(t state.PlannedTask) bool { return !t.Running })
-	if failed == nil || allRun {
-		return list, ""
+	if allRun {
+		return list, nil
 	}
-	return list, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
+	return list, failed
 }
 
 // mountPassword is a login among the options of a mount, which older engines repeat when it fails.

@@ -124,9 +124,9 @@ type DataRestore struct {
 	// Services are the names of the services that have no tasks meanwhile.
 	Services []string `json:"services,omitempty"`
 
-	// Of a restore-volume step.
+	// Of a restore-volume or load-image step.
 
-	Kind         string `json:"kind,omitempty"`          // volume or directory
+	Kind         string `json:"kind,omitempty"`          // volume, directory or image
 	Name         string `json:"name,omitempty"`          // its block's label
 	Volume       string `json:"volume,omitempty"`        // its name for the engine
 	Path         string `json:"path,omitempty"`          // of a directory

@@ -107,7 +107,7 @@ func (d *dependencies) step(i int) {
 	case kinds[s.Kind].throughSwarm:
 		after("quorum", AnswerNeeded)
 	}
-	if s.Kind == Check {
+	if s.Kind.Judges() {
 		needs = append(needs, d.leaves(i)...)
 	}
 	d.before[i] = d.reduced(needs)
@@ -137,7 +137,8 @@ func (d *dependencies) leaves(i int) []Need {
 	}
 	var leaves []Need
 	for at, s := range d.steps[:i] {
-		if s.Recovery == d.steps[i].Recovery && s.Kind != Check && !needed[at] {
+		isOfIt := s.Recovery == d.steps[i].Recovery || s.RestoresData()
+		if isOfIt && s.Kind != Check && !needed[at] {
 			leaves = append(leaves, Need{at, AllBefore})
 		}
 	}

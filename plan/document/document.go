@@ -120,6 +120,10 @@ type Step struct {
 	// DataRestore tells of a step that puts the applications' data back, or keeps
 	// their services away meanwhile, what it is about.
 	DataRestore *DataRestore `json:"data_restore,omitempty"`
+	// Adapt says of an adapt step what it changes.
+	Adapt *Adaptation `json:"adapt,omitempty"`
+	// Await says of an await-services step what it waits for.
+	Await *ServiceWait `json:"await,omitempty"`
 	// Objects tells of a create or update-service step what it brings back.
 	Objects *ObjectsBack `json:"objects,omitempty"`
 	// Service is the name of the service that a rebalance step updates.

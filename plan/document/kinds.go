@@ -53,6 +53,10 @@ const (
 	// RestoreVolume puts an application's data back; Quiesce and Resume of its services
 	// have Step.DataRestore set, too.
 	RestoreVolume Kind = "restore-volume"
+	LoadImage     Kind = "load-image" // an image of a backup is loaded on the step's node and those with it
+	Adapt         Kind = "adapt"      // services name the successors of lost nodes, and the images that were loaded
+	// AwaitServices ends a recovery: the services that ran before are waited for.
+	AwaitServices Kind = "await-services"
 
 	// Of single objects of a backup, which come back into a swarm that lives.
 	CreateObjects Kind = "create"         // networks, configs, secrets or services are made anew
@@ -110,6 +114,8 @@ type kindRow struct {
 	holds bool
 	// unreviewed: a schedule may run the step, though nobody has read the plan.
 	unreviewed bool
+	// judges: the step changes nothing, and finds out whether all before it has worked.
+	judges bool
 }
 
 var (
@@ -146,7 +152,7 @@ var kinds = map[Kind]kindRow{
 
 	RotateJoinTokens: {word: "rotate join tokens by", purposes: forRecovery, throughSwarm: true, unseen: true},
 	RotateUnlockKey:  {word: "rotate unlock key by", purposes: forRecovery, throughSwarm: true, unseen: true},
-	Check:            {word: "check by", purposes: forRecovery, throughSwarm: true, unseen: true},
+	Check:            {word: "check by", purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
 
 	Promote:     {word: "promote", purposes: forShape, quorum: true},
 	Demote:      {word: "demote", purposes: forShape, quorum: true},
@@ -158,6 +164,9 @@ var kinds = map[Kind]kindRow{
 	ArchiveData:   {onData: true, word: "read", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
 	Resume:        {onData: true, word: "resume", commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
 	RestoreVolume: {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
+	LoadImage:     {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
+	Adapt:         {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
+	AwaitServices: {word: "await services by", purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
@@ -187,6 +196,9 @@ func (k Kind) HoldsEngine() bool { return kinds[k].holds }
 // OnData reports whether a step of the kind is on applications' data where it is for a backup.
 func (k Kind) OnData() bool { return kinds[k].onData }
 
+// Judges reports whether a step of the kind only finds out whether the steps before it have worked.
+func (k Kind) Judges() bool { return kinds[k].judges }
+
 // Purposes are those that a step of the kind can have.
 func (k Kind) Purposes() []Purpose { return slices.Clone(kinds[k].purposes) }
 
@@ -213,6 +225,9 @@ func (s Step) OfRecovery() bool { return s.Recovery != "" }
 
 // RestoresData reports whether the step is a part of putting applications' data back.
 func (s Step) RestoresData() bool { return s.DataRestore != nil }
+
+// RestoresSource reports whether the step brings a volume, a directory or an image back.
+func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind == LoadImage }
 
 // Shapes reports whether the step is for the cluster's shape: it changes it, or has what
 // is declared up again.

@@ -21,3 +21,36 @@ const (
 	ImageOnNodes      = "nodes"
 	ImageFromRegistry = "registry"
 )
+
+// Adaptation is what an adapt step changes in services, so that they can run on new hosts.
+type Adaptation struct {
+	// Successors take the place of lost nodes in the placement constraints of all services.
+	Successors []Successor `json:"successors,omitempty"`
+	// Images are the references that no engine resolves after a load. Services get a local tag in their place.
+	Images []string `json:"images,omitempty"`
+}
+
+// Successor is a declared node that takes the place of a lost one.
+type Successor struct {
+	Node           string `json:"node"`                      // its name in the configuration
+	FormerID       string `json:"former_id"`                 // the lost node's ID in the swarm
+	FormerHostname string `json:"former_hostname,omitempty"` // absent where constraints on it stay
+}
+
+// ServiceWait is what an await-services step waits for.
+type ServiceWait struct {
+	// Services are the names of those that ran before. All stands for every service that is to have a task,
+	// where the plan could not know them.
+	Services []string `json:"services,omitempty"`
+	All      bool     `json:"all,omitempty"` // see Services
+	// Volumes are those that tasks worked with, with the nodes that have them now.
+	Volumes []VolumeAt `json:"volumes,omitempty"`
+	// Lacks say in sentences which data are not restored. The run ends as a failure for them.
+	Lacks []string `json:"lacks,omitempty"`
+}
+
+// VolumeAt is a volume of one node.
+type VolumeAt struct {
+	Volume string `json:"volume"` // its name for the engine
+	Node   string `json:"node"`   // the node's name in the configuration
+}

@@ -65,7 +65,7 @@ func (s *Simulation) recovery(step document.Step) error {
 		return s.force(step)
 	case document.Join:
 		return s.join(step)
-	case document.RotateUnlockKey, document.Check:
+	case document.RotateUnlockKey, document.Check, document.AwaitServices:
 		if m := s.Margin(); m.Spare < 0 {
 			return wrong("a %s needs a swarm that answers, and none has a quorum", step.Kind)
 		}

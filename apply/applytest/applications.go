@@ -1,0 +1,135 @@
+package applytest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// mount returns what the service mounts, and the host on which that lies.
+func (a *App) mount() (mounts []state.DataMount, node string) {
+	node, source, _ := strings.Cut(a.Uses, " ")
+	switch kind, name, _ := strings.Cut(source, "."); kind {
+	case state.DataVolume:
+		mounts = []state.DataMount{{Type: state.MountVolume, Source: name}}
+	case state.DataDirectory:
+		mounts = []state.DataMount{{Type: state.MountBind, Source: "/data/" + name}}
+	}
+	return mounts, node
+}
+
+// hasImage reports whether a host can start a task of the service.
+func (w *World) hasImage(h *host, a *App) bool {
+	return a.Image == "" || slices.Contains(w.Images[h.name], a.Image)
+}
+
+// placed returns the host of a service's task: the one with its data, if the constraints allow that.
+func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
+	_, home := a.mount()
+	var first *host
+	for _, h := range w.hosts {
+		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == h.nodeID && n.Ready() })
+		if at < 0 || len(state.Unfulfilled(&nodes[at], a.Constraints)) > 0 {
+			continue
+		}
+		if first = cmp.Or(first, h); h.name == home {
+			return h
+		}
+	}
+	return first
+}
+
+// seenApplications returns the services with their tasks, in a swarm of these nodes.
+func (w *World) seenApplications(nodes []state.SwarmNode) (list []state.Application) {
+	for _, name := range slices.Sorted(maps.Keys(w.Apps)) {
+		a := w.Apps[name]
+		seen := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(a.Scale), Image: a.Image, Constraints: slices.Clone(a.Constraints)}
+		seen.Mounts, _ = a.mount()
+		if a.Scale > 0 {
+			task := state.PlannedTask{ID: "task-" + name, Slot: 1}
+			switch h := w.placed(a, nodes); {
+			case h == nil:
+				seen.Failure = "no suitable node (scheduling constraints not satisfied)"
+			case !w.hasImage(h, a):
+				task.NodeID, seen.Failure, seen.FailedTask = h.nodeID, "No such image: "+a.Image, fmt.Sprint(w.Clock.Now().Unix())
+			case a.Crashes:
+				task.NodeID, seen.Failure = h.nodeID, "task: non-zero exit (1)"
+			default:
+				task.NodeID, task.Running = h.nodeID, true
+			}
+			seen.Tasks = []state.PlannedTask{task}
+		}
+		list = append(list, seen)
+	}
+	return list
+}
+
+// NotRunning returns the services that have no running task.
+func (w *World) NotRunning() (names []string) {
+	swarm := w.State().Swarm
+	for _, name := range slices.Sorted(maps.Keys(w.Apps)) {
+		if swarm == nil || !state.FindApplication(swarm.Applications, name).Ran() {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// seenStorage returns the volumes and images of a host, nil in a world without images.
+func (w *World) seenStorage(h *host) *state.Storage {
+	if w.Images == nil || !h.up {
+		return nil
+	}
+	s := &state.Storage{}
+	for _, v := range w.seenVolumes(h) {
+		if v.Looked == state.Present {
+			s.Volumes = append(s.Volumes, state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint})
+		}
+	}
+	for _, tag := range slices.Sorted(slices.Values(w.Images[h.name])) {
+		s.Images = append(s.Images, state.LocalImage{ID: "sha256:" + tag, Tags: []string{tag}, Bytes: 4096})
+	}
+	return s
+}
+
+// LoadImage gives a host the image that a backup holds.
+func (p *Process) LoadImage(_ context.Context, l ports.ImageLoad, _ func(ports.StoreProgress)) (out ports.ImageLoaded, err error) {
+	w := p.w
+	err = p.atHost("LoadImage", l.Shape, func(h *host) error {
+		b, _ := w.repos[l.Repository].held(l.Backup)
+		at := slices.IndexFunc(b.Data, func(d state.BackupData) bool { return d.Image != nil && d.Name == l.Name })
+		if at < 0 {
+			return cmp.Or(w.repos[l.Repository].there(l.Repository), fmt.Errorf("backup %s is not there any more", l.Backup))
+		}
+		tag := state.LocalTag(b.Data[at].Image.Reference)
+		switch out.Present = slices.Contains(w.Images[h.name], tag); {
+		case out.Present:
+		case w.Damaged == l.Name:
+			return errDamaged
+		default:
+			w.Images[h.name] = append(w.Images[h.name], tag)
+		}
+		return nil
+	})
+	return out, err
+}
+
+// AdaptService changes the constraints and the image of a service.
+func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (changes []string, err error) {
+	err = p.application("AdaptService", change.Shape, true, func(a *App) error {
+		if next := state.WithSuccessors(a.Constraints, change.Successors); !slices.Equal(next, a.Constraints) {
+			a.Constraints, changes = next, append(changes, "other constraints")
+		}
+		if change.Image != "" && a.Image == change.FormerImage {
+			a.Image, changes = change.Image, append(changes, "another image")
+		}
+		return nil
+	})
+	return changes, err
+}

@@ -1,0 +1,255 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+const (
+	// steadyTime is how long a task has to run until it counts. A restored swarm lists the tasks of the
+	// backup's time as running until their nodes report, and a program that can't start ends at once.
+	steadyTime = 4 * time.Second
+	// unplacedTime is how long the swarm may find no node for a service, and refusals how often nodes may
+	// refuse its tasks, until no more waiting helps.
+	unplacedTime = 30 * time.Second
+	refusals     = 4
+)
+
+// serviceWatch is what has been seen of one service.
+type serviceWatch struct {
+	name     string
+	running  map[string]time.Time // since when, by the ID of a task
+	refused  map[string]bool      // the IDs of tasks that their nodes refused
+	unplaced time.Time            // since when the swarm finds no node
+	runs     bool
+	dropped  bool // somebody has removed it, or scaled it to 0
+	reason   string
+}
+
+// awaitAll waits for the services that ran before. It records those that do not run as complaints, which end
+// the run as a failure once everything else is done.
+func awaitAll(ctx context.Context, t *task) (string, error) {
+	watches := map[string]*serviceWatch{}
+	var list []*serviceWatch
+	for shown := ""; ; {
+		if err := t.look(ctx); err != nil {
+			return "", err
+		}
+		list = t.watch(watches)
+		waiting := slices.DeleteFunc(slices.Clone(list), func(w *serviceWatch) bool { return w.runs || w.isHopeless(t.Clock.Now()) })
+		if t.seen.Swarm != nil && len(waiting) == 0 || !t.Clock.Now().Before(t.deadline) {
+			break
+		}
+		if text := tally(list); text != shown {
+			shown = text
+			t.emit(Event{Type: StepProgress, Text: text})
+		}
+		if t.stopAsked() {
+			return "", ErrInterrupted
+		}
+		if err := errors.Join(t.sleep(ctx, max(t.req.PollEvery, time.Second)), t.mayAct()); err != nil {
+			return "", err
+		}
+	}
+	if t.seen.Swarm == nil {
+		return "", stepError(t.step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(or(t.seen.SwarmProblem, "no manager answers for the swarm"))),
+			"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
+	}
+	t.servicesAwaited = true
+	return tally(list), t.complainOfServices(list)
+}
+
+// watch adds the newest observation to the watches, and returns those of the services that are waited for.
+func (t *task) watch(watches map[string]*serviceWatch) (list []*serviceWatch) {
+	names, swarm := t.step.Await.Services, t.seen.Swarm
+	if t.step.Await.All && swarm != nil {
+		names = nil
+		for _, a := range swarm.Applications {
+			if !a.IsJob() && (a.Replicas > 0 || len(a.Tasks) > 0) {
+				names = append(names, a.Name)
+			}
+		}
+	}
+	for _, name := range names {
+		if watches[name] == nil {
+			watches[name] = &serviceWatch{name: name, running: map[string]time.Time{}, refused: map[string]bool{}}
+		}
+		w := watches[name]
+		if swarm != nil {
+			w.observe(t.seen, t.Clock.Now())
+		}
+		if !w.dropped {
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+func (w *serviceWatch) observe(st *state.State, now time.Time) {
+	a := state.FindApplication(st.Swarm.Applications, w.name)
+	scale := st.Swarm.Service(w.name)
+	isAtRest := scale != nil && (scale.Scale != "" || scale.Waits != "")
+	if w.dropped = a == nil || a.Mode == state.ModeReplicated && a.Replicas == 0 && !isAtRest; w.dropped {
+		return
+	}
+	running := map[string]time.Time{}
+	w.runs = false
+	for _, task := range a.Tasks {
+		if n := listed(st, task.NodeID); task.Running && n != nil && n.Ready() {
+			since, known := w.running[task.ID]
+			if !known {
+				since = now
+			}
+			running[task.ID], w.runs = since, w.runs || now.Sub(since) >= steadyTime
+		}
+	}
+	w.running, w.reason = running, a.Failure
+	switch {
+	case len(running) > 0 || !a.IsUnplaced() && len(a.Tasks) > 0:
+		w.unplaced = time.Time{}
+	case w.unplaced.IsZero():
+		w.unplaced = now
+	}
+	if a.IsRefused() {
+		w.refused[a.FailedTask] = true
+	}
+	if w.reason == "" {
+		w.reason = noFailure(a, isAtRest)
+	}
+}
+
+// noFailure says why a service does not run where the engine has no reason.
+func noFailure(a *state.Application, isAtRest bool) string {
+	switch {
+	case isAtRest && len(a.Tasks) == 0:
+		return "an interrupted run keeps it at 0"
+	case len(a.Tasks) == 0:
+		return "the swarm has no task for it"
+	}
+	return "its task is still starting, or its node is down"
+}
+
+// isHopeless reports whether the swarm has given the same answer for long enough.
+func (w *serviceWatch) isHopeless(now time.Time) bool {
+	return len(w.running) == 0 && (len(w.refused) >= refusals || !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime)
+}
+
+func tally(list []*serviceWatch) string {
+	running := 0
+	for _, w := range list {
+		if w.runs {
+			running++
+		}
+	}
+	return fmt.Sprintf("%d of %s", running, words.Count(len(list), "service runs", "services run"))
+}
+
+func (t *task) complainOfServices(list []*serviceWatch) error {
+	var texts []string
+	for _, w := range list {
+		if !w.runs {
+			texts = append(texts, words.Sentence(fmt.Sprintf("Service %s does not run: %s", w.name, diag.Hide(w.reason))))
+		}
+	}
+	for _, text := range slices.Concat(texts, t.withoutData(), t.step.Await.Lacks) {
+		if err := t.complain(text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.
+func (t *task) withoutData() (texts []string) {
+	type mounted struct {
+		service, hostname string
+		plan.VolumeAt
+	}
+	var all []mounted
+	inUse := map[plan.VolumeAt]bool{}
+	for _, a := range t.seen.Swarm.Applications {
+		for _, task := range a.Tasks {
+			n := t.listed(task.NodeID)
+			for _, m := range a.Mounts {
+				if n != nil && m.Type == state.MountVolume {
+					at := plan.VolumeAt{Volume: state.FillTask(m.Source, task, n.Hostname), Node: t.nameOf(n.ID)}
+					all, inUse[at] = append(all, mounted{a.Name, n.Hostname, at}), true
+				}
+			}
+		}
+	}
+	for _, m := range all {
+		a := state.FindApplication(t.seen.Swarm.Applications, m.service)
+		unused := slices.IndexFunc(t.step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
+		if unused >= 0 && !slices.Contains(t.step.Await.Volumes, m.VolumeAt) {
+			v := t.step.Await.Volumes[unused]
+			texts = appendNew(texts, fmt.Sprintf("Service %s runs on %s without its data: the volume %s is on %s.", m.service, m.hostname, v.Volume, v.Node))
+		}
+	}
+	return texts
+}
+
+// sameMount reports whether one mount of a service stands for both volumes.
+func sameMount(a *state.Application, one, other string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
+	})
+}
+
+func appendNew(list []string, text string) []string {
+	if slices.Contains(list, text) {
+		return list
+	}
+	return append(list, text)
+}
+
+// nameOf returns the name in the configuration of a node of the swarm, "" where it has none.
+func (t *task) nameOf(nodeID string) string {
+	if at := slices.IndexFunc(t.seen.Hosts, func(h state.Host) bool { return h.IsNode(nodeID) }); at >= 0 {
+		return t.seen.Hosts[at].Name
+	}
+	return ""
+}
+
+// serviceTally returns how many services run, as the wait for them has found; "" where there was none.
+func (r *runner) serviceTally() string {
+	for _, s := range r.plan.Steps {
+		if done := r.journal.Outcomes[s.ID]; s.Kind == plan.AwaitServices && !done.Skipped {
+			return done.Text
+		}
+	}
+	return ""
+}
+
+// servicesNotBack is the error of a recovery after which not all applications are back.
+func (r *runner) servicesNotBack() error {
+	var texts []string
+	for _, s := range r.plan.Steps {
+		for _, c := range r.journal.Complaints[s.ID] {
+			if s.Kind == plan.AwaitServices {
+				texts = appendNew(texts, words.Sentence(c.Text))
+			}
+		}
+	}
+	if len(texts) == 0 {
+		return nil
+	}
+	for _, name := range r.Behind() {
+		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")
+	}
+	row, _ := diag.Lookup(diag.ServicesDown)
+	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "The swarm is back, and " + r.serviceTally(), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
+	if len(r.plan.FirstBackups) > 0 {
+		d.Remedy += ". When all is back, make the first backup: requeen apply"
+	}
+	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
+}

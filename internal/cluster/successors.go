@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Successor returns the declared node that stands for a node of a backup's time: the one whose host still
+// has its ID, else the one that replaces it, else the one of its name. It is nil where there is none.
+func (c *Cluster) Successor(name, nodeID string) *Node {
+	for _, is := range []func(*Node) bool{
+		func(n *Node) bool { return nodeID != "" && n.NodeID() == nodeID },
+		func(n *Node) bool { return slices.Contains(n.Declared.Replaces, name) },
+	} {
+		if at := slices.IndexFunc(c.Nodes, is); at >= 0 {
+			return c.Nodes[at]
+		}
+	}
+	return c.Node(name)
+}
+
+// Former is a node of a backup's time.
+type Former struct {
+	state.BackupNode
+	Successor *Node
+}
+
+// FormerNodes returns the nodes of a backup's time that have a successor. store is what the backup holds, nil
+// where it was not opened. A node of which the manifest has no name goes by its hostname.
+func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Former) {
+	var entries map[string]state.StoreNode
+	if store != nil {
+		entries = store.Nodes
+	}
+	known := append(slices.Clone(b.Nodes), state.BackupNode{Name: b.Node, NodeID: b.NodeID})
+	for _, d := range b.Data {
+		known = append(known, state.BackupNode{Name: d.Node, NodeID: d.NodeID})
+	}
+	for _, id := range slices.Sorted(maps.Keys(entries)) {
+		known = append(known, state.BackupNode{Name: entries[id].Hostname, NodeID: id})
+	}
+	seen := map[string]bool{"": true}
+	for _, n := range known {
+		if n.Hostname = cmp.Or(n.Hostname, entries[n.NodeID].Hostname); seen[n.NodeID] {
+			continue
+		}
+		seen[n.NodeID] = true
+		if successor := c.Successor(n.Name, n.NodeID); successor != nil {
+			list = append(list, Former{n, successor})
+		}
+	}
+	return list
+}
+
+// FoundPlace returns the place of a source that an applications block had found: where its application works
+// with it now, else the successor of the node that it was read on. ok is false where that has none.
+func (c *Cluster) FoundPlace(b *state.Backup, held state.BackupData) (d schema.Data, ok bool) {
+	d = schema.Data{Kind: held.Kind, Name: held.Name, Found: true}
+	if held.Kind == state.DataVolume {
+		d.Volume = state.SourceSubject(held.Name)
+	} else {
+		d.Path = state.SourceSubject(held.Name)
+	}
+	if now, found := c.found[held.ID()]; found && now.Unreadable == "" && !c.holdsCopyFor(b, held, now.Node) {
+		d.Node = now.Node
+		return d, true
+	}
+	if n := c.Successor(held.Node, held.NodeID); n != nil {
+		d.Node = n.Declared.Name
+	}
+	return d, d.Node != ""
+}
+
+// holdsCopyFor reports whether a backup has another copy of a source, which belongs on a node.
+func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node string) bool {
+	return slices.ContainsFunc(b.Data, func(o state.BackupData) bool {
+		isCopy := o.Kind == held.Kind && o.Name != held.Name && state.SourceSubject(o.Name) == state.SourceSubject(held.Name)
+		return isCopy && !o.Missing && c.Successor(o.Node, o.NodeID) == c.Node(node)
+	})
+}

@@ -1,0 +1,57 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// adaptStep plans that services name the successors of lost nodes, and the images that were loaded.
+func (p *planner) adaptStep(r dataRestore) {
+	work := Adaptation{Successors: r.to.successors}
+	for _, load := range r.images {
+		if reference := load.held.Image.Reference; state.IsPinned(reference) && !slices.Contains(work.Images, reference) {
+			work.Images = append(work.Images, reference)
+		}
+	}
+	var changes []string
+	for i := range r.to.services {
+		if text := adaptation(&r.to.services[i], r.to, work.Images); text != "" {
+			changes = append(changes, text)
+		}
+	}
+	reason := "Changes what can't run as it was. " + strings.Join(changes, ". ")
+	switch {
+	case !r.to.known && len(work.Successors)+len(work.Images) > 0:
+		reason = "Points placement constraints that name a replaced host to its successor, and services whose image digest is lost to the loaded image"
+	case len(changes) == 0:
+		return
+	}
+	id := p.dataStep(r.through, Adapt, Safe, releaseTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID}, "%s", reason)
+	p.plan.Steps[id-1].Adapt = &work
+	for _, text := range changes {
+		p.hazard(diag.ServiceAdapted, id, "", "%s", text)
+	}
+}
+
+// adaptation says what changes of a service, "" where nothing does.
+func adaptation(a *state.Application, to *destination, images []string) string {
+	var changes []string
+	own := state.OwnConstraints(a.Constraints)
+	for i, c := range to.constraints(a) {
+		if c != own[i] {
+			changes = append(changes, fmt.Sprintf("the constraint %s in place of %s", c, own[i]))
+		}
+	}
+	if slices.Contains(images, a.Image) {
+		changes = append(changes, fmt.Sprintf("the image %s, because an image loses its digest when it is loaded", state.LocalTag(a.Image)))
+	}
+	if len(changes) == 0 {
+		return ""
+	}
+	return "Service " + a.Name + " gets " + words.List(changes)
+}

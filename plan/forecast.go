@@ -1,0 +1,158 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// forecast says for each service of a recovery whether it will be able to run.
+func (p *planner) forecast(r dataRestore) {
+	var problems alike
+	for i := range r.to.services {
+		a := &r.to.services[i]
+		f := ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a)}
+		takers := r.to.takers(a)
+		if len(takers) == 0 {
+			f.Problems = append(f.Problems, noNode(r.to.constraints(a)))
+		}
+		takers = p.forecastData(&f, a, r, takers)
+		p.forecastImage(&f, a, r, takers)
+		for _, n := range takers {
+			if n.declared != nil {
+				f.Nodes = append(f.Nodes, n.declared.Declared.Name)
+			}
+		}
+		p.plan.Services = append(p.plan.Services, f)
+		for _, text := range f.Problems {
+			if f.Ran {
+				problems.add(text, a.Name)
+			}
+		}
+	}
+	for _, text := range problems.what {
+		p.hazard(diag.ServiceWontRun, 0, "", "%s may not run: %s", services(problems.names[text]), text)
+	}
+}
+
+// isWithheld reports whether a service is to have tasks, and the backup shows it between two of them or before
+// its first: as it is right after a quiesce.
+func isWithheld(a *state.Application) bool {
+	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
+}
+
+func noNode(constraints []string) string {
+	if len(constraints) == 0 {
+		return "no node takes tasks"
+	}
+	return "no node that takes tasks fulfils " + words.List(constraints)
+}
+
+// forecastData notes the data that a service gets and lacks, and returns the nodes that it starts on then.
+func (p *planner) forecastData(f *ServiceForecast, a *state.Application, r dataRestore, takers []destinationNode) []destinationNode {
+	var homes []*cluster.Node
+	for _, d := range r.list {
+		if !workedWith(a, d.cfg, d.held) && (len(a.Tasks) > 0 && d.held.NodeID != "" || !uses(a, d.cfg)) {
+			continue
+		}
+		f.Data = append(f.Data, d.held.ID())
+		switch {
+		case d.held.Shared || slices.Contains(homes, d.node):
+		case slices.ContainsFunc(takers, func(n destinationNode) bool { return n.declared == d.node }):
+			homes = append(homes, d.node)
+		case len(takers) > 0:
+			f.Problems = append(f.Problems, fmt.Sprintf("%s goes to %s, where it can't start", d.held.ID(), d.cfg.Node))
+		}
+	}
+	if len(homes) > 1 && a.Mode == state.ModeReplicated {
+		f.Problems = append(f.Problems, fmt.Sprintf("its tasks have their data on %s, and the swarm chooses where each one starts", cluster.Names(homes)))
+	}
+	if len(homes) == 1 && a.Mode == state.ModeReplicated {
+		takers = slices.DeleteFunc(takers, func(n destinationNode) bool { return n.declared != homes[0] })
+	}
+	if areAllNew(takers) {
+		f.Problems = append(f.Problems, p.unrestored(a, r, takers)...)
+	}
+	return takers
+}
+
+// areAllNew reports whether there are nodes, and all are hosts that have nothing of a swarm.
+func areAllNew(nodes []destinationNode) bool {
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n destinationNode) bool { return n.declared == nil || !n.declared.Fresh() })
+}
+
+// unrestored says which mounts of a service nothing fills on new hosts.
+func (p *planner) unrestored(a *state.Application, r dataRestore, takers []destinationNode) (problems []string) {
+	for _, m := range a.Mounts {
+		one := &state.Application{Mounts: []state.DataMount{m}}
+		isRestored := slices.ContainsFunc(r.list, func(d restoredData) bool {
+			return uses(one, d.cfg) && (m.Type == state.MountVolume || !state.Within(d.cfg.Path, m.Source) || d.cfg.Path == m.Source)
+		})
+		isThere := slices.ContainsFunc(takers, func(n destinationNode) bool { return hasSource(n.declared.Host.Storage, m) })
+		switch {
+		case isRestored || isThere || m.Shared:
+		case m.Directory() != "" && applications.IsData(m.Directory(), ""):
+			problems = append(problems, fmt.Sprintf("%s is not restored, and has to be there on its host", m.Directory()))
+		case m.Directory() == "" && !a.Excluded && !p.isDismissed(r.from.Backup, m.Source):
+			problems = append(problems, fmt.Sprintf("its volume %s is not restored, so it starts with an empty one", m.Source))
+		}
+	}
+	return problems
+}
+
+// isDismissed reports whether a backup of all applications does not list a volume: somebody has left it out.
+func (p *planner) isDismissed(b *state.Backup, volume string) bool {
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
+		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return state.SourceMatches(volume, state.SourceSubject(d.Name)) })
+}
+
+// hasSource reports whether a host is seen to have what a mount names.
+func hasSource(storage *state.Storage, m state.DataMount) bool {
+	if storage == nil {
+		return false
+	}
+	if m.Type == state.MountVolume {
+		return slices.ContainsFunc(storage.Volumes, func(v state.LocalVolume) bool { return state.SourceMatches(m.Source, v.Name) })
+	}
+	at := storage.Path(m.Source)
+	return at != nil && at.Kind != state.PathMissing
+}
+
+// forecastImage notes where the image of a service comes from.
+func (p *planner) forecastImage(f *ServiceForecast, a *state.Application, r dataRestore, takers []destinationNode) {
+	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
+	if at := slices.IndexFunc(r.images, func(l imageLoad) bool { return isItsImage(l.held) }); at >= 0 {
+		f.Image = document.ImageFromBackup
+		fits := func(n destinationNode) bool {
+			return n.declared == nil || slices.ContainsFunc(r.images, func(l imageLoad) bool { return isItsImage(l.held) && runsThere(l.held.Image, n.declared) })
+		}
+		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
+			f.Problems = append(f.Problems, "its image is for "+r.images[at].held.Image.Platform)
+		}
+		return
+	}
+	if slices.ContainsFunc(takers, func(n destinationNode) bool {
+		return n.declared != nil && hasImage(n.declared, &state.BackupImage{Reference: a.Image}, nil, false)
+	}) {
+		f.Image = document.ImageOnNodes
+		return
+	}
+	f.Image = document.ImageFromRegistry
+	tag, digest := state.SplitImage(a.Image)
+	wasLocal := slices.ContainsFunc(r.from.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
+	wasJudged := slices.ContainsFunc(r.from.Backup.Data, func(d state.BackupData) bool { return d.Found })
+	switch {
+	case !areAllNew(takers):
+	case wasLocal:
+		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
+	case digest == "" && !wasJudged:
+		f.Problems = append(f.Problems, "its image is not in the backup, so a registry has to have it")
+	}
+}

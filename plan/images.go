@@ -1,0 +1,164 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// loadTimeout is how long nothing of an image may move. An engine unpacks it in silence.
+const loadTimeout = time.Hour
+
+// imageLoad is an image of a backup with the nodes that get it.
+type imageLoad struct {
+	held  state.BackupData
+	nodes []*cluster.Node
+	// waiting are the services that can't start before it is there.
+	waiting []string
+}
+
+// imageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
+// another image under the tag.
+func (p *planner) imageLoads(b *state.Backup, to *destination, wanted func(id string) bool, replace bool) (list []imageLoad) {
+	var held []state.BackupData
+	for _, d := range b.Data {
+		if d.Image != nil && !d.Missing && wanted(d.ID()) {
+			held = append(held, d)
+		}
+	}
+	for _, d := range held {
+		load, reference := imageLoad{held: d}, d.Image.Reference
+		users := usersOfImage(to, reference)
+		takers := imageTakers(to, users)
+		lacks := func(n *cluster.Node) bool {
+			return !hasImage(n, p.variantFor(n, held, reference).Image, users, replace)
+		}
+		if !slices.ContainsFunc(takers, lacks) {
+			continue
+		}
+		for _, a := range users {
+			if !p.runsOn(a, func(n *cluster.Node) bool { return !lacks(n) }) && !a.IsJob() {
+				load.waiting = append(load.waiting, a.Name)
+			}
+		}
+		// A pinned service is changed to a local tag, which every node needs then. One that runs stays as it is.
+		isPinned := state.IsPinned(reference)
+		if isPinned && len(users) > 0 && len(load.waiting) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
+			continue
+		}
+		for _, n := range takers {
+			if (isPinned || lacks(n)) && p.variantFor(n, held, reference).Name == d.Name {
+				load.nodes = append(load.nodes, n)
+			}
+		}
+		if len(load.nodes) > 0 {
+			list = append(list, load)
+		}
+	}
+	return list
+}
+
+// usersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
+func usersOfImage(to *destination, reference string) (list []*state.Application) {
+	for i := range to.services {
+		if a := &to.services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
+			list = append(list, a)
+		}
+	}
+	return list
+}
+
+// imageTakers returns the nodes in reach on which one of the services may start; all where none is known.
+func imageTakers(to *destination, users []*state.Application) (list []*cluster.Node) {
+	takes := map[string]bool{}
+	for _, a := range users {
+		for _, n := range to.takers(a) {
+			takes[n.ID] = true
+		}
+	}
+	for _, n := range to.nodes {
+		isInReach := n.declared != nil && n.declared.Doubt == nil && n.declared.Host.Looked == state.Present
+		if isInReach && (len(users) == 0 || takes[n.ID]) {
+			list = append(list, n.declared)
+		}
+	}
+	return list
+}
+
+// hasImage reports whether the services would find an image on a node. exactly asks for that very image.
+func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Application, exactly bool) bool {
+	finds := func(reference string) bool {
+		if n.Host.Storage == nil {
+			return false
+		}
+		has := n.Host.Storage.Resolve(reference)
+		return has != nil && (!exactly || state.IsPinned(image.Reference) || has.ID == image.ID)
+	}
+	if len(users) == 0 {
+		return finds(image.Reference)
+	}
+	return !slices.ContainsFunc(users, func(a *state.Application) bool { return !finds(a.Image) })
+}
+
+// runsOn reports whether a service has tasks, and all of them are on hosts that still have their IDs and are fit.
+func (p *planner) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
+	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		return !slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
+	})
+}
+
+// variantFor returns the image that a node gets of those with one reference: the one that it had, else one of
+// its architecture, else the first.
+func (p *planner) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
+	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
+	for _, is := range []func(state.BackupData) bool{
+		func(d state.BackupData) bool {
+			return runsThere(d.Image, n) && p.cluster.Successor(d.Node, d.NodeID) == n
+		},
+		func(d state.BackupData) bool { return runsThere(d.Image, n) },
+	} {
+		if at := slices.IndexFunc(variants, is); at >= 0 {
+			return variants[at]
+		}
+	}
+	return variants[0]
+}
+
+// runsThere reports whether an image is for a host's architecture, or either is not known.
+func runsThere(image *state.BackupImage, n *cluster.Node) bool {
+	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
+}
+
+func (p *planner) loadImageStep(r dataRestore, load imageLoad) {
+	b, image := r.from.Backup, load.held.Image
+	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.held.Object })
+	work := DataRestore{ID: r.id, Backup: b.ID, Kind: state.DataImage, Name: load.held.Name, Bytes: load.held.Bytes, Replace: r.replace, Gone: true}
+	if at >= 0 {
+		work.ObjectSHA256 = b.Stored[at].SHA256
+	}
+	if r.recovers {
+		work.Services = load.waiting
+	}
+	moved := ""
+	if r.replace && slices.ContainsFunc(load.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
+		moved = ". Another image that has the tag now stays, under a new tag. Tasks that run on it are not restarted"
+	}
+	var names, foreign []string
+	for _, n := range load.nodes {
+		if names = append(names, n.Declared.Name); !runsThere(image, n) {
+			foreign = append(foreign, fmt.Sprintf("%s is %s", n.Declared.Name, n.Host.System))
+		}
+	}
+	id := p.dataStep(load.nodes[0], LoadImage, Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
+		state.SourceSubject(load.held.Name), words.DecimalSize(load.held.Bytes), b.ID, words.Some(names), moved)
+	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.from.Repository, slices.Clip(names[1:])
+	if len(foreign) > 0 {
+		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.held.Name), image.Platform, words.Some(foreign))
+	}
+}

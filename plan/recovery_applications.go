@@ -1,0 +1,215 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// restoreApplications ends the restore of a swarm with its applications: new workers, images, data, and the
+// wait for the services.
+func (p *recovering) restoreApplications(c *cluster.Candidate, target *cluster.Node) {
+	list, _ := p.dataOf(c, p.comesAlong(c)) // restorable has refused the plan otherwise
+	p.applicationSteps(dataRestore{from: c, list: list, replace: p.in.Restore != "", through: target}, c.Backup.Opening.Content(), nil)
+}
+
+// forceApplications brings the applications back after a new cluster was made of a survivor, where a block
+// protects them. Hosts that are new or were wiped get their data from the newest backup.
+func (p *recovering) forceApplications(survivor *cluster.Node) {
+	protects := func(b *state.Backup) bool {
+		block := p.cluster.Declared.Backup(b.Backup)
+		return block != nil && block.Applications != nil
+	}
+	c := p.newestUsable(protects)
+	if c == nil {
+		return
+	}
+	c = p.firstCopy(c)
+	var lost []string
+	for _, held := range c.Backup.Data {
+		if held.Kind != state.DataImage && p.isOnNewHost(c.Backup, held) && p.comesAlong(c)(held.ID()) {
+			lost = append(lost, held.ID())
+		}
+	}
+	r := dataRestore{from: c, through: survivor}
+	list, u := p.dataOf(c, func(id string) bool { return slices.Contains(lost, id) })
+	var lacks []string
+	if why := p.unreadable(c); why != "" || u != nil { // the swarm does not wait for that
+		r.withoutImages = true
+		if u != nil {
+			why = u.Reason
+		}
+		if len(lost) > 0 {
+			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, flags("only", lost)))
+		}
+	} else {
+		r.list = list
+	}
+	p.applicationSteps(r, survivor.Host.SwarmDir.Store, lacks)
+}
+
+// unreadable says why a backup can't be decrypted here, "" where it can.
+func (p *planner) unreadable(c *cluster.Candidate) string {
+	if repo := p.cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
+		return fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository)
+	}
+	return ""
+}
+
+// isOnNewHost reports whether a source belongs on a host that has nothing of a swarm.
+func (p *planner) isOnNewHost(b *state.Backup, held state.BackupData) bool {
+	d, placed := p.placeOf(b, held)
+	return placed && p.cluster.Node(d.Node) != nil && p.cluster.Node(d.Node).Fresh()
+}
+
+// applicationSteps are the steps after the new cluster is made of a store, which may be nil. lacks say which data
+// are known not to come back.
+func (p *recovering) applicationSteps(r dataRestore, store *state.Store, lacks []string) {
+	b := r.from.Backup
+	p.joinNewWorkers()
+	p.replaceLostNodes(b, store)
+	r.id, r.recovers, r.to = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
+	if !r.withoutImages {
+		r.images = p.imageLoads(b, r.to, p.wantsPart, r.replace)
+	}
+	p.restoreDataSteps(r)
+	p.containersHazard(r)
+	wait := ServiceWait{All: !r.to.known, Volumes: p.workingVolumes(b, r.to), Lacks: append(lacks, p.lackingFound(r)...)}
+	for _, text := range wait.Lacks {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
+	}
+	p.forecast(r)
+	for _, s := range p.plan.Services {
+		if s.Ran {
+			wait.Services = append(wait.Services, s.Name)
+		}
+	}
+	p.awaitServices(r.through, wait)
+}
+
+// joinNewWorkers plans that the declared workers join that are in no swarm.
+func (p *recovering) joinNewWorkers() {
+	for _, n := range p.cluster.Workers() {
+		isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
+		if !isFree || p.joins(n.Declared.Name) || !canJoin(n) {
+			continue
+		}
+		p.step(n, Fence, Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+		p.add(n, Step{Kind: Join, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(joinTimeout), Join: &JoinAs{Role: schema.RoleWorker},
+			Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, p.plan.Recovery.Address)})
+	}
+}
+
+// canJoin reports whether a host's clock and engine let it join. The next plan says why one can't.
+func canJoin(n *cluster.Node) bool {
+	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.Engine.LiveRestore
+}
+
+// replaceLostNodes gives each new node what its predecessor's entry had, and removes that entry: the swarm
+// would wait for it, and its tasks would seem to run.
+func (p *recovering) replaceLostNodes(b *state.Backup, store *state.Store) {
+	has := func(kind Kind, is func(Step) bool) bool {
+		return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == kind && is(s) })
+	}
+	isNew := func(n *cluster.Node) bool {
+		return p.recoveredID(n, b) == newID(n) && !has(UpdateNode, func(s Step) bool { return s.Node == n.Declared.Name })
+	}
+	for _, f := range p.cluster.FormerNodes(b, store) {
+		n := f.Successor
+		isKept := slices.ContainsFunc(p.cluster.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
+		switch {
+		case isKept || p.recoveredID(n, b) == "" || !isListed(store, f.NodeID) || has(RemoveNode, func(s Step) bool { return s.Entry == f.NodeID }):
+		case isNew(n):
+			p.replaceEntry(n, f.NodeID)
+		default:
+			p.add(n, Step{Kind: RemoveNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout), Entry: f.NodeID,
+				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.", f.NodeID, f.Name, n.Declared.Name)})
+		}
+	}
+	for _, n := range p.cluster.Nodes {
+		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && isNew(n) {
+			p.add(n, Step{Kind: UpdateNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout),
+				Join:   &JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
+		}
+	}
+}
+
+// isListed reports whether a store has a node, or is not known.
+func isListed(store *state.Store, nodeID string) bool {
+	if store == nil {
+		return true
+	}
+	_, listed := store.Nodes[nodeID]
+	return listed
+}
+
+// containersHazard names the containers outside the swarm whose data come back without them.
+func (p *planner) containersHazard(r dataRestore) {
+	var names []string
+	for _, d := range r.list {
+		names = append(names, d.held.Containers...)
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > 0 {
+		p.hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but requeen does not bring %s back",
+			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8), words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
+	}
+}
+
+// lackingFound says which found data the backup was made without, and that no surviving host has.
+func (p *planner) lackingFound(r dataRestore) (texts []string) {
+	b := r.from.Backup
+	for _, held := range b.Data {
+		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
+			continue
+		}
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
+			continue
+		}
+		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
+		if other := p.holding(held.ID(), b, b.Backup); other != nil {
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), held.ID())
+		}
+		texts = append(texts, text)
+	}
+	return texts
+}
+
+// workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
+func (p *planner) workingVolumes(b *state.Backup, to *destination) (list []VolumeAt) {
+	for _, held := range b.Data {
+		d, placed := p.placeOf(b, held)
+		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
+			continue
+		}
+		if slices.ContainsFunc(to.services, func(a state.Application) bool { return workedWith(&a, d, held) }) {
+			list = append(list, VolumeAt{Volume: d.Volume, Node: d.Node})
+		}
+	}
+	return list
+}
+
+// workedWith reports whether a service had a task on the node on which its data were read.
+func workedWith(a *state.Application, d schema.Data, held state.BackupData) bool {
+	return uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
+}
+
+// awaitServices plans the wait for the services, where there may be any.
+func (p *planner) awaitServices(through *cluster.Node, wait ServiceWait) {
+	if !wait.All && len(wait.Services)+len(wait.Lacks) == 0 {
+		return
+	}
+	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	which := "the " + words.Count(len(wait.Services), "service", "services")
+	if wait.All {
+		which = "the services"
+	}
+	p.step(through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
+}
