@@ -32,7 +32,8 @@ func newStatusCommand(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the state of the cluster and its backups",
 		Long: `Checks the hosts, the swarm and the repositories. For each problem it says what to
-type. Nothing is changed.
+type. It also names the volumes, files and images that no backup holds, and the services
+that can't run. Nothing is changed.
 
 Exit status, for monitoring: 0 no problems, 1 no problems found, but something could
 not be checked, 2 problems.`,
@@ -49,7 +50,7 @@ not be checked, 2 problems.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&f.json, "json", false, "print JSON (with -watch one line per check)")
 	flags.BoolVar(&f.watch, "watch", false, "check again and again, until you press Ctrl-C")
-	flags.BoolVar(&f.all, "all", false, "show every node, also in a large swarm")
+	flags.BoolVar(&f.all, "all", false, "show every node and every source, also in a large swarm")
 	flags.StringVar(&f.textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
 	durationVar(flags, &f.interval, "interval", 5*time.Second, "time between two checks of -watch")
 	durationVar(flags, &t.OpenedAge, "opened-age", t.OpenedAge, "report a problem if no backup was test-decrypted for so long")
@@ -102,13 +103,16 @@ func (a *app) status(cmd *cobra.Command, f statusFlags) error {
 	}
 }
 
+// statusSizeTime is how long hosts may take to measure what no backup holds.
+const statusSizeTime = time.Second
+
 // judge looks and judges.
 func (s *session) judge(ctx context.Context, t status.Thresholds) (*status.Report, error) {
 	runs, err := s.cutRuns()
 	if err != nil {
 		return nil, err
 	}
-	st, err := s.observeHolders(ctx)
+	st, err := s.look(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime})
 	if err != nil {
 		return nil, err
 	}

@@ -106,6 +106,8 @@ type Backup struct {
 	Data []BackupData `json:"data,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
+	// Omitted is what applications used and no backup held; absent where nothing of that was known.
+	Omitted *BackupOmissions `json:"omitted,omitempty"`
 	// Checked is when which level of a check was last proved; absent while none
 	// was.
 	Checked *Checks `json:"checked,omitempty"`

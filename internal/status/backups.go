@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -18,6 +19,7 @@ func (j *judge) backups() {
 		j.find(NeedsHand, "", "", "No backups are configured: if the swarm is lost, it is lost for good.", "Add a repository and a backup block to the configuration.")
 	}
 	for _, f := range plan.Freshnesses(j.in.Config, j.in.State, j.in.Now) {
+		f.Due = f.Due && !j.isDueForNewSources(f)
 		b := Backup{Name: f.Block.Name, Repository: f.Block.Repository, MaxAgeSeconds: int64(f.Block.MaxAge.Seconds()), Looked: f.Looked, Due: f.Due, Reason: f.Reason}
 		if n := f.Newest; n != nil {
 			b.NewestID, b.Node, b.TakenAt, b.UploadedAt, b.Verified, b.InClear = n.ID, n.Node, n.TakenAt, n.UploadedAt, n.Verified, n.PlainStored
@@ -32,6 +34,20 @@ func (j *judge) backups() {
 		j.backup(f, b)
 		j.r.Backups = append(j.r.Backups, b)
 	}
+}
+
+// isDueForNewSources reports whether a backup is due only because sources were found since the last one.
+// Every deployment may bring one, so that is no problem before max_age.
+func (j *judge) isDueForNewSources(f plan.Freshness) bool {
+	n := *j.needs[slices.IndexFunc(j.needs, func(n *cluster.Need) bool { return n.Block.Name == f.Block.Name })]
+	isYoung := n.Newest != nil && j.in.Now.Sub(n.Newest.TakenAt) < n.Block.MaxAge
+	isWhole := n.Suspect == nil && len(n.Missing) == 0
+	if !n.Lacks || !isYoung || !isWhole {
+		return false
+	}
+	n.Due, n.Sources = false, slices.DeleteFunc(slices.Clone(n.Sources), func(s cluster.Source) bool { return j.isNew(s.Cfg, n.Newest) })
+	j.cluster.DataDue(&n, j.in.Now)
+	return !n.Due
 }
 
 // verifiedAt is when a backup was last proved to be what it is called verified for: when

@@ -28,6 +28,8 @@ func Judge(in Input) (*Report, error) {
 		UndecidedUntil: p.UndecidedUntil, Asides: Asides(in.Config, in.State), VolumeHolders: Holders(in.Config, in.State),
 		Nodes: []Node{}, Backups: []Backup{}, Repositories: []Repository{}, Unfinished: append([]Run{}, in.Unfinished...), Findings: []Finding{},
 	}}
+	j.cluster = cluster.Join(in.Config, in.State)
+	j.needs = j.cluster.Needs(in.Now, nil)
 	if s := in.State.Swarm; s != nil {
 		j.r.Autolock = s.Autolock
 		j.r.UnlockKeyKnown = j.r.UnlockKeyKnown || s.UnlockKeyKnown
@@ -41,6 +43,7 @@ func Judge(in Input) (*Report, error) {
 		!slices.ContainsFunc(j.r.Nodes, func(n Node) bool { return n.Role == schema.RoleManager && n.Looked })
 	j.repositories()
 	j.backups()
+	j.applications()
 	j.schedules()
 	j.keys()
 	j.goals()
@@ -55,6 +58,9 @@ type judge struct {
 	plan *plan.Plan
 	left []cluster.LeftRecovery
 	r    *Report
+	// cluster has the found sources among its backups' data, and needs are its backup blocks.
+	cluster *cluster.Cluster
+	needs   []*cluster.Need
 	// unseen says of the nodes that can't be judged why.
 	unseen map[string]cluster.Cause
 }

@@ -89,6 +89,8 @@ type Report struct {
 	Unfinished      []Run        `json:"unfinished"`
 	// Lock is the cluster's lock, absent where no run is at work on it.
 	Lock *state.Lock `json:"lock,omitempty"`
+	// Applications is absent where the swarm does not answer.
+	Applications *Applications `json:"applications,omitempty"`
 	// Schedules are those that hosts have of this cluster.
 	Schedules []Schedule `json:"schedules,omitempty"`
 	// Asides are the directories that recoveries and others set aside, judged.
@@ -157,7 +159,7 @@ type Backup struct {
 	// Copies are the repositories of a block with copies, in its order; the backup
 	// counts once each holds it.
 	Copies []Copy `json:"copies,omitempty"`
-	// Sources are the swarm and each volume and directory of the block, each with its own
+	// Sources are the swarm and each volume, directory and image of the block, each with its own
 	// newest backup; none where no repository could be looked at.
 	Sources []Source `json:"sources,omitempty"`
 }

@@ -3,14 +3,17 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
-// Source is how the swarm, a volume or a directory of a backup block stands.
+// Source is how the swarm, a volume, a directory or an image of a backup block stands.
 type Source struct {
 	Name string `json:"name"` // swarm, or such as volume.pgdata
 	Node string `json:"node,omitempty"`
@@ -18,7 +21,13 @@ type Source struct {
 	// where none does.
 	BackupID string    `json:"backup_id,omitempty"`
 	TakenAt  time.Time `json:"taken_at,omitzero"`
-	Late     bool      `json:"late"` // no backup younger than max_age holds it
+	Late     bool      `json:"late"` // no backup younger than max_age holds it, though it is not new
+	// Found reports that an applications block has found it.
+	Found bool `json:"found,omitempty"`
+	// Bytes is the size of its newest copy, before that was compressed.
+	Bytes int64 `json:"bytes,omitempty"`
+	// ShrunkFrom is the size of its last good copy, where the newest has lost most of that.
+	ShrunkFrom int64 `json:"shrunk_from,omitempty"`
 }
 
 // sources judges what a block backs up, each by itself: the swarm's backups may go on
@@ -29,16 +38,27 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 	}
 	swarm := Source{Name: plan.PartSwarm, BackupID: b.NewestID, TakenAt: b.TakenAt, Late: !f.Unsure && (f.Newest == nil || j.in.Now.Sub(b.TakenAt) >= f.Block.MaxAge)}
 	b.Sources = append(b.Sources, swarm)
-	for _, s := range f.Sources {
-		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure}
+	var lacking []schema.Data
+	var shrunk []plan.SourceFreshness
+	for i, s := range f.Sources {
+		d := f.Block.Data[i]
+		waits := !f.Due && j.isNew(d, f.Newest)
+		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.Found}
 		if s.Newest != nil {
-			out.BackupID, out.TakenAt = s.Newest.ID, s.Newest.TakenAt
+			held := s.Newest.Source(s.ID)
+			out.BackupID, out.TakenAt, out.Bytes, out.ShrunkFrom = s.Newest.ID, s.Newest.TakenAt, held.Bytes, held.ShrunkFrom
 		}
 		b.Sources = append(b.Sources, out)
-		if out.Late && f.Newest != nil && (out.BackupID != f.Newest.ID || s.Elsewhere) {
+		isLacking := f.Newest != nil && (out.BackupID != f.Newest.ID || s.Elsewhere)
+		switch {
+		case isLacking && d.Found && !f.Unsure && !j.isNew(d, f.Newest):
+			lacking = append(lacking, d)
+		case isLacking && !d.Found && out.Late:
 			j.late(b.Name, s)
 		}
 		switch {
+		case out.ShrunkFrom > 0:
+			shrunk = append(shrunk, s)
 		case s.Emptied != nil && s.Newest.HoldsAny(s.ID):
 			j.find(Note, "", s.Node, fmt.Sprintf("The copy of %s in backup %s may be damaged: a service may have run before it was read to its end. Backup %s (%s) is the newest with a good copy, so requeen keeps it.", s.ID, s.Newest.ID, s.Emptied.ID, ago(j.in.Now, s.Emptied.TakenAt)),
 				"To make a new one now: requeen apply -backup")
@@ -47,6 +67,49 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 				"If it should not be empty, restore it: requeen plan -restore=latest -only="+s.ID)
 		}
 	}
+	j.lacking(f, lacking)
+	j.shrunk(shrunk)
+}
+
+// lacking names the found sources that the newest backup was made without, in one finding for all that
+// have the same obstacle.
+func (j *judge) lacking(f plan.Freshness, list []schema.Data) {
+	for _, group := range words.Alike(list, func(d schema.Data) string { return d.Node + " " + j.cluster.DataObstacle(d).Text }) {
+		var ids []string
+		for _, d := range group {
+			ids = append(ids, d.ID())
+		}
+		text := fmt.Sprintf("The newest %q backup was made without %s on %s.", f.Block.Name, words.Few(ids, mostNamed), group[0].Node)
+		remedy := "The output of that run says why. Fix it, then: requeen apply -backup"
+		o := j.cluster.DataObstacle(group[0])
+		if o.Code != "" {
+			text = fmt.Sprintf("The newest %q backup lacks %s on %s, which can't be read now: %s", f.Block.Name, words.Few(ids, mostNamed), group[0].Node, words.Sentence(o.Text))
+			remedy = "To do without a source, add its name to exclude in the applications block. Otherwise fix that, then: requeen apply -backup"
+		}
+		j.add(Finding{Severity: NeedsHand, Code: diag.DataNotFresh, Node: group[0].Node, Text: text, Remedy: remedy, because: o.Because})
+	}
+}
+
+// shrunk names the sources whose newest copy has lost most of its size.
+func (j *judge) shrunk(list []plan.SourceFreshness) {
+	if len(list) == 0 {
+		return
+	}
+	var names, ids []string
+	for _, s := range list {
+		held := s.Newest.Source(s.ID)
+		names, ids = append(names, fmt.Sprintf("%s (from %s to %s)", s.ID, words.Size(held.ShrunkFrom), words.Size(held.Bytes))), append(ids, s.ID)
+	}
+	text := fmt.Sprintf("%s lost most of %s size in backup %s.", words.Few(names, mostNamed), words.Plural(len(list), "its", "their"), list[0].Newest.ID)
+	good, only := "latest", words.Argument(strings.Join(ids, ","))
+	if last := list[0].Emptied; last != nil && !slices.ContainsFunc(list, func(s plan.SourceFreshness) bool { return s.Emptied != last }) {
+		good, text = last.ID, text+fmt.Sprintf(" Backup %s (%s) is the newest with a good copy, so requeen keeps it.", last.ID, ago(j.in.Now, last.TakenAt))
+	}
+	if len(ids) > mostNamed {
+		only = "NAME"
+	}
+	j.find(NeedsHand, diag.DataShrunk, "", text,
+		fmt.Sprintf("If that was on purpose: requeen apply -backup -approve=%s. If data are lost: requeen plan -restore=%s -only=%s", diag.SuspectBackup, good, only))
 }
 
 // late tells of data without which a block's backups are made, with what the plan says of

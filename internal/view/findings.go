@@ -42,6 +42,8 @@ func (s Screen) findings(r *status.Report) {
 		s.printf("%s\n", s.paint(red, problems+":"))
 	case open > 0:
 		s.printf("%s\n", s.paint(yellow, "No problems found, but "+unknown+":"))
+	case reservation(r.Applications) != "":
+		s.printf("%s\n", s.paint(yellow, "No problems found, but "+reservation(r.Applications)+":"))
 	default:
 		s.printf("%s\n", s.paint(green, "No problems found."))
 	}
@@ -69,6 +71,22 @@ func (s Screen) findings(r *status.Report) {
 			s.arrow(f.Remedy)
 		}
 	}
+}
+
+// reservation returns what must be said of the applications' data beside "no problems", "" for nothing.
+func reservation(a *status.Applications) string {
+	switch {
+	case a == nil:
+	case len(a.Unprotected) > 0:
+		return "some application data are in no backup"
+	case len(a.Pending) > 0:
+		return "some application data are in no backup yet"
+	case len(a.NotChecked) > 0:
+		return "the application data of some nodes were not checked"
+	case len(a.Unused) > 0:
+		return "some data of the last backup are no longer in use"
+	}
+	return ""
 }
 
 // arrow writes what to type about the finding above it.

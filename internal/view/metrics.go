@@ -36,6 +36,7 @@ func MetricsOf(r *status.Report, series func(backup string) bool) string {
 	m.one("requeen_managers_up", "How many of them were seen up.", float64(r.Quorum.Up))
 	m.one("requeen_quorum_spare", "How many more managers may fail before the quorum is lost; below 0 it is lost.", float64(r.Quorum.Spare))
 	m.backups(r.Backups)
+	m.applications(r.Applications)
 	m.schedules(r.Schedules)
 	return m.b.String()
 }
@@ -94,6 +95,22 @@ func (m *metrics) sources(list []status.Backup) {
 	}
 	each("requeen_source_timestamp_seconds", "When the newest verified backup with this source was taken: the swarm, a volume or a directory.", func(s status.Source) (float64, bool) { return seconds(s.TakenAt), !s.TakenAt.IsZero() })
 	each("requeen_source_late", "1 if no backup younger than max_age contains the source.", func(s status.Source) (float64, bool) { return truth(s.Late), true })
+	each("requeen_source_suspect", "1 if the newest copy of the source has lost most of its size.", func(s status.Source) (float64, bool) {
+		return truth(s.ShrunkFrom > 0), s.BackupID != "" && s.Name != plan.PartSwarm
+	})
+}
+
+// applications has no samples while the swarm does not answer.
+func (m *metrics) applications(a *status.Applications) {
+	if a == nil {
+		return
+	}
+	m.one("requeen_unprotected_sources", "Volumes, files and images that applications use and no backup block takes.", float64(len(a.Unprotected)))
+	m.one("requeen_unprotected_bytes", "Their size, as far as it could be measured in a second.", float64(status.SizeOf(a.Unprotected)))
+	m.one("requeen_pending_sources", "Sources that a backup block takes and no backup holds yet.", float64(len(a.Pending)))
+	m.one("requeen_unused_sources", "Sources of the newest backups that no application uses any more.", float64(len(a.Unused)))
+	m.one("requeen_nodes_not_checked", "Nodes whose volumes, files and images could not be checked.", float64(len(a.NotChecked)))
+	m.one("requeen_services_blocked", "Services that can't run for lack of their image, a mounted path or a node.", float64(len(a.Blocked)))
 }
 
 func (m *metrics) schedules(list []status.Schedule) {

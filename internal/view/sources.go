@@ -101,7 +101,7 @@ func (s Screen) FirstSources(a *status.Applications) {
 	}
 	switch {
 	case len(a.Pending) > 0:
-		s.paragraph("", fmt.Sprintf("The applications use these data, and no backup holds them yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
+		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
 		s.sourceTable("  ", a.Pending, mostRows, "requeen status -all")
 	case len(a.NotChecked) == 0:
 		s.paragraph("", "The applications use no volume, bind mount or local image. Backups take those that come later.")
@@ -110,4 +110,25 @@ func (s Screen) FirstSources(a *status.Applications) {
 		s.paragraph("", fmt.Sprintf("Not checked: %s. Data there are in no backup until requeen can reach the host.", words.Few(a.NotChecked, 8)))
 	}
 	s.printf("\n")
+}
+
+// statusApplications writes what the applications use and no backup holds.
+func (s Screen) statusApplications(a *status.Applications, all bool) {
+	if a == nil {
+		return
+	}
+	table := func(title string, list []plan.UnprotectedSource) {
+		if len(list) == 0 {
+			return
+		}
+		most := mostRows
+		if all {
+			most = len(list)
+		}
+		s.printf("%s\n", s.paint(bold, fmt.Sprintf("%s (%s):", title, sourcesWords(list))))
+		s.sourceTable("  ", list, most, "-all")
+		s.printf("\n")
+	}
+	table("In no backup", a.Unprotected)
+	table("In no backup yet", a.Pending)
 }

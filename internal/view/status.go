@@ -18,11 +18,12 @@ const manyNodes = 12
 
 // Status writes a report: a line with the verdict, the nodes, the backups, and
 // what to do. It fits 80 columns; a screen of 110 and more gets further columns.
-// Colours repeat what the words say. all shows every node of a large swarm.
+// Colours repeat what the words say. all shows every node and source of a large swarm.
 func (s Screen) Status(r *status.Report, all bool) {
 	s.statusHead(r)
 	s.statusNodes(r, all)
-	s.statusBackups(r)
+	s.statusBackups(r, all)
+	s.statusApplications(r.Applications, all)
 	s.findings(r)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
 		s.printf("\n%s\n", s.paint(bold, "Step by step: requeen explain recovery"))
@@ -160,7 +161,7 @@ func dash(s string) string {
 	return s
 }
 
-func (s Screen) statusBackups(r *status.Report) {
+func (s Screen) statusBackups(r *status.Report, all bool) {
 	if len(r.Backups) == 0 {
 		return
 	}
@@ -173,7 +174,7 @@ func (s Screen) statusBackups(r *status.Report) {
 		switch {
 		case !b.Looked:
 			mark = "?"
-		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late }):
+		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.ShrunkFrom > 0 }):
 			mark = "!"
 		}
 		newest, kept := dash(b.NewestID), fmt.Sprint(b.Stored)
@@ -199,17 +200,22 @@ func (s Screen) statusBackups(r *status.Report) {
 	s.table("", rows)
 	for _, b := range r.Backups {
 		s.statusCopies(b)
-		s.statusSources(r, b)
+		s.statusSources(r, b, all)
 	}
 	s.printf("\n")
 }
 
-// statusSources is a line on the data of a backup, each with the age of its newest copy.
-func (s Screen) statusSources(r *status.Report, b status.Backup) {
+// statusSources is a line on the data of a backup, each with the age of its newest copy. Found sources
+// are counted, unless all are asked for.
+func (s Screen) statusSources(r *status.Report, b status.Backup, all bool) {
 	var parts []string
+	var found []status.Source
 	for _, source := range b.Sources {
 		switch {
 		case source.Name == plan.PartSwarm:
+		case source.Found && !all && source.BackupID == "":
+		case source.Found && !all:
+			found = append(found, source)
 		case source.BackupID == "":
 			parts = append(parts, source.Name+" (in no backup)")
 		case source.BackupID == b.NewestID:
@@ -217,6 +223,17 @@ func (s Screen) statusSources(r *status.Report, b status.Backup) {
 		default:
 			parts = append(parts, fmt.Sprintf("%s %s, in %s", source.Name, words.ShortSpan(r.ObservedAt.Sub(source.TakenAt)), source.BackupID))
 		}
+	}
+	for _, group := range words.Alike(found, func(source status.Source) string { return source.BackupID }) {
+		var bytes int64
+		for _, source := range group {
+			bytes += source.Bytes
+		}
+		text := fmt.Sprintf("%s (%s) %s", words.Count(len(group), "found source", "found sources"), words.Size(bytes), words.ShortSpan(r.ObservedAt.Sub(group[0].TakenAt)))
+		if group[0].BackupID != b.NewestID {
+			text += ", in " + group[0].BackupID
+		}
+		parts = append(parts, text)
 	}
 	if len(parts) > 0 {
 		s.hanging("   ", fmt.Sprintf("age of the data in %q: %s", b.Name, strings.Join(parts, "; ")))

@@ -38,6 +38,8 @@ type Plan struct {
 	Hazards []Hazard `json:"hazards"`
 	// Unprotected is what applications use and no backup block takes.
 	Unprotected []UnprotectedSource `json:"unprotected,omitempty"`
+	// NotChecked are the nodes of which it is not known what applications keep there.
+	NotChecked []string `json:"not_checked,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run, sorted by name.
 	Services []ServiceForecast `json:"services,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster follows once its services

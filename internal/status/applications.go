@@ -1,0 +1,131 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// mostNamed is how many sources, nodes or services a finding names.
+const mostNamed = 4
+
+// applications judges what the applications use against what backups hold, and whether they can run.
+func (j *judge) applications() {
+	var unknown []string
+	for _, n := range j.needs {
+		if n.Repo == nil || n.Unsure != nil {
+			unknown = append(unknown, n.Block.Name)
+		}
+	}
+	a := used(j.cluster, j.needs, unknown)
+	if j.r.Applications = a; a == nil {
+		return
+	}
+	if len(a.Unprotected) > 0 {
+		j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected)), j.toProtect())
+	}
+	j.pending(a.Pending)
+	j.notChecked(a.NotChecked)
+	for _, n := range j.needs {
+		list := unused(j.cluster, n)
+		a.Unused = append(a.Unused, list...)
+		j.unused(list)
+	}
+	a.Blocked = blockedServices(j.in.State.Swarm)
+	j.blocked(a.Blocked)
+}
+
+// toProtect says which line protects all that the applications use.
+func (j *judge) toProtect() string {
+	switch blocks := j.in.Config.Backups; len(blocks) {
+	case 0:
+		return "To back them up, add a backup block with this line: applications {}"
+	case 1:
+		return fmt.Sprintf("To back them up, add this line to the block backup %q: applications {}", blocks[0].Name)
+	}
+	return "To back them up, add this line to one of the backup blocks: applications {}"
+}
+
+func sourceNames(list []plan.UnprotectedSource) string {
+	var names []string
+	for _, s := range list {
+		names = append(names, s.Source)
+	}
+	return words.Few(names, mostNamed)
+}
+
+// pending names the sources that wait for the next backup. Other findings are about those that are late.
+func (j *judge) pending(list []plan.UnprotectedSource) {
+	for _, b := range j.r.Backups {
+		waiting := slices.DeleteFunc(slices.Clone(list), func(p plan.UnprotectedSource) bool {
+			return !slices.ContainsFunc(b.Sources, func(s Source) bool { return s.Name == p.Source && !s.Late })
+		})
+		if len(waiting) > 0 && !b.Due {
+			j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("%s %s new since the last backup. The next %q backup takes %s.", sourceNames(waiting),
+				words.Plural(len(waiting), "is", "are"), b.Name, words.Plural(len(waiting), "it", "them")), "To make it now: requeen apply -backup")
+		}
+	}
+}
+
+// notChecked names the nodes whose data nobody has seen. Where a block is to take all data, one that runs
+// tasks needs attention.
+func (j *judge) notChecked(nodes []string) {
+	takesAll := slices.ContainsFunc(j.in.Config.Backups, func(b schema.Backup) bool { return b.Applications != nil })
+	busy := j.nodesWithTasks()
+	for _, group := range words.Alike(nodes, func(node string) string { return fmt.Sprint(takesAll && busy[node]) }) {
+		severity, so := Note, "so it is not known whether a backup holds them"
+		if takesAll && busy[group[0]] {
+			severity, so = NeedsHand, "and services run there. Backups are made without those data"
+		}
+		j.find(severity, diag.NodeNotChecked, "", fmt.Sprintf("The volumes, files and images of %s were not checked, %s.", words.Few(group, mostNamed), so), diag.Remedy(diag.NodeNotChecked))
+	}
+}
+
+// nodesWithTasks returns the names of the nodes that have tasks of a service that is to be backed up.
+func (j *judge) nodesWithTasks() map[string]bool {
+	ids := map[string]bool{}
+	for _, a := range j.in.State.Swarm.Applications {
+		for _, t := range a.Tasks {
+			ids[t.NodeID] = ids[t.NodeID] || !a.Excluded
+		}
+	}
+	names := map[string]bool{}
+	for id, has := range ids {
+		switch entry, n := j.cluster.EntryOf(id), j.cluster.DeclaredAs(id); {
+		case !has || entry == nil:
+		case n != nil:
+			names[n.Declared.Name] = true
+		default:
+			names[j.cluster.Called(entry, nil)] = true
+		}
+	}
+	return names
+}
+
+// unused names what one backup holds and no application uses.
+func (j *judge) unused(list []UnusedSource) {
+	if len(list) == 0 {
+		return
+	}
+	var names []string
+	for _, s := range list {
+		names = append(names, fmt.Sprintf("%s (%s)", s.Source, words.Size(s.Bytes)))
+	}
+	id := list[0].BackupID
+	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),
+		fmt.Sprintf("If a stack or a volume was removed by mistake: requeen plan -restore=%s -only=missing", id))
+}
+
+// isNew reports whether a found source has appeared since a backup, and the next one can take it.
+func (j *judge) isNew(d schema.Data, newest *state.Backup) bool {
+	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
+		return false
+	}
+	wasOverlooked := newest.Omitted != nil && slices.Contains(newest.Omitted.NotChecked, d.Node)
+	return !wasOverlooked && j.cluster.DataObstacle(d).Code == ""
+}
