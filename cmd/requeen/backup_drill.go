@@ -234,8 +234,8 @@ func (a *app) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 		fmt.Fprintf(a.out, "Backup %s passed the test: Docker %s on %s restored it completely in %s.\n", b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
 		fmt.Fprintf(a.out, "  found %s\n", b.Raft.Objects.All())
 	}
-	for _, one := range d.Data {
-		fmt.Fprintf(a.out, "  %s\n", view.DrilledData(one))
+	for _, line := range view.DrilledSources(b, d.Data, false) {
+		fmt.Fprintf(a.out, "  %s\n", line)
 	}
 	if unrecorded != "" {
 		fmt.Fprintf(a.out, "  the result could not be recorded: %s\n", unrecorded)

@@ -10,8 +10,8 @@ import (
 
 type showFlags struct {
 	repositoryFlags
-	contents bool
-	reveal   []string
+	contents, all bool
+	reveal        []string
 }
 
 func newBackupShowCommand(a *app) *cobra.Command {
@@ -19,8 +19,8 @@ func newBackupShowCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID|latest",
 		Short: "Show what a backup contains",
-		Long: `Shows which swarm a backup is from, what it contains, and what a restore needs. ID may
-be shortened.
+		Long: `Shows which swarm a backup is from, what it contains and what it does not, and what a
+restore needs. ID may be shortened.
 
 If this machine has the key (identity) and, for an auto-locked swarm, the unlock key,
 requeen decrypts the backup in memory and lists the names of services, secrets, configs,
@@ -38,6 +38,7 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 	f.register(cmd)
 	f.jsonFlag(cmd)
 	cmd.Flags().BoolVar(&f.contents, "contents", true, "decrypt the backup and list the names in it, if the keys are available")
+	cmd.Flags().BoolVar(&f.all, "all", false, "list every volume, directory and image that was found, not only the largest")
 	cmd.Flags().StringArrayVar(&f.reveal, "reveal", nil, "show the value of the secret `NAME`; may be repeated")
 	return cmd
 }
@@ -56,6 +57,7 @@ func (a *app) backupShow(cmd *cobra.Command, f showFlags, id string) error {
 	shown := shownBackup{Backup: b}
 	var secrets map[string][]byte
 	screen := screenOf(a.out)
+	screen.All = f.all
 	if f.contents || len(f.reveal) > 0 {
 		list, values, why, err := a.contents(ctx, open, repo, b, f.reveal)
 		if err == nil {

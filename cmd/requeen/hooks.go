@@ -59,7 +59,7 @@ func (s *session) hooks(p *plan.Plan, result apply.Result, began time.Time, err 
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
 			told[b.Backup] = true
 			if doubt := cmp.Or(suspect(b), afterFailed(err), notMade(p, b.Backup, false)); doubt != nil {
-				s.failureHook(b.Backup, began, doubt)
+				s.failureHook(b.Backup, began, doubt, result.LeftOut[b.ID]...)
 				continue
 			}
 			s.successHook(b, result.LeftOut[b.ID], began)
@@ -146,7 +146,7 @@ func (s *session) successHook(b *state.Backup, left []apply.LeftOut, began time.
 	s.runHook("on_success", block.OnSuccess, e)
 }
 
-func (s *session) failureHook(backup string, began time.Time, err error) {
+func (s *session) failureHook(backup string, began time.Time, err error, missing ...apply.LeftOut) {
 	block := s.cfg.Backup(backup)
 	if block == nil {
 		return
@@ -156,6 +156,7 @@ func (s *session) failureHook(backup string, began time.Time, err error) {
 	}
 	s.hooked[backup] = true
 	e := s.hookEvent(eventFailed, backup, began)
+	e.Missing = missing
 	if ds := explain(err); len(ds) > 0 {
 		e.Code, e.Remedy = ds[0].Code, ds[0].Remedy
 		e.Error = strings.TrimSpace(ds[0].Summary + ". " + ds[0].Detail)

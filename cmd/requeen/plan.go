@@ -60,8 +60,10 @@ that use it start. Existing data is set aside, not deleted. Without -restore, da
 only restored where there is none.
 
 Parts of a backup: -only and -exclude choose swarm, volume.NAME and directory.NAME.
-Without swarm, a running swarm stays as it is, except for the services that use the
-data.
+What an applications block has found is called volume.DOCKER_NAME, directory./PATH and
+image.NAME:TAG, as requeen backup show lists it. Where several nodes have one of that
+name, NAME@NODE is that of one node, and NAME alone stands for all of them. Without
+swarm, a running swarm stays as it is, except for the services that use the data.
 
 Single objects: -only also restores objects into a running swarm, for instance after
 docker stack rm: secret.NAME, config.NAME, network.NAME, service.NAME and stack.NAME.

@@ -51,6 +51,9 @@ func (s *session) scheduleOf(backup string) (effects.Schedule, error) {
 		return effects.Schedule{}, err
 	}
 	out.Repositories, out.DataTime = b.Places(), dataTime(*b)
+	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty one of its own there
+		out.Directories = []string{"/tmp", "/var/tmp"}
+	}
 	if len(b.Copies) > 0 {
 		out.DataTime += copyTime
 	}
@@ -76,8 +79,15 @@ const dataParts = 4
 // of any run a day, after which the next one is due.
 const copyTime = 12 * time.Hour
 
+// foundParts is how many times the timeout of an applications block its sources get together. How many
+// a run will find is not known when its schedule is installed.
+const foundParts = 24
+
 // dataTime is how long the data of a backup may take.
 func dataTime(b schema.Backup) (sum time.Duration) {
+	if b.Applications != nil {
+		sum = foundParts * b.Applications.Timeout
+	}
 	for _, d := range b.Data {
 		sum += dataParts * d.Timeout
 	}

@@ -55,7 +55,7 @@ var walls = map[string]struct {
 	"apply/progress": {[]string{"apply/journal", "apply/ports", "plan"}, "how far a run has come, by its plan and its journal: it asks and changes nothing else"},
 	"internal/effects": {[]string{"apply/ports", "internal/atomicfile", "internal/state", "internal/diag", "internal/clusterlock", "internal/host", "internal/engine", "internal/raftdir", "internal/repository", "internal/repository/tarball", "internal/swarmobjects", "internal/words"},
 		"joins the four doors into apply's ports; it decides nothing, so it knows no run, plan or schema"},
-	"internal/view":            {[]string{"apply/ports", "plan", "schema", "internal/status", "internal/state", "internal/diag", "internal/specdiff", "internal/words"}, "words on a screen"},
+	"internal/view":            {[]string{"apply/ports", "plan", "plan/document", "schema", "internal/status", "internal/state", "internal/diag", "internal/specdiff", "internal/words"}, "words on a screen"},
 	"internal/status":          {[]string{"plan", "internal/applications", "internal/cluster", "schema", "internal/state", "internal/diag", "internal/words"}, "a judgement as pure as plan's, which it repeats"},
 	"internal/adopt":           {[]string{"schema", "internal/state", "internal/diag"}, "observation to configuration: pure, and knows no plan"},
 	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},

@@ -22,7 +22,7 @@ type wish struct {
 	// targets are what the plan is to be about, nil for all of it: names of nodes,
 	// and "backup." with the name of one.
 	targets []string
-	// only and exclude name parts of a backup: swarm, volume.NAME, directory.NAME.
+	// only and exclude name parts of a backup: swarm, volume.NAME, directory.NAME, image.NAME.
 	only, exclude []string
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
@@ -40,10 +40,15 @@ func (w *wish) flags(cmd *cobra.Command, when string) {
 	cmd.Flags().BoolVar(&w.backup, "backup", false, when+"make all backups now, even if they are not due")
 	cmd.Flags().StringVar(&w.restore, "restore", "", when+"restore the backup `ID`, or latest; recovery.allow must permit restore")
 	cmd.Flags().StringVar(&w.onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
-	cmd.Flags().StringSliceVar(&w.only, "only", nil, "with -restore: restore only these `PARTS`: swarm, volume.NAME, directory.NAME; or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
+	cmd.Flags().StringSliceVar(&w.only, "only", nil, "with -restore: restore only these `PARTS`: swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
 	cmd.Flags().StringSliceVar(&w.exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
 	cmd.Flags().StringArrayVar(&w.targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
+	for _, flag := range []string{"only", "exclude"} {
+		if err := cmd.RegisterFlagCompletionFunc(flag, completeParts); err != nil {
+			panic(err) // the flag does not exist
+		}
+	}
 }
 
 // check refuses flags that do not go together.

@@ -2,7 +2,11 @@ package view
 
 import (
 	"fmt"
+	"math"
+	"slices"
+	"strings"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -31,5 +35,155 @@ func dataWords(d state.BackupData) string {
 	if d.Changed {
 		words += "; files changed or disappeared in that time"
 	}
+	if d.ShrunkFrom > 0 {
+		words += "; " + shrunkWords(d)
+	}
 	return words
+}
+
+// shrunk returns the sources that have lost most of their size.
+func shrunk(b state.Backup) (list []string) {
+	for _, d := range b.Data {
+		if d.ShrunkFrom > 0 {
+			list = append(list, d.ID())
+		}
+	}
+	return list
+}
+
+func shrunkWords(d state.BackupData) string {
+	return fmt.Sprintf("SUSPECT: it had %s before [%s]", words.Size(d.ShrunkFrom), diag.DataShrunk)
+}
+
+// dataCell counts the volumes and directories that a backup holds, and its images.
+func dataCell(b state.Backup) string {
+	data, images := 0, 0
+	for _, d := range b.Data {
+		switch {
+		case d.Missing:
+		case d.Kind == state.DataImage:
+			images++
+		default:
+			data++
+		}
+	}
+	switch {
+	case data+images == 0:
+		return "none"
+	case images == 0:
+		return fmt.Sprint(data)
+	}
+	return fmt.Sprintf("%d + %s", data, words.Count(images, "image", "images"))
+}
+
+// foundData writes the found sources that a backup holds: the suspect ones, and the largest.
+func (s Screen) foundData(b state.Backup, row func(label, text string)) {
+	list := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || d.Missing })
+	if len(list) == 0 {
+		return
+	}
+	var bytes int64
+	for _, d := range list {
+		bytes += d.Bytes
+	}
+	row("applications", fmt.Sprintf("%s, %s, read while the applications ran", words.Count(len(list), "source", "sources"), words.Size(bytes)))
+	most := max(mostRows, len(shrunk(b)))
+	if s.All {
+		most = len(list)
+	}
+	shown, rest := largestBy(list, most, func(d state.BackupData) int64 {
+		if d.ShrunkFrom > 0 {
+			return math.MaxInt64
+		}
+		return d.Bytes
+	})
+	rows := [][]string{{"SOURCE", "NODE", "SIZE", "FILES", "NOTE"}}
+	for _, d := range shown {
+		files := fmt.Sprint(d.Files)
+		if d.Kind == state.DataImage {
+			files = "-"
+		}
+		rows = append(rows, []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files, plain(foundNote(d))})
+	}
+	s.table("    ", rows)
+	s.more("    ", rest, "-all")
+}
+
+// foundNote says what else there is to know of a found source, "" for nothing.
+func foundNote(d state.BackupData) string {
+	var notes []string
+	if d.ShrunkFrom > 0 {
+		notes = append(notes, shrunkWords(d))
+	}
+	if d.Changed {
+		notes = append(notes, "files changed while it was read")
+	}
+	if d.Shared {
+		notes = append(notes, "shared by all nodes")
+	}
+	if len(d.Containers) > 0 {
+		notes = append(notes, "outside the swarm: "+someOf(d.Containers))
+	}
+	return strings.Join(notes, "; ")
+}
+
+// notHeld says what a backup lacks of the applications, beside the declared data that are missing.
+func notHeld(b state.Backup) (list []string) {
+	if len(b.Data) == 0 && len(b.Stored) > 0 {
+		list = append(list, "any volume, file or image: this is a backup of the swarm alone")
+	}
+	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
+	for _, group := range words.Alike(lacking, func(d state.BackupData) string { return d.Node }) {
+		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), mostRows), group[0].Node))
+	}
+	o := b.Omitted
+	if o == nil {
+		return list
+	}
+	var kinds []string
+	count := func(n int, one, many string) {
+		if n > 0 {
+			kinds = append(kinds, words.Count(n, one, many))
+		}
+	}
+	count(o.Volumes, "volume", "volumes")
+	count(o.Directories, "bind mount", "bind mounts")
+	count(o.Images, "image", "images")
+	if len(kinds) > 0 {
+		size := ""
+		if o.Bytes > 0 {
+			size = " (at least " + words.Size(o.Bytes) + ")"
+		}
+		list = append(list, words.List(kinds)+size+" that applications used. To see what no backup holds now: requeen status")
+	}
+	if len(o.NotChecked) > 0 {
+		list = append(list, fmt.Sprintf("what else applications kept on %s: that was not checked", words.Few(o.NotChecked, mostRows)))
+	}
+	return list
+}
+
+// DrilledSources says what a drill did with a backup's data, a line each. Unless all are asked for, found
+// sources that passed are counted.
+func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []string) {
+	if len(b.Data) == 0 {
+		return []string{"the swarm alone was tested: this backup holds no volume, file or image"}
+	}
+	var passed []state.DrillData
+	for _, d := range data {
+		source := b.Source(d.Source)
+		hasPassed := d.Problem+d.Untried == "" && d.Files > 0
+		if isFound := source != nil && source.Found; isFound && hasPassed && !all {
+			passed = append(passed, d)
+		} else {
+			lines = append(lines, DrilledData(d))
+		}
+	}
+	for _, group := range words.Alike(passed, func(d state.DrillData) string { return fmt.Sprint(d.Unpacked) }) {
+		sum := state.DrillData{Source: words.Count(len(group), "found source", "found sources"), Unpacked: group[0].Unpacked}
+		for _, d := range group {
+			sum.Files, sum.Bytes = sum.Files+d.Files, sum.Bytes+d.Bytes
+		}
+		lines = append(lines, DrilledData(sum))
+	}
+	return lines
 }

@@ -27,13 +27,13 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 			s.printf("  no backup of this cluster\n")
 			continue
 		}
-		rows := [][]string{{"ID", "BACKUP", "NODE", "AGE", "SIZE", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "STATE"}}
+		rows := [][]string{{"ID", "BACKUP", "NODE", "AGE", "SIZE", "DATA", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "STATE"}}
 		for _, b := range r.Backups {
 			if b.Problem != nil && len(b.Stored) == 0 { // nothing is known of it but its name
-				rows = append(rows, []string{b.ID, "-", "-", words.Age(now, b.Taken()), "-", "-", "-", "-", "-", plain(pinnedState(b))})
+				rows = append(rows, []string{b.ID, "-", "-", words.Age(now, b.Taken()), "-", "-", "-", "-", "-", "-", plain(pinnedState(b))})
 				continue
 			}
-			rows = append(rows, []string{b.ID, plain(b.Backup), plain(b.Node), words.Age(now, b.TakenAt), words.Size(storedSize(b)),
+			rows = append(rows, []string{b.ID, plain(b.Backup), plain(b.Node), words.Age(now, b.TakenAt), words.Size(storedSize(b)), dataCell(b),
 				fmt.Sprintf("%d.%d", b.Raft.Term, b.Raft.Index), fmt.Sprint(b.Raft.Objects.Services),
 				fmt.Sprint(b.Raft.Objects.Secrets), fmt.Sprint(b.Raft.Objects.Configs), plain(pinnedState(b))})
 		}
@@ -70,7 +70,10 @@ func backupState(b state.Backup) string {
 		words += ", checked (" + state.LevelRaft + ")"
 	}
 	if list := missing(b); len(list) > 0 {
-		words += ", without " + strings.Join(list, ", ")
+		words += ", without " + someOf(list)
+	}
+	if list := shrunk(b); len(list) > 0 {
+		words += ", shrunk: " + someOf(list)
 	}
 	if b.Kind != state.KindRegular {
 		return b.Kind + ", " + words
@@ -178,8 +181,8 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 	row("checked", checkedWords(b.Checked, now))
 	row("drill", drillWords(b.Checked, now))
 	if b.Checked != nil && b.Checked.Drill != nil {
-		for _, d := range b.Checked.Drill.Data {
-			row("drilled", DrilledData(d))
+		for _, text := range DrilledSources(b, b.Checked.Drill.Data, s.All) {
+			row("drilled", text)
 		}
 	}
 	if !b.PlainStored {
@@ -196,10 +199,19 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 	if b.PlainStored {
 		row("encryption", "none (not encrypted)")
 	}
+	ofFound := map[string]bool{}
 	for _, d := range b.Data {
-		row("data", dataWords(d))
+		if ofFound[d.Object] = d.Found; !d.Found {
+			row("data", dataWords(d))
+		}
+	}
+	s.foundData(b, row)
+	for _, text := range notHeld(b) {
+		row("does NOT hold", text)
 	}
 	for _, o := range b.Stored {
-		row("object", fmt.Sprintf("%s  %s  sha256 %s", o.Name, words.Size(o.Size), o.SHA256))
+		if s.All || !ofFound[o.Name] {
+			row("object", fmt.Sprintf("%s  %s  sha256 %s", o.Name, words.Size(o.Size), o.SHA256))
+		}
 	}
 }

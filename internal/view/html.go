@@ -37,6 +37,7 @@ type pageStep struct {
 	ID                                                                    int
 	Kind, Nodes, With, Risk, Margin, Short, Reason, Command, Codes, Needs string
 	Gone, Kept                                                            []string // backups that a prune step removes, and that stay
+	Found                                                                 []plan.UnprotectedSource
 	Frames                                                                []pageFigure
 }
 
@@ -61,6 +62,8 @@ type page struct {
 	Unmet                                             []pageUnmet
 	Goals                                             int // that are not reached: a row may be about several
 	Steps                                             []pageStep
+	FirstBackups                                      string
+	Forecast                                          forecast
 	Evidence                                          bool
 	Survivors                                         []plan.Survivor
 	Unfenced, Endings                                 []string
@@ -85,7 +88,7 @@ func (r Review) page() *page {
 	for _, fact := range r.facts() {
 		d.Facts = append(d.Facts, [2]string{plain(fact[0]), plain(fact[1])})
 	}
-	d.Goals = len(p.Unmet)
+	d.Goals, d.FirstBackups, d.Forecast = len(p.Unmet), firstBackups(p), forecastOf(p)
 	d.evidence(p.Recovery)
 	d.Overview = overview(p)
 	d.steps(p)
@@ -128,7 +131,7 @@ func (d *page) steps(p *plan.Plan) {
 	drawn := drawnSteps(p)
 	for i, s := range p.Steps {
 		step := pageStep{ID: s.ID, Kind: plain(string(s.Kind)), Nodes: plain(onNodes(s)), Risk: plain(string(s.Risk)), Margin: marginShort(s.Margin), Short: short(s.Reason), Reason: plain(s.Reason),
-			Command: plain(diag.Hide(s.Command)), Codes: plain(strings.Join(stepHazards(p, s.ID), ", ")), Frames: drawn[i+1]}
+			Command: plain(diag.Hide(s.Command)), Codes: plain(strings.Join(stepHazards(p, s.ID), ", ")), Frames: drawn[i+1], Found: foundBy(s)}
 		if len(s.With) > 3 {
 			step.With = plain(strings.Join(s.With, ", "))
 		}
@@ -216,6 +219,7 @@ func (d *page) parts() {
 	}
 	add(true, "apply", "How to apply it")
 	add(len(d.Steps) > 0, "list", fmt.Sprintf("Steps (%d)", len(d.Steps)))
+	add(d.Forecast.title != "", "services", "Services")
 	add(len(d.Hazards) > 0, "hazards", fmt.Sprintf("Hazards (%d)", len(d.Hazards)))
 	add(len(d.Unmet) > 0, "unmet", fmt.Sprintf("Not reached (%d)", d.Goals))
 	add(len(d.Overview) > 0, "cluster", "The cluster")

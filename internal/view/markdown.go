@@ -31,8 +31,13 @@ func (r Review) Markdown() string {
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
 	m.steps(p)
+	if text := firstBackups(p); text != "" {
+		m.add("\n" + prose(text, 1000) + "\n")
+	}
 	m.hazards(r)
 	m.unmet(p)
+	m.forecast(r)
+	m.foundSources(r)
 	m.picture(p)
 	details := m.left
 	m.left += len(foot)

@@ -56,6 +56,7 @@ func (r Review) HTML(w io.Writer) error {
 	m.put("\n<main id=\"main\">")
 	m.apply(d)
 	m.stepList(d)
+	m.forecast(d.Forecast)
 	m.hazards(d.Hazards)
 	m.unmet(d.Unmet)
 	m.cluster(d)
@@ -206,7 +207,9 @@ func (m *markup) stepList(d *page) {
 		id := strconv.Itoa(s.ID)
 		m.put("\n<tr><td class=\"number\"><a href=\"#step-%s\">%s</a></td><td>%s <code>%s</code></td><td><span class=\"risk %s\">%s</span></td><td>%s</td><td class=\"wide\">%s</td></tr>", id, id, s.Kind, s.Nodes, s.Risk, s.Risk, s.Margin, s.Short)
 	}
-	m.put("\n</tbody>\n</table>\n</div>\n</section>")
+	m.put("\n</tbody>\n</table>\n</div>")
+	m.some("\n<p>%s</p>", d.FirstBackups)
+	m.put("\n</section>")
 }
 
 func (m *markup) steps(d *page) {
@@ -236,6 +239,7 @@ func (m *markup) step(s pageStep) {
 	m.some("\n<p>At the same time as %s.</p>", s.With)
 	m.put("\n<p>%s</p>", s.Reason)
 	m.some("\n<p>Command: <code>%s</code></p>", s.Command)
+	m.table("What the applications use ("+sourcesWords(s.Found)+")", sourceHead, sourceRows(s.Found))
 	if len(s.Gone) > 0 {
 		m.put("\n<p>Backups that are deleted (%s):</p>", strconv.Itoa(len(s.Gone)))
 		m.list(s.Gone)

@@ -2,8 +2,10 @@ package view
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -12,8 +14,9 @@ import (
 // do, and what is not reached all the same.
 func (s Screen) Nothing(p *plan.Plan) {
 	s.partial(p)
+	defer s.dataHazards(p)
 	if len(p.Unmet) == 0 {
-		if len(p.Away) > 0 {
+		if len(p.Away) > 0 || dataGap(p) != "" {
 			s.printf("%s\n", s.paint(yellow, nothingToDo(p)))
 			return
 		}
@@ -26,6 +29,9 @@ func (s Screen) Nothing(p *plan.Plan) {
 
 // nothingToDo is what a plan without steps and unmet goals comes to.
 func nothingToDo(p *plan.Plan) string {
+	if gap := dataGap(p); gap != "" && len(p.Away) == 0 {
+		return "Nothing to do, but " + gap + "."
+	}
 	if len(p.Away) == 0 && len(p.Targets) > 0 { // the summary of a partial plan says it itself
 		return words.Capital(plain(words.Sentence(p.Summary)))
 	}
@@ -36,4 +42,24 @@ func nothingToDo(p *plan.Plan) string {
 		return "Nothing to do: everything is as configured."
 	}
 	return fmt.Sprintf("Nothing is planned, but not everything is fine: %s can't be checked or is not in the swarm. To see why: requeen status", plain(strings.Join(p.Away, ", ")))
+}
+
+// dataGap says in a clause which application data may be in no backup, "" where the plan knows of none.
+func dataGap(p *plan.Plan) string {
+	switch {
+	case len(p.Unprotected) > 0:
+		return fmt.Sprintf("some application data are in no backup (%s)", sourcesWords(p.Unprotected))
+	case len(p.NotChecked) > 0:
+		return fmt.Sprintf("the application data of %s were not checked", plain(words.Some(p.NotChecked)))
+	}
+	return ""
+}
+
+// dataHazards writes the hazards that say more about the dataGap.
+func (s Screen) dataHazards(p *plan.Plan) {
+	about := *p
+	about.Hazards = slices.DeleteFunc(slices.Clone(p.Hazards), func(h plan.Hazard) bool {
+		return h.Code != diag.DataUnprotected && h.Code != diag.NodeNotChecked
+	})
+	s.hazards(&about)
 }

@@ -32,6 +32,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 	s.printf("\n")
 	s.partial(p)
 	s.steps(p)
+	s.forecast(p)
 	s.hazards(p)
 	s.unmet(p)
 	if len(p.Steps)+len(p.Unmet) > longPlan {
@@ -45,7 +46,7 @@ func (s Screen) steps(p *plan.Plan) {
 	if len(p.Steps) == 0 {
 		if len(p.Unmet) == 0 && len(p.Targets) == 0 {
 			color := green
-			if len(p.Away) > 0 {
+			if len(p.Away) > 0 || dataGap(p) != "" {
 				color = yellow
 			}
 			s.printf("%s\n\n", s.paint(color, nothingToDo(p)))
@@ -69,7 +70,11 @@ func (s Screen) steps(p *plan.Plan) {
 			s.paragraph("      ", "at the same time as "+strings.Join(step.With, ", "))
 		}
 		s.paragraph("      ", step.Reason)
+		s.foundSources(step)
 		s.pruned(step.Prune)
+	}
+	if text := firstBackups(p); text != "" {
+		s.paragraph("  ", text)
 	}
 	s.printf("\n")
 }

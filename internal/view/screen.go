@@ -16,6 +16,8 @@ type Screen struct {
 	Live  bool // the last line may be written over
 	// Compact shows warnings, and hazards that need no approval, in a line each.
 	Compact bool
+	// All lists every found source of a backup, and its object.
+	All bool
 	// Reasons is the command that tells the reason for each backup that a plan deletes or keeps, "" for none.
 	Reasons string
 }

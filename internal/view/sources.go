@@ -20,6 +20,10 @@ var sourceHead = []string{"SOURCE", "NODE", "SIZE", "USED BY"}
 // largest returns at most so many sources, the largest ones, in the list's order, and a clause about
 // the others. The clause is empty where none is left out.
 func largest(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedSource, rest string) {
+	return largestBy(list, most, func(s plan.UnprotectedSource) int64 { return s.Bytes })
+}
+
+func largestBy[T any](list []T, most int, size func(T) int64) (shown []T, rest string) {
 	if len(list) <= most+1 { // the clause would take the last one's line
 		return list, ""
 	}
@@ -27,37 +31,46 @@ func largest(list []plan.UnprotectedSource, most int) (shown []plan.UnprotectedS
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(list[b].Bytes, list[a].Bytes) })
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(size(list[b]), size(list[a])) })
 	for _, i := range slices.Sorted(slices.Values(order[:most])) {
 		shown = append(shown, list[i])
 	}
 	return shown, fmt.Sprintf("and %d more", len(list)-most)
 }
 
-// sourceRow returns the cells under sourceHead.
-func sourceRow(s plan.UnprotectedSource) []string {
-	size := "-"
-	if s.Bytes > 0 {
-		size = words.Size(s.Bytes)
+// sourceRows returns the cells under sourceHead.
+func sourceRows(list []plan.UnprotectedSource) (rows [][]string) {
+	for _, s := range list {
+		size := "-"
+		if s.Bytes > 0 {
+			size = words.Size(s.Bytes)
+		}
+		users := slices.Clone(s.Services)
+		for _, name := range s.Containers {
+			users = append(users, "container "+name)
+		}
+		rows = append(rows, []string{plain(s.Source), plain(s.Node), size, plain(dash(someOf(users)))})
 	}
-	users := slices.Clone(s.Services)
-	for _, name := range s.Containers {
-		users = append(users, "container "+name)
+	return rows
+}
+
+// someOf lists a few names in a cell, and counts the others.
+func someOf(names []string) string {
+	if len(names) > 3 {
+		return words.Few(names, 2)
 	}
-	if len(users) > 3 {
-		users = append(users[:2], fmt.Sprintf("%d more", len(users)-2))
-	}
-	return []string{s.Source, s.Node, size, dash(strings.Join(users, ", "))}
+	return strings.Join(names, ", ")
 }
 
 // sourceTable writes the largest sources of a list; toSeeAll says how to get the others.
 func (s Screen) sourceTable(indent string, list []plan.UnprotectedSource, most int, toSeeAll string) {
 	shown, rest := largest(list, most)
-	rows := [][]string{slices.Clone(sourceHead)}
-	for _, source := range shown {
-		rows = append(rows, sourceRow(source))
-	}
-	s.fittedTable(indent, rows)
+	s.fittedTable(indent, slices.Concat([][]string{slices.Clone(sourceHead)}, sourceRows(shown)))
+	s.more(indent, rest, toSeeAll)
+}
+
+// more writes the clause about the rows that a table leaves out, if there are any.
+func (s Screen) more(indent, rest, toSeeAll string) {
 	if rest != "" {
 		s.hanging(indent, fmt.Sprintf("%s (to see all: %s)", rest, toSeeAll))
 	}
@@ -69,7 +82,7 @@ func (s Screen) fittedTable(indent string, rows [][]string) {
 	for column := range last + 1 {
 		width := 0
 		for _, row := range rows {
-			if row[column] = plain(row[column]); column == last {
+			if column == last {
 				row[column] = s.oneLine(before, row[column])
 			}
 			width = max(width, utf8.RuneCountInString(row[column]))
