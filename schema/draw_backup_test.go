@@ -46,6 +46,13 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 			}
 		}
 	}
+	if rapid.Bool().Draw(t, "applications") {
+		b.Applications = &Applications{
+			Exclude:      rapid.SampledFrom([][]string{nil, {"image.*"}, {"volume.cache_*@n0", "directory./var/${x}"}}).Draw(t, "sources left out"),
+			ExcludeFiles: drawFilePatterns(t), Images: rapid.SampledFrom([]string{ImagesLocal, ImagesAll, ImagesNone}).Draw(t, "images"),
+			Timeout: rapid.SampledFrom([]time.Duration{DefaultDataTimeout, time.Second, 36 * time.Hour}).Draw(t, "time for each source"),
+		}
+	}
 	if rapid.Bool().Draw(t, "copies") {
 		b.Copies = rapid.SampledFrom([][]string{{"a", "b.c"}, {"b.c", "a"}}).Draw(t, "places")
 		b.Repository, b.KeyEscrow = b.Copies[0], false // one of them is in clear
@@ -56,9 +63,14 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 	}
 }
 
+func drawFilePatterns(t *rapid.T) []string {
+	return rapid.SampledFrom([][]string{nil, {"*.log"}, {"/tmp", "app/%{cache}"}}).Draw(t, "files left out")
+}
+
 func drawData(t *rapid.T, kind, name string, nodes []string) Data {
 	d := Data{Kind: kind, Name: name, Node: rapid.SampledFrom(nodes).Draw(t, "node"), OnError: rapid.SampledFrom([]string{OnErrorFail, OnErrorContinue}).Draw(t, "on_error"),
 		Timeout: min(drawDuration(t, time.Second), 7*24*time.Hour), Quiesce: rapid.SampledFrom([][]string{nil, {"db"}, {"z", "db_postgres", "a-b"}}).Draw(t, "quiesce")}
+	d.Exclude = drawFilePatterns(t)
 	for _, c := range []**Command{&d.Before, &d.After} {
 		if rapid.Bool().Draw(t, "command") {
 			*c = &Command{Service: rapid.SampledFrom([]string{"", "db_postgres"}).Draw(t, "service"), Args: append([]string{"run"}, rapid.SliceOfN(oddText, 0, 3).Draw(t, "args")...)}

@@ -198,6 +198,9 @@ func drawNode(t *rapid.T, i int) Node {
 		}
 		maps.Copy(n.Labels, map[string]string{rapid.SampledFrom([]string{"for", "null", "if", "a-b", "1"}).Draw(t, "word"): "x"})
 	}
+	if rapid.Bool().Draw(t, "replaces") {
+		n.Replaces = []string{fmt.Sprintf("lost%d", i), fmt.Sprintf("old%d", i)}
+	}
 	if rapid.Bool().Draw(t, "down") {
 		n.Engine.DownMax = min(drawDuration(t, MinDownMax), 24*time.Hour)
 	}
@@ -226,6 +229,7 @@ func drawRecovery(t *rapid.T, cfg *Config) *Recovery {
 		UnlockKeyTo: rapid.SampledFrom([]UnlockKeyTo{{}, {File: "/srv/%{key"}, {Command: "pass insert -m \"${x}\""}}).Draw(t, "to"),
 		Verify:      rapid.SampledFrom([][]string{nil, {"true"}, {strings.Repeat("x ", 60), "a\tb"}}).Draw(t, "verify"),
 	}
+	r.ServiceTimeout = rapid.SampledFrom([]time.Duration{0, 10 * time.Second, time.Hour}).Draw(t, "time for services")
 	if len(cfg.Nodes) > 1 && rapid.Bool().Draw(t, "dead") {
 		r.AssumeDead = []string{"n1"}
 	}

@@ -193,3 +193,14 @@ func TestNotMade(t *testing.T) {
 		t.Errorf("nothing was made, and told is %v", err)
 	}
 }
+
+func TestFailureHookNamesAFoundSourceThatIsMissing(t *testing.T) {
+	s, dir, _ := hooked(t)
+	made := state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", TakenAt: s.app.now(), Verified: "raft"}
+	left := apply.LeftOut{Source: "directory./srv/media", Node: "w1", Reason: "w1 can't be reached"}
+	err := &apply.RunError{Step: 2, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Some data are missing"}}
+	s.hooks(backupPlan(), apply.Result{Backups: []state.Backup{made}, LeftOut: map[string][]apply.LeftOut{made.ID: {left}}}, s.app.now(), err)
+	if e := event(t, dir, "failure"); e.Code != diag.SourcesFailed || len(e.Missing) != 1 || e.Missing[0] != left {
+		t.Errorf("the event is %+v", e)
+	}
+}

@@ -64,6 +64,9 @@ func TestNodes(t *testing.T) {
 			if b := made.Config.Backups[0]; b.Consistency != schema.ConsistencyLive {
 				t.Errorf("a backup stops managers: it is %q", b.Consistency)
 			}
+			if a, r := made.Config.Backups[0].Applications, made.Config.Recovery; a == nil || r == nil || len(r.Allow) != 4 {
+				t.Errorf("the applications are %+v, and the recovery is %+v", a, r)
+			}
 		}, ""},
 		"sudo": {func(in *adopt.Input) {
 			in.From = schema.Connection{SSH: schema.Target{User: "ops", Host: "m1", Port: 2222}, Become: "sudo"}

@@ -109,6 +109,14 @@ type PlanSummaryLine struct {
 	PlanDigest string    `json:"plan_digest"` // by which the plan is approved
 	PlannedAt  time.Time `json:"planned_at"`
 	Expires    time.Time `json:"expires,omitzero"` // until when a plan that destroys may be begun; absent where it destroys nothing
+	// Unprotected is what applications use and no backup block takes.
+	Unprotected []plan.UnprotectedSource `json:"unprotected,omitempty"`
+	// NotChecked are the nodes of which it is not known what applications keep there.
+	NotChecked []string `json:"not_checked,omitempty"`
+	// Services say of each service of a restored swarm whether it will be able to run.
+	Services []plan.ServiceForecast `json:"services,omitempty"`
+	// FirstBackups are the backup blocks whose first backup of the new cluster follows the steps.
+	FirstBackups []string `json:"first_backups,omitempty"`
 }
 
 // DiagnosticLine is an error that ended the command; people read the same on
@@ -149,7 +157,8 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 	for _, u := range p.Unmet {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
-	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC()})
+	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
+		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -50,7 +50,7 @@ func TestMetricsPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for line := range strings.Lines(view.Metrics(report(t, "fresh", timed))) {
+	for line := range strings.Lines(view.Metrics(report(t, "fresh", timed)) + view.Metrics(report(t, "data-away", stacks(1)))) {
 		help, is := strings.CutPrefix(line, "# HELP ")
 		name, means, _ := strings.Cut(help, " ")
 		if row := "| `" + name + "` | " + strings.TrimSuffix(means, ".\n") + " |"; is && !strings.Contains(string(page), row) {

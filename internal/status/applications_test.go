@@ -1,0 +1,113 @@
+package status_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/schema"
+)
+
+// shop runs the service db with a volume and a local image on w1.
+func shop(in *status.Input) {
+	for i := range in.State.Hosts {
+		in.State.Hosts[i].Storage = &state.Storage{}
+	}
+	w1 := host(in, "w1")
+	w1.Storage.Volumes = []state.LocalVolume{{Name: "db", Driver: "local", Bytes: 700 << 20}}
+	w1.Storage.Images = []state.LocalImage{{ID: "sha256:aa", Tags: []string{"db:1"}}}
+	in.State.Swarm.Applications = []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: 1, Image: "db:1",
+		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}, Tasks: []state.PlannedTask{{Slot: 1, NodeID: w1.NodeID(), Running: true}}}}
+}
+
+func protect(in *status.Input) {
+	in.Config.Backups[0].Applications = &schema.Applications{Images: schema.ImagesLocal, Timeout: time.Hour}
+}
+
+func newest(in *status.Input) *state.Backup { return &in.State.Repositories[0].Backups[0] }
+
+func backUp(in *status.Input) {
+	newest(in).Data = []state.BackupData{{Kind: state.DataVolume, Name: "db", Node: "w1", Found: true, Files: 9, Bytes: 700 << 20},
+		{Kind: state.DataImage, Name: "db:1", Node: "w1", Found: true, Files: 9, Image: &state.BackupImage{Reference: "db:1", ID: "sha256:aa"}}}
+}
+
+func unchecked(node string) func(*status.Input) {
+	return func(in *status.Input) { host(in, node).Storage = nil }
+}
+
+func fails(reason string) func(*status.Input) {
+	return func(in *status.Input) {
+		db := &in.State.Swarm.Applications[0]
+		db.Tasks[0].Running, db.Failure = false, reason
+		db.Mounts = append(db.Mounts, state.DataMount{Type: state.MountBind, Source: "/etc/db"})
+		host(in, "w1").Storage.Paths = []state.LocalPath{{Path: "/etc/db", Kind: state.PathMissing}}
+	}
+}
+
+func TestApplications(t *testing.T) {
+	type changes = []func(*status.Input)
+	for name, c := range map[string]struct {
+		changes changes
+		verdict status.Verdict
+		code    string
+		says    string // in a finding's text or remedy; "" where there is to be no finding
+	}{
+		"no block takes them":            {nil, status.Fine, diag.DataUnprotected, `backup "state": applications {}`},
+		"all is held":                    {changes{protect, backUp}, status.Fine, "", ""},
+		"new since the backup":           {changes{protect}, status.Fine, diag.DataUnprotected, "volume.db and image.db:1 are new"},
+		"new, and max_age is over":       {changes{protect, func(in *status.Input) { in.Config.Backups[0].MaxAge = time.Minute }}, status.Attention, "", "is overdue"},
+		"built anew under its tag":       {changes{protect, backUp, func(in *status.Input) { host(in, "w1").Storage.Images[0].ID = "sha256:bb" }}, status.Fine, diag.DataUnprotected, "image.db:1 is new"},
+		"the backup was made without it": {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].Missing = true }}, status.Attention, diag.DataNotFresh, "made without volume.db on w1"},
+		"the backup did not see its node": {changes{protect, func(in *status.Input) { newest(in).Omitted = &state.BackupOmissions{NotChecked: []string{"w1"}} }},
+			status.Attention, diag.DataNotFresh, "made without volume.db and image.db:1"},
+		"a node with tasks is not checked":    {changes{protect, backUp, unchecked("w1")}, status.Attention, diag.NodeNotChecked, "of w1 were not checked"},
+		"the same without applications":       {changes{unchecked("w1")}, status.Fine, diag.NodeNotChecked, "of w1 were not checked"},
+		"a node without tasks is not checked": {changes{protect, backUp, unchecked("m2")}, status.Fine, diag.NodeNotChecked, "of m2 were not checked"},
+		"a node with tasks is not declared": {changes{protect, backUp, func(in *status.Input) {
+			in.Config.Nodes = slices.DeleteFunc(in.Config.Nodes, func(n schema.Node) bool { return n.Name == "w1" })
+		}}, status.Attention, diag.NodeNotChecked, "services run there"},
+		"shrunk":            {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db (from 7.0 GiB to 700.0 MiB)"},
+		"a removed stack":   {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
+		"excluded since":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
+		"no image":          {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},
+		"no bind source":    {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
+		"no node":           {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
+		"its program fails": {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
+		"scaled to 0 since": {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
+	} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			for _, change := range append(changes{shop}, c.changes...) {
+				change(in)
+			}
+		})
+		says := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == c.code && strings.Contains(f.Text+f.Remedy, c.says) })
+		if isQuiet := c.says == "" && len(r.Findings) == 0; r.Verdict != c.verdict || !isQuiet && (c.says == "" || !says) {
+			t.Errorf("%s: want %s with %q, have %s: %+v", name, c.verdict, c.says, r.Verdict, r.Findings)
+		}
+		isLate := slices.ContainsFunc(r.Backups[0].Sources, func(s status.Source) bool { return s.Late })
+		if c.verdict == status.Fine && (isLate || r.Backups[0].Due) {
+			t.Errorf("%s: a monitor would see it as due or late: %+v", name, r.Backups[0])
+		}
+	}
+}
+
+func TestDeclaredVolumeThatIsGone(t *testing.T) {
+	r := judged(t, "data-fresh", func(in *status.Input) {
+		shop(in)
+		host(in, "w1").Volume("pgdata").Looked = state.Absent
+	})
+	if list := r.Applications.Unused; len(list) != 1 || list[0].Source != "volume.pgdata" {
+		t.Errorf("unused are %+v", list)
+	}
+}
+
+func TestNothingIsPendingInARepositoryThatCantBeRead(t *testing.T) {
+	r := judged(t, "repository-unusable", func(in *status.Input) { shop(in); protect(in) })
+	if len(r.Applications.Pending) > 0 {
+		t.Errorf("pending are %+v", r.Applications.Pending)
+	}
+}
