@@ -39,7 +39,7 @@ func runningCases() []golden {
 			member(st, "w1").Status = "down"
 		}).with(ruled(3, allRungs+"  assume_dead = [\"w1\"]\n", "")).want(strings.Replace(restoredSteps, "await w1, ", "", 1), "RQ125", "RQ130", "RQ132", "RQ133", "RQ134", "RQ103"),
 		asked("restore-damaged", "The newest backup was opened and is damaged: the one before is taken, and that is told.", func(_ *state.State, b *state.Backup) { b.Opening = damaged }).
-			want(restoredSteps, "RQ112", "RQ124", "RQ125", "RQ134", "RQ103"),
+			want(strings.Replace(restoredSteps, "await w1, ", "await w1, await-services m2, ", 1), "RQ112", "RQ124", "RQ125", "RQ134", "RQ103"),
 		byID.want("", "RQ225"),
 		asked("restore-wrong-key", "The key that is configured does not open the backup: no older one is taken in its stead.", func(_ *state.State, b *state.Backup) {
 			b.Opening = &state.Opening{Problem: &state.Problem{Code: "RQ205", Text: "cluster.unlock_key is not this backup's unlock key"}}

@@ -103,7 +103,8 @@ func TestAServiceIsKeptOnNoNodeThatIsGone(t *testing.T) {
 
 // TestARestoredServiceStartsWhereItsDataAre: they were on m2, and come back on m3.
 func TestARestoredServiceStartsWhereItsDataAre(t *testing.T) {
-	for replicas, want := range map[string][]string{"1": {"node.id!=io.requeen.home.m3", "node.id==m3"}, "2": {mark, pinned}} {
+	want := []string{"node.id!=io.requeen.home.m3", "node.id==m3"}
+	for _, replicas := range []string{"1", "2"} { // all of its tasks were on m2
 		l := livingOf(t, database(`"Replicated": {"Replicas": `+replicas+`}`, `"Placement": {},`))
 		l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: allNodes}
 		c := l.client()
