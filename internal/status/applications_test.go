@@ -89,6 +89,9 @@ func TestApplications(t *testing.T) {
 			t.Errorf("%s: want %s with %q, have %s: %+v", name, c.verdict, c.says, r.Verdict, r.Findings)
 		}
 		isLate := slices.ContainsFunc(r.Backups[0].Sources, func(s status.Source) bool { return s.Late })
+		if isMissing := slices.ContainsFunc(r.Backups[0].Sources, func(s status.Source) bool { return s.Missing }); c.code == diag.DataNotFresh && !isMissing {
+			t.Errorf("%s: no source is missing: %+v", name, r.Backups[0])
+		}
 		if c.verdict == status.Fine && (isLate || r.Backups[0].Due) {
 			t.Errorf("%s: a monitor would see it as due or late: %+v", name, r.Backups[0])
 		}

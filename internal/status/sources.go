@@ -24,6 +24,8 @@ type Source struct {
 	Late     bool      `json:"late"` // no backup younger than max_age holds it, though it is not new
 	// Found reports that an applications block has found it.
 	Found bool `json:"found,omitempty"`
+	// Missing reports that the newest backup was made without this found source.
+	Missing bool `json:"missing,omitempty"`
 	// Bytes is the size of its newest copy, before that was compressed.
 	Bytes int64 `json:"bytes,omitempty"`
 	// ShrunkFrom is the size of its last good copy, where the newest has lost most of that.
@@ -42,16 +44,19 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 	var shrunk []plan.SourceFreshness
 	for i, s := range f.Sources {
 		d := f.Block.Data[i]
-		waits := !f.Due && j.isNew(d, f.Newest)
+		isNew := j.isNew(d, f.Newest)
+		waits := isNew && !f.Due
 		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.Found}
 		if s.Newest != nil {
 			held := s.Newest.Source(s.ID)
 			out.BackupID, out.TakenAt, out.Bytes, out.ShrunkFrom = s.Newest.ID, s.Newest.TakenAt, held.Bytes, held.ShrunkFrom
 		}
-		b.Sources = append(b.Sources, out)
 		isLacking := f.Newest != nil && (out.BackupID != f.Newest.ID || s.Elsewhere)
+		isKnownFound := d.Found && !isNew
+		out.Missing = isLacking && isKnownFound && !f.Unsure
+		b.Sources = append(b.Sources, out)
 		switch {
-		case isLacking && d.Found && !f.Unsure && !j.isNew(d, f.Newest):
+		case out.Missing:
 			lacking = append(lacking, d)
 		case isLacking && !d.Found && out.Late:
 			j.late(b.Name, s)
@@ -84,7 +89,7 @@ func (j *judge) lacking(f plan.Freshness, list []schema.Data) {
 		o := j.cluster.DataObstacle(group[0])
 		if o.Code != "" {
 			text = fmt.Sprintf("The newest %q backup lacks %s on %s, which can't be read now: %s", f.Block.Name, words.Few(ids, mostNamed), group[0].Node, words.Sentence(o.Text))
-			remedy = "To do without a source, add its name to exclude in the applications block. Otherwise fix that, then: requeen apply -backup"
+			remedy = "Fix that, or add the source to exclude in the applications block. Then: requeen apply -backup"
 		}
 		j.add(Finding{Severity: NeedsHand, Code: diag.DataNotFresh, Node: group[0].Node, Text: text, Remedy: remedy, because: o.Because})
 	}

@@ -174,7 +174,7 @@ func (s Screen) statusBackups(r *status.Report, all bool) {
 		switch {
 		case !b.Looked:
 			mark = "?"
-		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.ShrunkFrom > 0 }):
+		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing || source.ShrunkFrom > 0 }):
 			mark = "!"
 		}
 		newest, kept := dash(b.NewestID), fmt.Sprint(b.Stored)

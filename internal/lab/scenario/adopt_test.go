@@ -51,7 +51,7 @@ docker swarm update --task-history-limit 5 --cert-expiry 2160h --snapshot-interv
 	}
 	s.declares(cfg)
 	kinds, unmet := s.planned("adopted")
-	want := []string{"archive", "verify"}
+	want := []string{"archive-data", "archive", "verify"} // no registry has the image of the lab's services
 	if !slices.Equal(kinds, want) || len(unmet) > 0 {
 		t.Errorf("the first plan has the steps %v and the unmet goals %v, want the backup alone", kinds, unmet)
 	}

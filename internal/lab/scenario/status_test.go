@@ -15,7 +15,7 @@ func testStatus(t *testing.T, s *swarm) {
 	s.says(2, "status", "is healthy: 3 of 3 managers up, quorum 2, 1 to spare", `Backup "state" is overdue`, "requeen apply")
 	s.does("apply", "-auto-approve")
 	s.allBack()
-	s.says(0, "status", "No problems found.") // the identity is at hand: it was opened after it was stored
+	s.says(0, "status", "No problems found, but some application data are in no backup", "image.requeen-lab/web:1", "applications {}") // the identity is at hand: it was opened after it was stored
 	s.does("backup", "verify", "latest")
 
 	follower := "m3"
@@ -29,7 +29,7 @@ func testStatus(t *testing.T, s *swarm) {
 	s.on(follower, "systemctl unmask docker.service; systemctl start docker.socket docker.service")
 	s.allBack()
 	s.readyAgain(follower)
-	s.says(0, "status", "No problems found.")
+	s.says(0, "status", "No problems found")
 }
 
 // readyAgain waits until the swarm sees a node. Rarely an engine of 28.5.2 takes part after its start and its node stays
