@@ -255,23 +255,30 @@ func (t *task) leftOut(b state.Backup) []LeftOut {
 	return list
 }
 
-// sayLeftOut says it in a sentence without its full stop.
-func sayLeftOut(l LeftOut) string {
-	last := "no backup holds it"
-	if l.LastBackup != "" {
-		last = fmt.Sprintf("the newest backup that holds it is %s, taken %s", l.LastBackup, words.Time(l.LastAt))
+// sayLeftOut says what a backup lacks, in a sentence without a full stop for each node and reason.
+func sayLeftOut(backup string, list []LeftOut) (texts []string) {
+	for _, group := range words.Alike(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
+		var names []string
+		for _, l := range group {
+			names = append(names, l.Source)
+		}
+		l, it := group[0], words.Plural(len(group), "it", "them")
+		last := "no backup holds " + it
+		if l.LastBackup != "" {
+			last = fmt.Sprintf("the newest backup that holds %s is %s, taken %s", it, l.LastBackup, words.Time(l.LastAt))
+		}
+		texts = append(texts, fmt.Sprintf("Backup %s was made without %s of %s (%s); %s", backup, words.Few(names, 8), l.Node, strings.TrimSuffix(l.Reason, "."), last))
 	}
-	return fmt.Sprintf("%s of %s (%s); %s", l.Source, l.Node, strings.TrimSuffix(l.Reason, "."), last)
+	return texts
 }
 
 // failedSources is the error of a run whose backups lack a source that an applications block has found.
 func (r *runner) failedSources() error {
 	var texts []string
 	for _, b := range r.result.Backups {
-		for _, l := range r.result.LeftOut[b.ID] {
-			if d := b.Source(l.Source); d != nil && d.Found {
-				texts = append(texts, fmt.Sprintf("Backup %s was made without %s.", b.ID, sayLeftOut(l)))
-			}
+		isDeclared := func(l LeftOut) bool { return b.Source(l.Source) == nil || !b.Source(l.Source).Found }
+		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.result.LeftOut[b.ID]), isDeclared)) {
+			texts = append(texts, text+".")
 		}
 	}
 	if len(texts) == 0 {
@@ -289,8 +296,8 @@ func (r *runner) doneText() string {
 		text += ", and " + tally
 	}
 	for _, b := range r.result.Backups {
-		for _, l := range r.result.LeftOut[b.ID] {
-			text += fmt.Sprintf(". Backup %s was made without %s", b.ID, sayLeftOut(l))
+		for _, lack := range sayLeftOut(b.ID, r.result.LeftOut[b.ID]) {
+			text += ". " + lack
 		}
 	}
 	return text

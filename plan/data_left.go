@@ -72,7 +72,7 @@ func (p *planner) awaitHomes() {
 		}
 		p.unmet(Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "run " + s.Name},
 			Reason: fmt.Sprintf("%s has no task. It starts only on %s, which has its data and takes no tasks now.", s.Name, home),
-			Remedy: fmt.Sprintf("Let %s take tasks again, and %s starts by itself. If %[1]s is gone for good, declare its data on another node and restore them there: requeen plan -restore=latest -only=volume.NAME", home, s.Name)})
+			Remedy: fmt.Sprintf("Let %s take tasks again, and %s starts by itself. If %[1]s is gone for good, name the node that takes its place (replaces in that node's block, or node in a volume block), and restore the data there: requeen plan -restore=latest -only=volume.NAME", home, s.Name)})
 	}
 }
 

@@ -174,7 +174,7 @@ func (p *planner) passedOver(b *state.Backup) string {
 }
 
 // restoreTarget is restore_onto, else the reachable declared host that the backup
-// was taken on.
+// was taken on or that replaces it.
 func (p *recovering) restoreTarget(c *cluster.Candidate) (*cluster.Node, *Unmet) {
 	goal := cluster.RestoreGoal(c.Backup.ID)
 	if name := cmp.Or(p.in.Onto, p.cluster.Rules().RestoreOnto); name != "" {
@@ -186,6 +186,7 @@ func (p *recovering) restoreTarget(c *cluster.Candidate) (*cluster.Node, *Unmet)
 	}
 	for _, is := range []func(*cluster.Node) bool{ // a name may have gone to another machine since
 		func(n *cluster.Node) bool { return c.Backup.NodeID != "" && n.NodeID() == c.Backup.NodeID },
+		func(n *cluster.Node) bool { return slices.Contains(n.Declared.Replaces, c.Backup.Node) },
 		func(n *cluster.Node) bool { return cluster.SameHost(c.Backup.Address, n.Declared.Address) },
 		func(n *cluster.Node) bool { return n.Declared.Name == c.Backup.Node },
 	} {
@@ -195,10 +196,28 @@ func (p *recovering) restoreTarget(c *cluster.Candidate) (*cluster.Node, *Unmet)
 			}
 		}
 	}
+	if names := p.undeclaredHolders(c.Backup); slices.Contains(names, c.Backup.Node) {
+		return nil, &Unmet{Code: diag.BackupUnfit, About: goal,
+			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.", c.Backup.ID, words.Few(names, mostParts)),
+			Remedy: fmt.Sprintf("Say which node takes the place of %s, with a line such as this in its node block, then plan again: replaces = [%q]", words.Plural(len(names), "that one", "each"), c.Backup.Node)}
+	}
 	return nil, &Unmet{Code: diag.BackupUnfit, About: goal,
 		Reason: fmt.Sprintf("Backup %s was made on %s, which is not a manager that can be reached.", c.Backup.ID, c.Backup.Node),
 		Remedy: cmp.Or(strings.TrimSpace(p.otherManager(c)),
 			"Make the host of a manager reachable, then plan again. If it was replaced, correct its address and connection in the configuration first.")}
+}
+
+// undeclaredHolders returns the nodes without a successor on which a backup with found data was read.
+func (p *recovering) undeclaredHolders(b *state.Backup) (names []string) {
+	for _, held := range b.Data {
+		if held.Found && p.cluster.Successor(b.Node, b.NodeID) == nil {
+			names = appendOnce(names, b.Node)
+		}
+		if held.Found && held.Kind != state.DataImage && p.cluster.Successor(held.Node, held.NodeID) == nil {
+			names = appendOnce(names, held.Node)
+		}
+	}
+	return names
 }
 
 // otherManager says how a backup is restored on a manager that can be reached, "" where none can.

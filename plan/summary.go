@@ -184,7 +184,7 @@ func (p *planner) recoverySummary() string {
 	var parts []string
 	steps := 0
 	for _, s := range p.plan.Steps {
-		if s.OfRecovery() {
+		if s.OfRecovery() || s.RestoresData() {
 			steps++
 		}
 		word := verb(s) + " " + words.List(append([]string{s.Node}, s.With...))

@@ -81,7 +81,7 @@ func (s Source) Words() string {
 		text += " on " + s.Node
 	}
 	if s.Bytes > 0 {
-		text += " (" + words.DecimalSize(s.Bytes) + ")"
+		text += " (" + words.Size(s.Bytes) + ")"
 	}
 	return text
 }

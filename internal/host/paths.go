@@ -43,7 +43,7 @@ func (h *Host) Paths(ctx context.Context, paths []string) []state.LocalPath {
 
 // Sizes returns the bytes in those of the paths that the host can count within the limit.
 func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64 {
-	const script = `timeout -s KILL "$1" du --summarize --bytes --one-file-system --count-links --dereference-args --files0-from=- 2>/dev/null; true`
+	const script = `timeout -s KILL "$1" du --summarize --bytes --count-links --dereference-args --files0-from=- 2>/dev/null; true`
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
 	for _, line := range h.linesUntil(ctx, Command{Script: script, Args: []string{seconds}, Stdin: strings.NewReader(strings.Join(paths, "\x00")), Root: true}) {
