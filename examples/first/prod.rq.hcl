@@ -29,4 +29,10 @@ backup "state" {
   swarm {
     consistency = "live"
   }
+
+  applications {}
+}
+
+recovery {
+  allow = ["start", "unlock", "force_new_cluster", "restore"]
 }
