@@ -23,6 +23,7 @@ var dataRestoreKinds = map[plan.Kind]kind{
 	plan.RestoreVolume: {guard: guardDataRestore, act: restoreVolume, wait: waitRestored},
 	plan.LoadImage:     {guard: guardLoad, act: loadImage},
 	plan.Adapt:         {guard: guardDataRestore, act: adaptServices},
+	plan.AwaitServices: {wait: awaitAll},
 	plan.Resume:        {guard: guardDataRestore, act: releaseServices, wait: waitReleased},
 }
 

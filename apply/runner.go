@@ -142,7 +142,7 @@ func (r *runner) run(ctx context.Context) error {
 		if r.isLate(s) {
 			continue
 		}
-		if r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() || s.Kind == plan.AwaitServices { // the applications have their data
+		if r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() || s.OfRecovery() && s.Kind == plan.AwaitServices { // the applications have their data
 			if err := r.tryLate(ctx); err != nil {
 				return err
 			}

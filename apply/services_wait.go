@@ -247,7 +247,10 @@ func (r *runner) servicesNotBack() error {
 		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")
 	}
 	row, _ := diag.Lookup(diag.ServicesDown)
-	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "The swarm is back, and " + r.serviceTally(), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
+	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "All steps are done, and " + r.serviceTally(), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
+	if r.plan.Recovery != nil {
+		d.Summary = "The swarm is back, and " + r.serviceTally()
+	}
 	if len(r.plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"
 	}

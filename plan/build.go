@@ -63,6 +63,7 @@ type planner struct {
 	err     error // the first invariant that a step breaks
 	busy    []string
 
+	refill  refill
 	differs []Unmet // the last of the plan's unmet goals
 	// allThere says that the swarm has what was asked for, "" where it lacks any of it.
 	allThere string
@@ -188,6 +189,7 @@ func (p *planner) decide() []*cluster.Need {
 	p.dataBack(needs)
 	p.checks()
 	p.freshBackups(needs)
+	p.planRefill(needs)
 	p.notHealthy(p.wanted(needs))
 	for _, n := range p.wanted(needs) {
 		if n.Due && !n.Met && !n.Unmet && p.plan.Recovery == nil {

@@ -245,6 +245,7 @@ func (p *planner) dataSummary() string {
 			parts = append(parts, sources[len(sources)-1])
 		case Quiesce:
 			parts = append(parts, "quiesce "+words.List(r.Services))
+		case AwaitServices:
 		case Adapt:
 			parts = append(parts, "adapt services")
 		default:

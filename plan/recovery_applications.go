@@ -22,11 +22,7 @@ func (p *recovering) restoreApplications(c *cluster.Candidate, target *cluster.N
 // forceApplications brings the applications back after a new cluster was made of a survivor, where a block
 // protects them. Hosts that are new or were wiped get their data from the newest backup.
 func (p *recovering) forceApplications(survivor *cluster.Node) {
-	protects := func(b *state.Backup) bool {
-		block := p.cluster.Declared.Backup(b.Backup)
-		return block != nil && block.Applications != nil
-	}
-	c := p.newestUsable(protects)
+	c := p.newestUsable(p.protectsApplications)
 	if c == nil {
 		return
 	}
@@ -90,7 +86,7 @@ func (p *recovering) applicationSteps(r dataRestore, store *state.Store, lacks [
 			wait.Services = append(wait.Services, s.Name)
 		}
 	}
-	p.awaitServices(r.through, wait)
+	p.awaitServices(r, wait)
 }
 
 // joinNewWorkers plans that the declared workers join that are in no swarm.
@@ -202,7 +198,7 @@ func workedWith(a *state.Application, d schema.Data, held state.BackupData) bool
 }
 
 // awaitServices plans the wait for the services, where there may be any.
-func (p *planner) awaitServices(through *cluster.Node, wait ServiceWait) {
+func (p *planner) awaitServices(r dataRestore, wait ServiceWait) {
 	if !wait.All && len(wait.Services)+len(wait.Lacks) == 0 {
 		return
 	}
@@ -211,5 +207,11 @@ func (p *planner) awaitServices(through *cluster.Node, wait ServiceWait) {
 	if wait.All {
 		which = "the services"
 	}
-	p.step(through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
+	if r.recovers {
+		p.step(r.through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
+		return
+	}
+	id := p.dataStep(r.through, AwaitServices, Safe, limit, DataRestore{ID: r.id, Backup: r.from.Backup.ID},
+		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(wait.Services))
+	p.plan.Steps[id-1].Await = &wait
 }

@@ -78,6 +78,7 @@ func (s *shaping) steps() {
 	s.updateNodes()
 	s.replaceManagers()
 	s.removeEntries()
+	s.startSteps()
 	s.rebalance()
 }
 

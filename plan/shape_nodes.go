@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"cmp"
 	"fmt"
 	"maps"
@@ -13,20 +14,27 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// joinHosts plans the declared hosts that are in no swarm, managers first.
-func (s *shaping) joinHosts() {
-	for _, role := range []string{schema.RoleManager, schema.RoleWorker} {
-		for _, n := range s.cluster.Nodes {
-			if !s.wantsNode(n.Declared.Name) || n.Declared.Role != role || n.Entry != nil || n.Doubt != nil || len(n.Rivals) > 0 || !n.Fresh() {
-				continue
-			}
-			if u := unjoinable(s.cluster, n); u != nil {
-				s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
-				continue
-			}
-			s.reached[cluster.GoalJoined(n.Declared.Name)] = true
-			s.join(n, n.Declared.Name+" is not in the swarm yet", s.cluster.OldEntries(n))
+// emptyHosts returns the declared hosts that are in no swarm, managers first.
+func (p *planner) emptyHosts() (hosts []*cluster.Node) {
+	for _, n := range slices.Concat(p.cluster.Managers(), p.cluster.Workers()) {
+		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
+		if isUnknown && n.Fresh() && p.wantsNode(n.Declared.Name) {
+			hosts = append(hosts, n)
 		}
+	}
+	return hosts
+}
+
+// joinHosts plans that the empty hosts join, once they have their data.
+func (s *shaping) joinHosts() {
+	s.fillSteps()
+	for _, n := range s.emptyHosts() {
+		if u := cmp.Or(unjoinable(s.cluster, n), s.refill.refusal(n)); u != nil {
+			s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
+			continue
+		}
+		s.reached[cluster.GoalJoined(n.Declared.Name)] = true
+		s.join(n, n.Declared.Name+" is not in the swarm yet", s.cluster.OldEntries(n))
 	}
 }
 

@@ -30,7 +30,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.dataSummary(); text != "" {
 		parts = append(parts, text)
 	}
-	if len(p.plan.FirstBackups) > 0 {
+	if len(p.plan.FirstBackups) > 0 && p.plan.Recovery != nil {
 		parts = append(parts, "then the first backup")
 	}
 	if text := p.objectsSummary(); text != "" {

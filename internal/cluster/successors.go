@@ -82,3 +82,13 @@ func (c *Cluster) holdsCopyFor(b *state.Backup, held state.BackupData, node stri
 		return isCopy && !o.Missing && c.Successor(o.Node, o.NodeID) == c.Node(node)
 	})
 }
+
+// wasBackedUpAs reports whether a backup of applications lists a node ID under a name that a node has or replaces.
+func (c *Cluster) wasBackedUpAs(n *Node, nodeID string) bool {
+	lists := func(b state.Backup) bool {
+		at := slices.IndexFunc(b.Nodes, func(o state.BackupNode) bool { return o.NodeID == nodeID })
+		block := c.Declared.Backup(b.Backup)
+		return at >= 0 && block != nil && block.Applications != nil && c.Successor(b.Nodes[at].Name, nodeID) == n
+	}
+	return slices.ContainsFunc(c.Observed.Repositories, func(r state.Repository) bool { return slices.ContainsFunc(r.Backups, lists) })
+}

@@ -65,6 +65,9 @@ func firstBackups(p *plan.Plan) string {
 	if len(p.FirstBackups) == 0 {
 		return ""
 	}
+	if p.Recovery == nil {
+		return plain("Once the data are back, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
+	}
 	return plain(fmt.Sprintf("Once the services run, the same apply makes the first %s of the new cluster: %s.",
 		words.Plural(len(p.FirstBackups), "backup", "backups"), words.List(words.Quoted(p.FirstBackups))))
 }

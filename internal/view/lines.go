@@ -115,7 +115,7 @@ type PlanSummaryLine struct {
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run.
 	Services []plan.ServiceForecast `json:"services,omitempty"`
-	// FirstBackups are the backup blocks whose first backup of the new cluster follows the steps.
+	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows the steps.
 	FirstBackups []string `json:"first_backups,omitempty"`
 }
 

@@ -42,7 +42,7 @@ type Plan struct {
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run, sorted by name.
 	Services []ServiceForecast `json:"services,omitempty"`
-	// FirstBackups are the backup blocks whose first backup of the new cluster follows once its services
+	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows once its services
 	// run. requeen apply plans it then, since only then can it find their data.
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.

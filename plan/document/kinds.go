@@ -166,7 +166,7 @@ var kinds = map[Kind]kindRow{
 	RestoreVolume: {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
 	LoadImage:     {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
 	Adapt:         {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
-	AwaitServices: {word: "await services by", purposes: forRecovery, throughSwarm: true, unseen: true, judges: true},
+	AwaitServices: {word: "await services by", purposes: []Purpose{ForRecovery, ForData}, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},

@@ -1,0 +1,207 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// refill is what empty hosts get before they join a swarm that lives: the data and images of the nodes whose
+// places they take. No task runs there yet, so none can start without them, and no service has to be stopped.
+type refill struct {
+	hosts    []*cluster.Node
+	to       *destination
+	restores []dataRestore // one for each backup
+	unmet    *Unmet        // why the data can't come
+}
+
+// protectsApplications reports whether a backup is of a block that has applications.
+func (p *planner) protectsApplications(b *state.Backup) bool {
+	block := p.cluster.Declared.Backup(b.Backup)
+	return block != nil && block.Applications != nil
+}
+
+// planRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,
+// because backups go on while a node is lost. A backup that is due waits until the data are back.
+func (p *planner) planRefill(needs []*cluster.Need) {
+	hosts := slices.DeleteFunc(p.emptyHosts(), func(n *cluster.Node) bool { return unjoinable(p.cluster, n) != nil })
+	newest := p.newestUsable(p.protectsApplications)
+	mayJoin := p.shapeWaits().Reason == "" && p.cluster.Usable() && p.cluster.Through() != nil
+	if newest == nil || len(hosts) == 0 || !mayJoin {
+		return
+	}
+	f := &p.refill
+	f.hosts, f.to = hosts, p.destinationWith(newest.Backup, hosts)
+	var backups []*cluster.Candidate
+	from := map[string]string{}
+	for _, listed := range newest.Backup.Data {
+		c := p.bestCopy(listed.ID())
+		if c == nil || !p.wantsPart(listed.ID()) {
+			continue
+		}
+		if from[listed.ID()] = c.Backup.ID; !slices.ContainsFunc(backups, func(o *cluster.Candidate) bool { return o.Backup.ID == c.Backup.ID }) {
+			backups = append(backups, c)
+		}
+	}
+	for _, c := range backups {
+		if f.unmet = p.addRefill(f, c, func(id string) bool { return from[id] == c.Backup.ID }); f.unmet != nil {
+			f.restores = nil
+			return
+		}
+	}
+	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
+		f.restores = []dataRestore{{id: p.newRestoreID(newest), from: newest, to: f.to, through: p.cluster.Through()}}
+		return
+	}
+	for _, n := range p.wanted(needs) {
+		if isToCome := n.Due && !n.Met && !n.Unmet; isToCome && n.Block.Applications != nil {
+			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
+		}
+	}
+}
+
+// refusal says why a host does not join, nil where it does.
+func (f *refill) refusal(n *cluster.Node) *Unmet {
+	if f.unmet == nil {
+		return nil
+	}
+	u := *f.unmet
+	u.Reason = n.Declared.Name + " does not join yet, so that no service starts without its data. " + u.Reason
+	return &u
+}
+
+// bestCopy returns the newest backup with a good copy of a source, else the newest with any, else nil.
+func (p *planner) bestCopy(id string) *cluster.Candidate {
+	if c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsWhole(id) }); c != nil {
+		return c
+	}
+	return p.newestUsable(func(b *state.Backup) bool { return b.Holds(id) })
+}
+
+// destinationWith returns the swarm that answers, once the hosts have joined it.
+func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *destination {
+	d := p.liveDestination(b)
+	for _, n := range hosts {
+		entry := state.SwarmNode{ID: newID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
+		d.nodes = append(d.nodes, destinationNode{SwarmNode: entry, declared: n, labelsKnown: n.Declared.Labels != nil})
+	}
+	for _, f := range p.cluster.FormerNodes(b, nil) {
+		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && (old == nil || old.Lost()) {
+			d.addSuccessor(f, newID(f.Successor), f.Successor.Host.Hostname)
+		}
+	}
+	return d
+}
+
+// addRefill adds those of the wanted sources of a backup that the hosts lack.
+func (p *planner) addRefill(f *refill, c *cluster.Candidate, wanted func(id string) bool) *Unmet {
+	b := c.Backup
+	list, u := p.dataOf(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
+	if u != nil {
+		return u
+	}
+	r := dataRestore{id: p.newRestoreID(c), from: c, to: f.to, through: p.cluster.Through()}
+	for _, d := range list {
+		if d.cfg.Quiesce = nil; d.isGone() || d.held.Mounted {
+			r.list = append(r.list, d)
+		}
+	}
+	for _, load := range p.imageLoads(b, f.to, wanted, false) {
+		onHosts := slices.DeleteFunc(slices.Clone(load.nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, load.held) })
+		if len(onHosts) == 0 {
+			continue
+		}
+		if !state.IsPinned(load.held.Image.Reference) {
+			load.nodes = onHosts
+		}
+		r.images = append(r.images, load)
+	}
+	why := p.unreadable(c)
+	switch {
+	case why != "" && len(r.list) > 0:
+		return &Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. To join without the data: -exclude='volume.*,directory.*'"}
+	case why == "" && len(r.list)+len(r.images) > 0:
+		f.restores = append(f.restores, r)
+	}
+	return nil
+}
+
+// needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
+// any other node the image would let a service start without its data.
+func (p *planner) needsImage(f *refill, n *cluster.Node, held state.BackupData) bool {
+	isBound := func(a *state.Application) bool {
+		takers := f.to.takers(a)
+		hasOther := slices.ContainsFunc(takers, func(o destinationNode) bool { return !slices.Contains(f.hosts, o.declared) })
+		return a.Mode == state.ModeGlobal || !hasOther
+	}
+	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n
+	return slices.Contains(f.hosts, n) && (hadIt || slices.ContainsFunc(usersOfImage(f.to, held.Image.Reference), isBound))
+}
+
+// wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
+// and whose service has started elsewhere since.
+func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
+	d, placed := p.placeOf(b, held)
+	if !placed || held.Shared || held.Kind == state.DataImage {
+		return false
+	}
+	belongs := slices.Contains(hosts, p.cluster.Node(d.Node))
+	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataLeftBehind, Node: d.Node,
+			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
+			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))})
+	}
+	return belongs
+}
+
+// fillSteps are the steps before the hosts join.
+func (p *planner) fillSteps() {
+	for _, r := range p.refill.restores {
+		for _, load := range r.images {
+			p.loadImageStep(r, load)
+		}
+		for _, d := range r.list {
+			p.restoreVolumeStep(r, d)
+		}
+		p.containersHazard(r)
+	}
+}
+
+// startSteps are the steps after the hosts have joined: services that have no task get theirs.
+func (p *planner) startSteps() {
+	f := &p.refill
+	if len(f.restores) == 0 {
+		return
+	}
+	all := f.restores[0]
+	for _, r := range f.restores[1:] {
+		all.list, all.images = slices.Concat(all.list, r.list), slices.Concat(all.images, r.images)
+	}
+	p.adaptStep(all)
+	var wait ServiceWait
+	for i := range f.to.services {
+		a := &f.to.services[i]
+		isTaken := slices.ContainsFunc(f.to.takers(a), func(n destinationNode) bool { return slices.Contains(f.hosts, n.declared) })
+		if !isTaken || !p.isAdrift(a) || a.Replicas == 0 || !all.serves(a) {
+			continue
+		}
+		wait.Services = append(wait.Services, a.Name)
+		for _, d := range all.list {
+			if d.cfg.Volume != "" && uses(a, d.cfg) {
+				wait.Volumes = append(wait.Volumes, VolumeAt{Volume: d.cfg.Volume, Node: d.cfg.Node})
+			}
+		}
+	}
+	p.awaitServices(all, wait)
+}
+
+// serves reports whether a restore brings something that a service needs.
+func (r dataRestore) serves(a *state.Application) bool {
+	return slices.ContainsFunc(r.list, func(d restoredData) bool { return uses(a, d.cfg) }) ||
+		slices.ContainsFunc(r.images, func(l imageLoad) bool { return slices.Contains(l.waiting, a.Name) }) ||
+		adaptation(a, r.to, nil) != ""
+}
