@@ -89,6 +89,9 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 func adaptServices(ctx context.Context, t *task) error {
 	successions := t.successions()
 	for _, a := range t.seen.Swarm.Applications {
+		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
+			continue
+		}
 		change := ports.Adaptation{Successors: successions}
 		if slices.Contains(t.step.Adapt.Images, a.Image) {
 			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)

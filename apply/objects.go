@@ -13,6 +13,7 @@ import (
 var objectKinds = map[plan.Kind]kind{
 	plan.CreateObjects: {guard: guardObjects, act: bringBack, wait: broughtBack},
 	plan.UpdateService: {guard: guardObjects, act: bringBack, wait: broughtBack},
+	plan.AwaitServices: {wait: awaitAll},
 }
 
 func guardObjects(ctx context.Context, t *task) error {
@@ -42,6 +43,11 @@ func bringBack(ctx context.Context, t *task) error {
 // broughtBack says what the effect has proved: it ends without an error only where all is there.
 func broughtBack(_ context.Context, t *task) (string, error) {
 	o := t.step.Objects
+	for _, object := range o.Objects {
+		if object.Home != "" {
+			t.tied = append(t.tied, object.Name)
+		}
+	}
 	if t.step.Kind == plan.UpdateService {
 		return fmt.Sprintf("%s is as in backup %s", o.Objects[0].Name, o.Backup), nil
 	}
@@ -53,7 +59,7 @@ func objectsPayload(s plan.Step) error {
 	if o := s.Objects; o == nil || o.Backup == "" || len(o.Objects) == 0 || s.Repository == "" {
 		return fmt.Errorf("step %d (%s %s) does not say what it brings back", s.ID, s.Kind, s.Node)
 	}
-	return nil
+	return applicationsPayload(s)
 }
 
 // nameTaken is the failure of a step whose names are taken.

@@ -11,7 +11,8 @@ import (
 )
 
 // adaptStep plans that services name the successors of lost nodes, and the images that were loaded.
-func (p *planner) adaptStep(r dataRestore) {
+// only are the services that may be changed, nil for all.
+func (p *planner) adaptStep(r dataRestore, only []string) {
 	work := Adaptation{Successors: r.to.successors}
 	for _, load := range r.images {
 		if reference := load.held.Image.Reference; state.IsPinned(reference) && !slices.Contains(work.Images, reference) {
@@ -31,7 +32,7 @@ func (p *planner) adaptStep(r dataRestore) {
 	case len(changes) == 0:
 		return
 	}
-	id := p.dataStep(r.through, Adapt, Safe, releaseTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID}, "%s", reason)
+	id := p.dataStep(r.through, Adapt, Safe, releaseTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID, Services: only}, "%s", reason)
 	p.plan.Steps[id-1].Adapt = &work
 	for _, text := range changes {
 		p.hazard(diag.ServiceAdapted, id, "", "%s", text)

@@ -20,6 +20,7 @@ type restoredData struct {
 	cfg    schema.Data
 	node   *cluster.Node
 	object state.StoredObject
+	fills  bool // it was not named, and replaces nothing
 }
 
 // dataRefusal is why one volume or directory can't be restored.
@@ -84,15 +85,6 @@ func partsOf(b *state.Backup) []string {
 	return parts
 }
 
-// placeOf returns where a volume or directory of a backup belongs now; ok is false where that is not known.
-// A block that has its name wins.
-func (p *planner) placeOf(b *state.Backup, held state.BackupData) (d schema.Data, ok bool) {
-	if d, declared := p.cluster.DeclaredData(b, held.ID()); declared || !held.Found {
-		return d, declared
-	}
-	return p.cluster.FoundPlace(b, held)
-}
-
 // restorableData is where one volume or directory goes beside the others, or why it can't.
 func (p *planner) restorableData(b *state.Backup, held state.BackupData, others []restoredData) (restoredData, *dataRefusal) {
 	id := held.ID()
@@ -102,7 +94,7 @@ func (p *planner) restorableData(b *state.Backup, held state.BackupData, others 
 	if held.Missing {
 		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
 	}
-	cfg, placed := p.placeOf(b, held)
+	cfg, placed := p.cluster.PlaceOf(b, held)
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
 	n := p.cluster.Node(cfg.Node)
 	isInReach := n != nil && n.Doubt == nil && n.Host.Looked == state.Present
@@ -197,7 +189,7 @@ func (d restoredData) isGone() bool {
 // isInPlace reports whether a found source is still on the machine that it was read on. A recovery that
 // replaces nothing leaves it and its services alone.
 func (p *planner) isInPlace(b *state.Backup, held state.BackupData) bool {
-	d, placed := p.placeOf(b, held)
+	d, placed := p.cluster.PlaceOf(b, held)
 	n := p.cluster.Node(d.Node)
 	if !held.Found || !placed || n == nil || n.Host.Storage == nil || held.Machine != state.MachineMark(n.Host.MachineID) {
 		return false

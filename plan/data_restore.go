@@ -53,6 +53,7 @@ type dataRestore struct {
 	inPlaceOf     []string // the IDs of former restores that end with it
 	recovers      bool     // the swarm is restored before it, with its services withheld
 	continues     bool     // the swarm has a record of it, which ends with it
+	withObjects   bool     // services are adapted once they are restored
 	withoutImages bool     // the backup can't be read for them
 }
 
@@ -74,7 +75,9 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 	for _, load := range r.images {
 		p.loadImageStep(r, load)
 	}
-	p.adaptStep(r)
+	if !r.withObjects {
+		p.adaptStep(r, nil)
+	}
 	for _, d := range r.list {
 		p.restoreVolumeStep(r, d)
 	}
@@ -115,6 +118,7 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 		where = d.cfg.Path
 	}
 	gone := d.isGone()
+	r.replace = r.replace && !d.fills
 	was := p.cluster.Remembered(r.id, d.held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
 	risk, what := Safe, "There are no data in that place now"

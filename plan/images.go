@@ -21,6 +21,7 @@ type imageLoad struct {
 	nodes []*cluster.Node
 	// waiting are the services that can't start before it is there.
 	waiting []string
+	fills   bool // it was not named, and replaces nothing
 }
 
 // imageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
@@ -137,6 +138,7 @@ func runsThere(image *state.BackupImage, n *cluster.Node) bool {
 
 func (p *planner) loadImageStep(r dataRestore, load imageLoad) {
 	b, image := r.from.Backup, load.held.Image
+	r.replace = r.replace && !load.fills
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.held.Object })
 	work := DataRestore{ID: r.id, Backup: b.ID, Kind: state.DataImage, Name: load.held.Name, Bytes: load.held.Bytes, Replace: r.replace, Gone: true}
 	if at >= 0 {

@@ -12,7 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// PartMissing names, among the parts of a backup, every object that the living swarm lacks.
+// PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
+// swarm lacks.
 const PartMissing = "missing"
 
 // ObjectKinds are the kinds of objects that come back by themselves, in the order of their
@@ -158,23 +159,31 @@ func (p *planner) restorePartsAsked() {
 		p.unmet(*u)
 		return
 	}
-	b := &objectsBack{planner: p, parts: parts, goal: goal, through: through}
-	b.withData = data
-	if !b.choose() {
-		return
+	from := p.candidateOf(parts)
+	b := &objectsBack{planner: p, parts: parts, from: from, to: p.liveDestination(from.Backup), goal: goal, through: through, withData: data}
+	b.choose()
+	for _, o := range b.updated {
+		if data { // they would be back before the release that they belong to
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data.", "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+		}
 	}
-	if data && len(b.updated) > 0 { // the data would be back before the release that they belong to
-		o := b.updated[0]
-		b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data.", "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
-		return
+	r, u := b.chooseData()
+	switch {
+	case u != nil:
+		p.unmet(*u)
+	case b.refused:
+	case len(b.made)+len(b.updated)+len(r.list)+len(r.images) == 0:
+		b.nothingToDo()
+	default:
+		b.steps(r)
 	}
-	before := len(p.plan.Unmet)
-	if data {
-		p.restoreDataAsked()
-	}
-	if len(p.plan.Unmet) == before {
-		b.steps()
-	}
+}
+
+// candidateOf returns the backup that was opened.
+func (p *planner) candidateOf(parts *state.Parts) *cluster.Candidate {
+	backups := p.in.State.Repository(parts.Repository).Backups
+	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
+	return &cluster.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
 
 // mostSearched is how many backups are opened to find an object in.
@@ -184,11 +193,7 @@ const mostSearched = 10
 // holds all that is named: a backup that was made after the loss lacks it.
 func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet) {
 	if data || p.in.Restore != "latest" {
-		hazards := len(p.plan.Hazards)
 		c, why := p.askedBackup()
-		if data {
-			p.plan.Hazards = p.plan.Hazards[:hazards] // the restore of the data says it again
-		}
 		if c == nil {
 			return nil, &Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"}
 		}
@@ -345,7 +350,7 @@ func (p *planner) objectsSummary() string {
 	var made []string
 	backup := ""
 	for _, s := range p.plan.Steps {
-		if s.Objects == nil {
+		if s.Objects == nil || s.Kind == AwaitServices {
 			continue
 		}
 		backup = s.Objects.Backup

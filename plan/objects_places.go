@@ -11,48 +11,57 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// wouldStartEmpty refuses a service whose volume is gone, or out of its reach, while a backup has its data: it
-// would begin on an empty one, and nothing would restore the data then. there tells that the service is, without
-// tasks.
-func (b *objectsBack) wouldStartEmpty(s state.Spec, there bool) bool {
-	if s.Kind != "service" {
-		return false
-	}
+// volumesOf returns the volumes of a service that blocks declare or the backup lists. Those that several nodes
+// have a copy of are left out.
+func (b *objectsBack) volumesOf(s state.Spec) (list []schema.Data) {
 	for _, block := range b.in.Config.Backups {
-		for _, d := range block.Data {
-			if !slices.Contains(s.Volumes, d.Volume) {
-				continue
-			}
-			withData := "restore its data, too: -only=" + strings.Join(append(slices.Clone(b.in.Only), d.ID()), ",")
-			if there {
-				withData = "restore its data first: -only=" + d.ID()
-			}
-			if why, remedy := b.volumeOutOfReach(s, d, withData); why != "" {
-				b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
-					"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
-				return true
-			}
-			if b.withData && b.wantsPart(d.ID()) || b.wayBack(d) == "" {
-				continue
-			}
-			b.refuse(s, fmt.Sprintf("%s. If it is to start with an empty volume, create that first, on %s: docker volume create %s", words.Capital(withData), d.Node, d.Volume),
-				"Service %s would start with an empty volume: %s is gone from %s, and a backup has its data", s.Name, d.Volume, d.Node)
-			return true
+		list = append(list, block.Data...)
+	}
+	a := applicationOf(s)
+	for _, held := range b.from.Backup.Data {
+		d, placed := b.cluster.PlaceOf(b.from.Backup, held)
+		if !placed || !d.Found || held.Shared || b.from.Backup.HoldsPerNode(held) {
+			continue
+		}
+		if holders := b.holdersFor(a, held); len(holders) > 0 {
+			d.Node = holders[0].Declared.Name
+		}
+		list = append(list, d)
+	}
+	return slices.DeleteFunc(list, func(d schema.Data) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
+}
+
+// refuseEmptyStart refuses a service for each of its volumes that is out of its reach, or is gone and only in
+// another backup: it would begin on an empty one, and nothing would restore the data then.
+func (b *objectsBack) refuseEmptyStart(s state.Spec) {
+	for _, d := range b.volumesOf(s) {
+		other := b.newestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
+		if other == nil || NamedBy(b.in.Exclude, d.ID()) {
+			continue
+		}
+		n := b.cluster.Node(d.Node)
+		if why, remedy := b.volumeOutOfReach(s, d); why != "" {
+			b.refuse(s, remedy+". To bring back the rest: -exclude="+s.Part(),
+				"Service %s could start with an empty volume on another node: %s is on %s, which %s, and a backup has its data", s.Name, d.Volume, d.Node, why)
+		} else if n != nil && n.Has(d, state.BackupData{}) == state.Absent && !b.from.Backup.HoldsAny(d.ID()) {
+			b.refuse(s, fmt.Sprintf("To start it with an empty volume: -exclude=%s. Or restore its data first: requeen plan -restore=%s -only=%[1]s", d.ID(), other.Backup.ID),
+				"Service %s would start with an empty volume: %s is gone from %s, and backup %s does not have its data", s.Name, d.Volume, d.Node, b.parts.Backup)
 		}
 	}
-	return false
 }
 
 // volumeOutOfReach says why a service can't run on the node that has its volume, and what helps, while a backup has
 // its data and its constraints let another node start it on an empty one; "" where that is not so. Only where the
 // node is lost is a backup the way: what is on one that stands is newer.
-func (b *objectsBack) volumeOutOfReach(s state.Spec, d schema.Data, withData string) (why, remedy string) {
+func (b *objectsBack) volumeOutOfReach(s state.Spec, d schema.Data) (why, remedy string) {
 	n := b.cluster.Node(d.Node)
 	switch {
-	case !b.startsElsewhere(s, d), b.newestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) }) == nil:
+	case !b.startsElsewhere(s, d):
 		return "", ""
+	case n.Host.Looked != state.Present && d.Found:
+		return "can't be reached", fmt.Sprintf("Bring %[1]s back first. If it is lost, remove its block, and write replaces = [%[1]q] into another node", d.Node)
 	case n.Host.Looked != state.Present:
-		return "can't be reached", fmt.Sprintf("Bring %s back first. If it is lost, declare %s on another node (node = NAME), and %s", d.Node, d.ID(), withData)
+		return "can't be reached", fmt.Sprintf("Bring %s back first. If it is lost, declare %s on another node (node = NAME)", d.Node, d.ID())
 	case n.Entry == nil:
 		return "is not in the swarm", "Let " + d.Node + " join the swarm first"
 	case n.Entry.Down():
@@ -67,45 +76,46 @@ func (b *objectsBack) volumeOutOfReach(s state.Spec, d schema.Data, withData str
 // an empty one there.
 func (b *objectsBack) startsElsewhere(s state.Spec, d schema.Data) bool {
 	n := b.cluster.Node(d.Node)
-	return n != nil && !slices.Contains(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
-		return o.Kind == "node" && b.cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), s.Constraints)) == 0
+	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
+		return o.Kind == "node" && b.cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
 	})
 }
 
 // letGo tells whether a service may leave the node that has its volume once it is what it was, and could not
 // before.
 func (b *objectsBack) letGo(now, was state.Spec) bool {
-	return slices.ContainsFunc(b.in.Config.Backups, func(block schema.Backup) bool {
-		return slices.ContainsFunc(block.Data, func(d schema.Data) bool {
-			return slices.Contains(was.Volumes, d.Volume) && b.startsElsewhere(was, d) && !b.startsElsewhere(now, d)
-		})
-	})
+	return slices.ContainsFunc(b.volumesOf(was), func(d schema.Data) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
 }
 
 // untied tells of a service that comes back and that nothing ties to the node which has its volume, or that
 // is tied to another one.
-func (b *objectsBack) untied(s state.Spec) {
-	for _, block := range b.in.Config.Backups {
-		for _, d := range block.Data {
-			n := b.cluster.Node(d.Node)
-			if !slices.Contains(s.Volumes, d.Volume) || n == nil || n.Entry == nil || slices.Contains(s.Shared, d.Volume) {
-				continue
-			}
-			if away := state.Unfulfilled(n.Entry, s.Constraints); len(away) > 0 {
-				if s.Fields["mode"].Value != state.ModeGlobal && slices.Contains(d.Quiesce, s.Name) { // else it is another one, with a volume of its own
-					b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
-						Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
-						Remedy: b.letStart(n, away, s.Name, false)})
-				}
-				continue
-			}
-			if b.startsElsewhere(s, d) {
+func (b *objectsBack) untied(o objectMade) {
+	s := o.Spec
+	for _, d := range b.volumesOf(s) {
+		n := b.cluster.Node(d.Node)
+		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
+			continue
+		}
+		if away := state.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
+			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // else it may have one of its own
+			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
-					Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
-					Remedy: fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)})
+					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
+					Remedy: b.letStart(n, away, s.Name, false)})
 			}
+			continue
+		}
+		if b.startsElsewhere(s, d) {
+			b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
+				Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
+				Remedy: fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)})
 		}
 	}
+}
+
+// constraints returns the placement constraints of a service as they are once it is adapted.
+func (b *objectsBack) constraints(s state.Spec) []string {
+	return state.WithSuccessors(s.Constraints, b.to.successions)
 }
 
 // takers are the nodes that take tasks of a service.
@@ -114,7 +124,7 @@ func (b *objectsBack) takers(s state.Spec) (ids []string) {
 		if n.Kind != "node" {
 			continue
 		}
-		if node := b.nodeOf(n); node.TakesTasks() && len(state.Unfulfilled(node, s.Constraints)) == 0 {
+		if node := b.nodeOf(n); node.TakesTasks() && len(state.Unfulfilled(node, b.constraints(s))) == 0 {
 			ids = append(ids, n.ID)
 		}
 	}
@@ -132,7 +142,7 @@ func (b *objectsBack) placed() {
 	var one, together alike
 each:
 	for _, s := range slices.Concat(b.made, b.updated) {
-		for _, c := range s.Constraints {
+		for _, c := range b.constraints(s.Spec) {
 			if b.meansAnotherID(s.Spec, c) {
 				continue each
 			}

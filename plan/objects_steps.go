@@ -16,6 +16,8 @@ import (
 type objectsBack struct {
 	*planner
 	parts   *state.Parts
+	from    *cluster.Candidate
+	to      *destination
 	goal    cluster.Goal
 	through *cluster.Node // the manager by which the swarm is told
 	asked   []state.Spec  // by name, not by a service that needs them
@@ -37,28 +39,27 @@ type objectMade struct {
 	// subnets are those that a network gets in place of its own; otherSubnet lets the swarm choose one.
 	subnets     []string
 	otherSubnet bool
+	home        string // the ID of the node on which a new service starts
 }
 
-// choose decides what becomes of each object that is asked for, and tells whether all of them can
-// come back.
-func (b *objectsBack) choose() bool {
-	asked, _ := askedObjects(b.in.Only, b.in.Exclude, b.parts)
-	b.asked = asked
-	for _, s := range asked {
+// choose decides what becomes of each object that is asked for.
+func (b *objectsBack) choose() {
+	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
+	for _, s := range b.asked {
 		b.take(s, newName(b.in.Only, s), "")
 	}
 	b.placed()
 	b.portsFit()
-	if !b.refused && len(b.made)+len(b.updated) == 0 {
-		b.allThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
-		if len(asked) == 0 {
-			b.allThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
-		}
-		if b.in.Restore == "latest" {
-			b.allThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
-		}
+}
+
+func (b *objectsBack) nothingToDo() {
+	b.allThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
+	if len(b.asked) == 0 {
+		b.allThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
 	}
-	return !b.refused
+	if b.in.Restore == "latest" {
+		b.allThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
+	}
 }
 
 func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
@@ -93,19 +94,16 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 			b.refuse(s, "Remove that one, or leave this one out: -exclude="+s.Part()+".", "The swarm has a %s %s, and can't have %s beside it: names must differ in more than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
 			return
 		}
-		if b.wouldStartEmpty(s, false) {
-			return
-		}
+		b.refuseEmptyStart(s)
 		made := objectMade{Spec: s, as: as, by: by}
 		if s.Kind == "network" && !b.networkFits(&made) {
 			return
 		}
 		b.made = append(b.made, made)
-		b.untied(s)
 		b.bringAlong(s)
 		return
 	}
-	changes := differences(*there, s)
+	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.isAdaptation(f.Path, *there, s) })
 	subnets := otherSubnets(*there, s)
 	switch {
 	case s.Kind == "network" && len(changes)+len(subnets) > 0 && (by != "" || len(changes) == 0 || !b.named(s)): // it got others where its own were taken
@@ -118,10 +116,11 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 	case s.Kind == "service" && there.Fields["mode"] != s.Fields["mode"]:
 		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: -exclude="+s.Part()+".",
 			"Service %s is %s now and was %s in the backup, and the mode of a service can't be changed", name, there.Fields["mode"].Value, s.Fields["mode"].Value)
-	case s.Kind == "service" && (there.Fields["replicas"].Value == "0" || b.letGo(*there, s)) && b.wouldStartEmpty(s, true):
 	case s.Kind == "service":
+		if there.Fields["replicas"].Value == "0" || b.letGo(*there, s) {
+			b.refuseEmptyStart(s)
+		}
 		b.updated = append(b.updated, objectMade{Spec: s, changes: changes, now: *there})
-		b.untied(s)
 		b.bringAlong(s)
 	case by != "" && slices.Contains(b.stay, s.Part()): // which is told
 	case by != "":
@@ -215,8 +214,16 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 	}
 }
 
-// steps bring all of it back: what services refer to comes before them.
-func (b *objectsBack) steps() {
+// steps bring all of it back: data, images and what services refer to come before them.
+func (b *objectsBack) steps(r dataRestore) {
+	r.withObjects = true
+	b.restoreDataSteps(r)
+	for i, o := range b.made {
+		b.made[i].home = b.homeOf(o.Spec, r.list)
+	}
+	for _, o := range slices.Concat(b.made, b.updated) {
+		b.untied(o)
+	}
 	for _, kind := range ObjectKinds {
 		if kind == "service" { // one that is made may need a port which an update frees
 			b.update()
@@ -231,6 +238,8 @@ func (b *objectsBack) steps() {
 			b.create(kind, list)
 		}
 	}
+	b.adaptServices(r)
+	b.awaitCreated()
 	b.drivers()
 	b.images()
 	b.logins()
@@ -265,10 +274,13 @@ func (b *objectsBack) create(kind string, list []objectMade) {
 	var objects []ObjectBack
 	var named, along []string
 	for _, o := range list {
-		object := ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets}
+		object := ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
 		text := o.Name
 		if o.as != "" {
 			text += " as " + o.as
+		}
+		if n := b.cluster.DeclaredAs(o.home); o.home != "" && n != nil {
+			text += " (on " + n.Declared.Name + ", which has its data)"
 		}
 		named = append(named, text)
 		if o.by != "" {
@@ -296,7 +308,9 @@ func (b *objectsBack) step(kind Kind, risk Risk, of string, objects []ObjectBack
 func (b *objectsBack) images() {
 	var tagged []string
 	for _, o := range slices.Concat(b.made, b.updated) {
-		if image := o.Fields["image"].Value; image != "" && !strings.Contains(image, "@") {
+		image := o.Fields["image"].Value
+		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.Reference == image })
+		if image != "" && !strings.Contains(image, "@") && !isHeld {
 			tagged = append(tagged, o.Name)
 		}
 	}

@@ -60,7 +60,7 @@ func (p *planner) unreadable(c *cluster.Candidate) string {
 
 // isOnNewHost reports whether a source belongs on a host that has nothing of a swarm.
 func (p *planner) isOnNewHost(b *state.Backup, held state.BackupData) bool {
-	d, placed := p.placeOf(b, held)
+	d, placed := p.cluster.PlaceOf(b, held)
 	return placed && p.cluster.Node(d.Node) != nil && p.cluster.Node(d.Node).Fresh()
 }
 
@@ -181,7 +181,7 @@ func (p *planner) lackingFound(r dataRestore) (texts []string) {
 // workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
 func (p *planner) workingVolumes(b *state.Backup, to *destination) (list []VolumeAt) {
 	for _, held := range b.Data {
-		d, placed := p.placeOf(b, held)
+		d, placed := p.cluster.PlaceOf(b, held)
 		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
 			continue
 		}

@@ -9,12 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // live is what stands for the swarm as it is now, in place of a backup's ID.
@@ -26,7 +29,7 @@ func newBackupDiffCommand(a *app) *cobra.Command {
 		Use:   "diff ID|latest|live ID|latest|live",
 		Short: "Compare two backups, or a backup with the running swarm",
 		Long: `Shows what differs in the second backup: services, secrets, configs, networks and nodes.
-For volumes and directories it only says which backup has them. requeen decrypts both
+For volumes, directories and images it only says which side has them. requeen decrypts both
 backups in memory.
 
 Use live for the running swarm. requeen backup diff ID live shows what has changed since
@@ -63,22 +66,27 @@ func (a *app) backupDiff(cmd *cobra.Command, f repositoryFlags, args []string) e
 	if err != nil {
 		return err
 	}
-	ids, specs, err := compared(args, func(id string) (state.Backup, []state.Spec, error) {
-		return open.specs(ctx, id, slices.Contains(args, live))
+	var backup state.Backup
+	var unchecked []string
+	ids, specs, err := compared(args, func(id string) (_ state.Backup, list []state.Spec, err error) {
+		backup, list, err = open.specs(ctx, id)
+		return backup, list, err
 	},
-		func(swarmID string) ([]state.Spec, error) {
-			return a.liveSpecs(ctx, &f.configFlags, cmp.Or(open.cfg.Cluster.ID, swarmID))
+		func(swarmID string) (list []state.Spec, err error) {
+			list, unchecked, err = a.liveSpecs(ctx, &f.configFlags, cmp.Or(open.cfg.Cluster.ID, swarmID), &backup)
+			return list, err
 		})
 	if err != nil {
 		return err
 	}
 	list := specdiff.Compare(specs[0], specs[1])
 	if f.json {
-		return writeLines(a.out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list})
+		return writeLines(a.out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
 	}
 	screenOf(a.out).SpecDiff(ids[0], ids[1], list)
+	screenOf(a.out).DiffNotChecked(unchecked)
 	if ids[1] == live && slices.ContainsFunc(list, func(o specdiff.Object) bool {
-		return o.Change == specdiff.Removed && slices.Contains(plan.ObjectKinds, o.Kind)
+		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(dataKinds, o.Kind))
 	}) {
 		fmt.Fprintf(a.out, "To restore what is missing: requeen plan -restore=%s -only=missing\n", ids[0])
 	}
@@ -106,8 +114,8 @@ func compared(args []string, open func(id string) (state.Backup, []state.Spec, e
 	return ids, specs, err
 }
 
-// specs opens a backup and tells what it holds, with its data where another backup is compared.
-func (o opened) specs(ctx context.Context, id string, withLive bool) (state.Backup, []state.Spec, error) {
+// specs opens a backup and tells what it holds, with its data.
+func (o opened) specs(ctx context.Context, id string) (state.Backup, []state.Spec, error) {
 	var key []byte
 	if o.cfg.Cluster.UnlockKey.Known() {
 		key = []byte(o.cfg.Cluster.UnlockKey.Reveal())
@@ -121,13 +129,13 @@ func (o opened) specs(ctx context.Context, id string, withLive bool) (state.Back
 			Detail: "The swarm was auto-locked at that time. The unlock key has the fingerprint " + b.KeySHA256 + ".", Remedy: "set cluster.unlock_key to the unlock key of that time"}
 	}
 	list, _, err := effects.Contents(ctx, repo, b, key, nil)
-	if err == nil && !withLive {
+	if err == nil {
 		list = append(list, dataSpecs(b)...)
 	}
 	return b, list, err
 }
 
-// dataSpecs are the volumes and directories that a backup holds, which are compared by
+// dataSpecs are the volumes, directories and images that a backup holds, which are compared by
 // that alone.
 func dataSpecs(b state.Backup) []state.Spec {
 	var list []state.Spec
@@ -139,15 +147,51 @@ func dataSpecs(b state.Backup) []state.Spec {
 	return list
 }
 
-// liveSpecs asks a manager what a swarm holds now.
-func (a *app) liveSpecs(ctx context.Context, f *configFlags, swarmID string) ([]state.Spec, error) {
+// liveSpecs asks a manager what a swarm holds now, and the hosts for their data. unchecked are the backup's
+// sources of which that is not known.
+func (a *app) liveSpecs(ctx context.Context, f *configFlags, swarmID string, b *state.Backup) (list []state.Spec, unchecked []string, err error) {
 	s, err := a.open(f)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer s.close()
-	list, _, err := effects.New(s.effects()).LiveSpecs(ctx, swarmID)
-	return list, err
+	if list, _, err = effects.New(s.effects()).LiveSpecs(ctx, swarmID); err != nil {
+		return nil, nil, err
+	}
+	st, err := s.look(ctx, observe.Options{Storage: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	data, unchecked := liveData(cluster.Join(s.cfg, st), b)
+	return append(list, data...), unchecked, nil
+}
+
+// liveData returns the sources of a backup that are not known to be gone, and those in use that it lacks.
+// An image that a registry serves is not among those.
+func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked []string) {
+	var held schema.Backup
+	for _, d := range b.Data {
+		if d.Missing {
+			continue
+		}
+		if place, ok := c.PlaceOf(b, d); ok && d.Image == nil {
+			held.Data = append(held.Data, schema.Data{Kind: place.Kind, Node: place.Node, Volume: place.Volume, Path: place.Path})
+		}
+		presence := c.Presence(b, d)
+		if presence != state.Absent {
+			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
+		}
+		if presence == state.Unknown {
+			unchecked = append(unchecked, d.ID())
+		}
+	}
+	for _, s := range c.Inventory().Sources {
+		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
+		if !isHeld && !s.Served && s.Unreadable == "" {
+			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
+		}
+	}
+	return list, unchecked
 }
 
 // restoreDiffTime bounds how long a plan waits for what its restore changes.

@@ -32,6 +32,7 @@ type Wanted struct {
 	// OtherSubnet lets the swarm choose the subnet of a network, and Subnets are others than its own.
 	OtherSubnet bool
 	Subnets     []string
+	Home        state.Home // the node on which a new service starts, "" for any
 }
 
 // atOnce is how many objects are made side by side.
@@ -202,6 +203,10 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 	case at < 0 && w.Version != 0:
 		return &Error{Call: "update service " + spec.Name, Kind: ErrTaken, Cause: errors.New("it was removed meanwhile")}
 	case at < 0:
+		if w.Home != "" {
+			spec.TaskTemplate.Placement = cmp.Or(spec.TaskTemplate.Placement, &swarm.Placement{})
+			stayOn(spec, w.Home)
+		}
 		return c.createService(ctx, spec, held.Swap[was.ID], held.RegistryAuth[was.ID])
 	case sameService(held, was, now, &now.Services[at]):
 		return nil

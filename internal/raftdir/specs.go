@@ -29,7 +29,12 @@ func Objects(ctx context.Context, dir string, unlockKey []byte) (*swarmobjects.O
 	if err != nil {
 		return nil, err
 	}
-	return objects(all), nil
+	o := objects(all)
+	o.Tasks = map[string][]state.PlannedTask{}
+	for _, a := range applications(all) {
+		o.Tasks[a.Name] = a.Tasks
+	}
+	return o, nil
 }
 
 // swapOf reads what Docker's converter leaves out.

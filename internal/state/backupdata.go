@@ -119,6 +119,16 @@ func (b *Backup) HoldsAsWell(id string, as *Backup) bool {
 // HoldsWhole tells whether a backup holds something of a data source that is not doubtful.
 func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && !b.Source(id).IsDoubtful() }
 
+// HoldsPerNode reports whether a backup has copies of a found source from several nodes.
+func (b *Backup) HoldsPerNode(d BackupData) bool {
+	for _, o := range b.Data {
+		if o.Found && o.Kind == d.Kind && o.Name != d.Name && SourceSubject(o.Name) == SourceSubject(d.Name) {
+			return d.Found
+		}
+	}
+	return false
+}
+
 // SamePlace tells whether two copies were read on the same machine. A node that was renamed has its ID still, and one
 // that has joined anew its machine. Where that is not known, the name tells.
 func (d *BackupData) SamePlace(o *BackupData) bool {

@@ -37,6 +37,10 @@ type Spec struct {
 	Networks []string
 	// Volumes are those that a service mounts by their names. Shared are the ones that lie on no node's own disk, such as on an NFS server.
 	Volumes, Shared []string
+	// Binds are the paths of the host that a service mounts.
+	Binds []DataMount
+	// Tasks are those of a service of a backup that were to run.
+	Tasks []PlannedTask
 	// Login tells that a backup has the registry login with which a service's image is pulled. No engine tells it.
 	Login bool
 	// Lost names what a service of a backup has and the living swarm can't hold, such as "swap limit".

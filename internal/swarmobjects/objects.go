@@ -33,6 +33,8 @@ type Objects struct {
 	NoSwap bool
 	// Unreadable says of services, by ID, why nothing but their names and labels is known.
 	Unreadable map[string]string
+	// Tasks are those of a backup that were to run, by the name of their service.
+	Tasks map[string][]state.PlannedTask
 }
 
 // String keeps the values out of whatever is printed.

@@ -27,6 +27,8 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 	rest.Annotations = swarm.Annotations{}
 	out.mode(&rest.Mode)
 	out.task(&rest.TaskTemplate)
+	out.mounts(application(s).Mounts)
+	out.Tasks = o.Tasks[s.Spec.Name]
 	out.networks(o, rest)
 	if e := rest.EndpointSpec; e != nil {
 		out.set("endpoint-mode", string(e.Mode))
@@ -152,6 +154,21 @@ func number(n *int64) string {
 	return text
 }
 
+// mounts notes the volumes and paths of a service, under the names that its tasks use.
+func (s *spec) mounts(list []state.DataMount) {
+	for _, m := range list {
+		if m.Directory() != "" {
+			s.Binds = append(s.Binds, state.DataMount{Type: state.MountBind, Source: m.Directory(), ReadOnly: m.ReadOnly})
+		}
+		if m.Type == state.MountVolume {
+			s.Volumes = append(s.Volumes, m.Source)
+		}
+		if m.Shared {
+			s.Shared = append(s.Shared, m.Source)
+		}
+	}
+}
+
 func (s *spec) container(c *swarm.ContainerSpec) {
 	if c == nil {
 		return
@@ -187,12 +204,6 @@ func (s *spec) container(c *swarm.ContainerSpec) {
 			text += " read-only"
 		}
 		mounts = append(mounts, text)
-		if m.Type == mount.TypeVolume && m.Source != "" {
-			s.Volumes = append(s.Volumes, m.Source)
-		}
-		if m.Type == mount.TypeVolume && OnServer(m.VolumeOptions) {
-			s.Shared = append(s.Shared, m.Source)
-		}
 		m.Type, m.Source, m.Target, m.ReadOnly = "", "", "", false
 		if m.VolumeOptions != nil && m.VolumeOptions.DriverConfig != nil {
 			s.needsDriver("volume", m.VolumeOptions.DriverConfig.Name)

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"strings"
 
 	"github.com/requeen/requeen/internal/specdiff"
 )
@@ -13,6 +14,15 @@ type BackupDiff struct {
 	First   string            `json:"first"`   // the ID of a backup, or live for the swarm as it is now
 	Second  string            `json:"second"`  // the ID of the other backup, or live
 	Objects []specdiff.Object `json:"objects"` // those that are otherwise in the second, sorted by kind and name
+	// NotChecked are the backup's volumes, directories and images of which it is not known whether the swarm has them.
+	NotChecked []string `json:"not_checked,omitempty"`
+}
+
+// DiffNotChecked writes the sources that could not be compared with the running swarm.
+func (s Screen) DiffNotChecked(sources []string) {
+	if len(sources) > 0 {
+		s.hanging("", plain("Not checked: "+strings.Join(sources, ", ")))
+	}
 }
 
 // SpecDiff writes what is otherwise in the second of two backups than in the first.

@@ -166,6 +166,8 @@ type ObjectBack struct {
 	OtherSubnet bool `json:"other_subnet,omitempty"`
 	// Subnets are those that a network gets in place of its own, some of which are taken.
 	Subnets []string `json:"subnets,omitempty"`
+	// Home is the ID of the node that has the data of a new service. It is tied to that node until it runs there.
+	Home string `json:"home,omitempty"`
 }
 
 // BackupAt is a backup in a repository.

@@ -55,7 +55,7 @@ const (
 	RestoreVolume Kind = "restore-volume"
 	LoadImage     Kind = "load-image" // an image of a backup is loaded on the step's node and those with it
 	Adapt         Kind = "adapt"      // services name the successors of lost nodes, and the images that were loaded
-	// AwaitServices ends a recovery: the services that ran before are waited for.
+	// AwaitServices ends a recovery, or the restore of single services: the services that ran before are waited for.
 	AwaitServices Kind = "await-services"
 
 	// Of single objects of a backup, which come back into a swarm that lives.
@@ -166,7 +166,7 @@ var kinds = map[Kind]kindRow{
 	RestoreVolume: {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
 	LoadImage:     {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
 	Adapt:         {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
-	AwaitServices: {word: "await services by", purposes: []Purpose{ForRecovery, ForData}, throughSwarm: true, unseen: true, judges: true},
+	AwaitServices: {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects}, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
@@ -211,6 +211,8 @@ func (s Step) Purpose() Purpose {
 		return ForData
 	case s.OfRecovery():
 		return ForRecovery
+	case s.Objects != nil && slices.Contains(possible, ForObjects):
+		return ForObjects
 	case len(possible) == 1:
 		return possible[0]
 	case s.Backup == "" && s.Run == "" && slices.Contains(possible, ForShape):

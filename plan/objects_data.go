@@ -1,0 +1,218 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// applicationOf returns a service of a backup with what it needs to run.
+func applicationOf(s state.Spec) *state.Application {
+	a := &state.Application{Name: s.Name, Mode: s.Fields["mode"].Value, Image: s.Fields["image"].Value, Constraints: s.Constraints,
+		Mounts: slices.Clone(s.Binds), Tasks: s.Tasks}
+	for _, name := range s.Volumes {
+		a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountVolume, Source: name, Shared: slices.Contains(s.Shared, name)})
+	}
+	return a
+}
+
+// services returns those that the plan creates or updates.
+func (b *objectsBack) services() (list []*state.Application) {
+	for _, o := range slices.Concat(b.made, b.updated) {
+		if o.Kind == "service" {
+			list = append(list, applicationOf(o.Spec))
+		}
+	}
+	return list
+}
+
+// needs reports whether a service mounts a source. Of copies from several nodes it needs those that it worked with.
+func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
+	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
+	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {
+		return workedWith(a, d, held)
+	}
+	return uses(a, d)
+}
+
+// holdersFor returns the nodes that have a source. Another node than its own counts only if the service may
+// start there.
+func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []*cluster.Node {
+	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
+	return slices.DeleteFunc(b.cluster.HoldersOf(b.from.Backup, held), func(n *cluster.Node) bool {
+		return n.Declared.Name != d.Node && !held.Shared && !b.mayStartOn(a, n)
+	})
+}
+
+func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
+	return slices.ContainsFunc(b.to.takers(a), func(o destinationNode) bool { return o.declared == n })
+}
+
+// fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
+// asked for is, since nothing that is there is replaced.
+func (b *objectsBack) fillsFor(a *state.Application, held state.BackupData) bool {
+	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
+		return false
+	}
+	d, _ := b.cluster.PlaceOf(b.from.Backup, held)
+	n := b.cluster.Node(d.Node)
+	return n == nil || n.Has(d, held) == state.Absent || n.Host.Storage != nil
+}
+
+func (b *objectsBack) mayFill(held state.BackupData) bool {
+	return held.Kind != state.DataImage && !held.Missing && !NamedBy(b.in.Exclude, held.ID())
+}
+
+// gone returns the IDs of the volumes and directories that come back because they are missing.
+func (b *objectsBack) gone() (ids []string) {
+	var unchecked []string
+	services := b.services()
+	for _, held := range b.from.Backup.Data {
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.fillsFor(a, held) })
+		switch {
+		case b.wantsPart(held.ID()) || !b.mayFill(held):
+		case isNeeded:
+			ids = append(ids, held.ID())
+		case !slices.Contains(b.in.Only, PartMissing):
+		case b.cluster.Presence(b.from.Backup, held) == state.Absent:
+			ids = append(ids, held.ID())
+		case b.cluster.Presence(b.from.Backup, held) == state.Unknown:
+			unchecked = append(unchecked, held.ID())
+		}
+	}
+	if len(unchecked) > 0 {
+		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NodeNotChecked,
+			Text:   fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8), words.Plural(len(unchecked), "is", "are")),
+			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0]})
+	}
+	return ids
+}
+
+// chooseData returns the restore of the data that are named or missing, and of the images that nodes lack.
+func (b *objectsBack) chooseData() (r dataRestore, u *Unmet) {
+	r = dataRestore{id: b.newRestoreID(b.from), from: b.from, to: b.to, replace: true, through: b.through, why: "You asked for a data restore"}
+	if !b.withData {
+		r.why = "Data that services use are missing"
+	}
+	gone := b.gone()
+	if r.list, u = b.dataOf(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {
+		return r, u
+	}
+	for i := range r.list {
+		r.list[i].fills = slices.Contains(gone, r.list[i].held.ID())
+	}
+	// The swarm records of the last source whether the restore replaces what is there.
+	slices.SortStableFunc(r.list, func(x, y restoredData) int { return y.fillRank() - x.fillRank() })
+	if r.inPlaceOf, r.withheld, u = b.former(b.goal, r.list); u != nil {
+		return r, u
+	}
+	for _, a := range b.services() {
+		a.Tasks = nil
+		b.to.services = append(slices.DeleteFunc(slices.Clone(b.to.services), func(o state.Application) bool { return o.Name == a.Name }), *a)
+	}
+	r.images = append(b.imageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
+	return r, nil
+}
+
+func (d restoredData) fillRank() int {
+	if d.fills {
+		return 1
+	}
+	return 0
+}
+
+// missingImages returns the images without which a service that is asked for can't start.
+func (b *objectsBack) missingImages() (list []imageLoad) {
+	unnamed := func(id string) bool { return !b.wantsPart(id) && !NamedBy(b.in.Exclude, id) }
+	services := b.services()
+	for _, load := range b.imageLoads(b.from.Backup, b.to, unnamed, false) {
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.held.Image.Reference })
+		isGone := len(load.waiting) > 0 || b.cluster.Presence(b.from.Backup, load.held) == state.Absent && !b.isOfExcluded(load.held.Image)
+		if load.fills = true; isNeeded || isGone && slices.Contains(b.in.Only, PartMissing) {
+			list = append(list, load)
+		}
+	}
+	return list
+}
+
+// isOfExcluded reports whether all services of the backup that have an image are left out.
+func (b *objectsBack) isOfExcluded(image *state.BackupImage) bool {
+	return !slices.ContainsFunc(b.parts.Held, func(s state.Spec) bool {
+		return s.Fields["image"].Value == image.Reference && !excluded(b.in.Exclude, s)
+	})
+}
+
+// homeOf returns the ID of the node on which a new service starts: the only one that has its data, or gets them.
+// It is "" where the swarm may choose.
+func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
+	a := applicationOf(s)
+	isSpread := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != a.Tasks[0].NodeID })
+	if a.Mode != state.ModeReplicated || isSpread || s.Fields["replicas"].Value == "0" {
+		return ""
+	}
+	var homes []*cluster.Node
+	for _, held := range b.from.Backup.Data {
+		if d, _ := b.cluster.PlaceOf(b.from.Backup, held); held.Shared || slices.Contains(s.Shared, d.Volume) || !b.needs(a, held) {
+			continue
+		}
+		if at := slices.IndexFunc(restored, func(d restoredData) bool { return d.held.ID() == held.ID() }); at >= 0 {
+			homes = append(homes, restored[at].node)
+		} else {
+			homes = append(homes, b.holdersFor(a, held)...)
+		}
+	}
+	if homes = slices.Compact(homes); len(homes) != 1 || !b.mayStartOn(a, homes[0]) || len(b.to.takers(a)) == 1 {
+		return ""
+	}
+	return homes[0].Entry.ID
+}
+
+// adaptServices plans the changes without which the services that come back, or wait for an image, can't run.
+func (b *objectsBack) adaptServices(r dataRestore) {
+	var names []string
+	for _, a := range b.services() {
+		names = append(names, a.Name)
+	}
+	for _, load := range r.images {
+		names = append(names, load.waiting...)
+	}
+	to := *r.to
+	to.services = slices.DeleteFunc(slices.Clone(to.services), func(a state.Application) bool { return !slices.Contains(names, a.Name) })
+	slices.Sort(names)
+	r.to = &to
+	b.adaptStep(r, slices.Compact(names))
+}
+
+// awaitCreated plans the wait for the new services that ran when the backup was made.
+func (b *objectsBack) awaitCreated() {
+	var wait ServiceWait
+	var objects []ObjectBack
+	for _, o := range b.made {
+		if applicationOf(o.Spec).Ran() {
+			wait.Services, objects = append(wait.Services, o.Name), append(objects, ObjectBack{Name: o.Name, ID: o.ID})
+		}
+	}
+	if len(objects) == 0 {
+		return
+	}
+	limit := cmp.Or(b.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	id := b.step(AwaitServices, Safe, "service", objects, "Waits up to %s for the %s that ran before. The run fails if one does not run again, and says why",
+		words.Span(limit), words.Count(len(objects), "service", "services"))
+	b.plan.Steps[id-1].Await, b.plan.Steps[id-1].TimeoutSeconds = &wait, seconds(limit)
+}
+
+// isAdaptation reports whether a field of a living service differs from the backup only as a restore has changed it.
+func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
+	if image := held.Fields["image"].Value; path == "image" {
+		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
+	}
+	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
+	return path == "constraints" && len(b.to.successions) > 0 && sorted(now.Constraints) == sorted(state.WithSuccessors(held.Constraints, b.to.successions))
+}
