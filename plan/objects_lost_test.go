@@ -90,8 +90,8 @@ func postgres() state.Spec {
 	return db
 }
 
-// TestServiceWithoutItsVolume: a colleague has removed the stack and its volume. The service comes back alone, makes an
-// empty volume, and from then on there is data: no later plan restores any.
+// TestServiceWithoutItsVolume: a colleague has removed the stack and its volume. Alone, the service would make
+// an empty volume, and no later plan would restore any data.
 func TestServiceWithoutItsVolume(t *testing.T) {
 	in := given(t, heldCase("objects", "", []string{"stack.db"}, func(st *state.State, _ *state.Backup) {
 		st.Host("w1").Volumes = []state.Volume{{Name: "db_pgdata", Looked: state.Absent}}
@@ -103,12 +103,8 @@ func TestServiceWithoutItsVolume(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := inLines(p)
-	for _, h := range p.Hazards {
-		text += "\n" + h.Code + " " + h.Text
-	}
-	if strings.Contains(text, "create service db_postgres") && !strings.Contains(text, "pgdata") {
-		t.Errorf("db_postgres begins on an empty volume, the backup has its data, and nothing says so:\n%s", text)
+	if have := brought(p); !strings.Contains(have, "volume.pgdata on w1, resume, "+string(plan.CreateObjects)) {
+		t.Errorf("the volume does not come back before its service: %s", have)
 	}
 }
 
