@@ -150,11 +150,11 @@ func (b *objectsBack) isOfExcluded(image *state.BackupImage) bool {
 }
 
 // homeOf returns the ID of the node on which a new service starts: the only one that has its data, or gets them.
-// It is "" where the swarm may choose.
+// It is "" where the swarm may choose. A service that did not run is not tied, since only a running one is freed.
 func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
 	a := applicationOf(s)
 	isSpread := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != a.Tasks[0].NodeID })
-	if a.Mode != state.ModeReplicated || isSpread || s.Fields["replicas"].Value == "0" {
+	if a.Mode != state.ModeReplicated || isSpread || !a.Ran() {
 		return ""
 	}
 	var homes []*cluster.Node
@@ -203,8 +203,8 @@ func (b *objectsBack) awaitCreated() {
 		return
 	}
 	limit := cmp.Or(b.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	id := b.step(AwaitServices, Safe, "service", objects, "Waits up to %s for the %s that ran before. The run fails if one does not run again, and says why",
-		words.Span(limit), words.Count(len(objects), "service", "services"))
+	id := b.step(AwaitServices, Safe, "service", objects, "Waits up to %s for %s. The run fails if a service does not run again, and says why",
+		words.Span(limit), words.Few(wait.Services, 8))
 	b.plan.Steps[id-1].Await, b.plan.Steps[id-1].TimeoutSeconds = &wait, seconds(limit)
 }
 

@@ -75,7 +75,7 @@ func TestAStackComesBackWithItsVolumes(t *testing.T) {
 		}, says: away, not: created},
 		"the data are asked for, and w1 is drained": {service: postgres(), edit: drained, also: "volume.pgdata", says: away, not: created},
 		"scaled to 0, and w1 is drained":            {service: postgres(), edit: drained, scaled: true, says: away, not: "update-service"},
-		"nothing ties it to w1":                     {service: postgres(), says: created, not: "may start on another node"},
+		"nothing ties it to w1":                     {service: postgres(), says: "--constraint-add node.hostname==w1 db_postgres"},
 		"it is tied to w1":                          {service: with(tied("w1")), says: created, not: "--constraint-add"},
 		"it is tied to the dead w1, and its data come to m3": {service: with(tied("w1")), edit: dies, on: "m3", also: "volume.pgdata",
 			says: "--constraint-rm node.hostname==w1 --constraint-add node.hostname==m3", not: "nothing ties the service"},

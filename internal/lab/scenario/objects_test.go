@@ -48,12 +48,17 @@ services:
     image: requeen-lab/web:1
     networks: [back]
     deploy: {mode: global, endpoint_mode: dnsrr}
+  stock:
+    image: requeen-lab/web:1
+    networks: [back]
+    volumes: ["stock:/stock"]
+    deploy: {placement: {constraints: ["node.role==worker"]}}
 %snetworks:
   front: {driver: overlay, attachable: true, ipam: {config: [{subnet: 10.77.0.0/24}]}}
   back: {driver: overlay, driver_opts: {encrypted: ""}, internal: true}
 secrets: {key: {file: ./key}}
 configs: {conf: {file: ./conf, template_driver: golang}}
-volumes: {data: {}}
+volumes: {data: {}, stock: {}}
 `
 
 // deletedStack is docker stack rm, and what brings the stack back.
@@ -69,11 +74,16 @@ func (s *swarm) deletedStack() {
 		"docker stack deploy --resolve-image=never -c shop.yml shop >/dev/null\n"+
 		"docker service create -q --detach --no-resolve-image --mode replicated-job --replicas 2 --max-concurrent 1 --name shop_import --label com.docker.stack.namespace=shop requeen-lab/web:1 >/dev/null", fmt.Sprintf(stack, more)))
 	s.edit(`from = "follower"`, "from = \"follower\"\n    consistency = \"live\"")
+	s.edit("  swarm {", "  applications {}\n  swarm {")
+	const stock = "/var/lib/docker/volumes/shop_stock/_data/stock"
+	s.succeedsOn("m1", "docker service ps shop_stock --format '{{.CurrentState}}' | grep -q ^Running")
+	s.on("w1", "printf 42 > "+stock)
 	before := s.inspected()
 	s.does("apply", "-backup", "-auto-approve")
 	s.removesStack()
+	s.succeedsOn("w1", "docker volume rm shop_stock")
 	id := s.backups()[0].ID
-	if r := s.does("backup", "diff", "latest", "live"); !strings.Contains(r.stdout, "requeen plan -restore="+id+" -only=missing") {
+	if r := s.does("backup", "diff", "latest", "live"); !strings.Contains(r.stdout, "requeen plan -restore="+id+" -only=missing") || !strings.Contains(r.stdout, "volume   shop_stock removed") {
 		s.t.Errorf("the difference does not say what brings the stack back:\n%s", r.stdout)
 	}
 	began := time.Now()
@@ -81,6 +91,9 @@ func (s *swarm) deletedStack() {
 	s.t.Logf("the stack was back after %.1f s", time.Since(began).Seconds())
 	if strings.Contains(r.both(), value) {
 		s.t.Error("apply shows the value of a secret")
+	}
+	if have := s.on("w1", "cat "+stock); have != "42" {
+		s.t.Errorf("the volume that was removed with the stack holds %q", have)
 	}
 	s.standsNowhere(value)
 	if diff := cmp.Diff(before, s.inspected()); diff != "" {
@@ -95,6 +108,14 @@ func (s *swarm) deletedStack() {
 		s.secretsRemoved()
 	}
 	s.removesStack()
+}
+
+// succeedsOn repeats a command on a node until it succeeds.
+func (s *swarm) succeedsOn(node, command string) {
+	s.t.Helper()
+	must(s.t, lab.WaitFor(s.ctx, time.Minute, command, func() (bool, error) {
+		return strings.Contains(s.on(node, "if "+command+" >/dev/null 2>&1; then echo yes; fi"), "yes"), nil
+	}))
 }
 
 // removesStack returns once nothing of the stack is left: a plan that is made before is stale as soon as
