@@ -181,7 +181,7 @@ func (p *planner) startSteps() {
 	for _, r := range f.restores[1:] {
 		all.list, all.images = slices.Concat(all.list, r.list), slices.Concat(all.images, r.images)
 	}
-	p.adaptStep(all)
+	p.adaptStep(all, nil)
 	var wait ServiceWait
 	for i := range f.to.services {
 		a := &f.to.services[i]
