@@ -83,7 +83,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 		if err := c.api.ContainerStart(ctx, made.ID, container.StartOptions{}); err != nil {
 			return HeldVolume{}, withoutOptions(err, v.Options)
 		}
-		return c.heldBy(ctx, made.ID)
+		return c.heldBy(ctx, made.ID, v.Name)
 	})
 	keepConnection()
 	if err != nil {
@@ -93,7 +93,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 }
 
 // heldBy returns where the volume of a holder is mounted.
-func (c *Client) heldBy(ctx context.Context, id string) (HeldVolume, error) {
+func (c *Client) heldBy(ctx context.Context, id, volume string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || err == nil && !found.State.Running {
 		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
@@ -101,12 +101,15 @@ func (c *Client) heldBy(ctx context.Context, id string) (HeldVolume, error) {
 	if err != nil {
 		return HeldVolume{}, err
 	}
-	for _, m := range found.Mounts {
-		if m.Destination == holderVolume && path.IsAbs(m.Source) {
-			return HeldVolume{Directory: path.Clean(m.Source), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
-		}
+	// The container's own list has no source for the volume of a plugin.
+	v, err := c.api.VolumeInspect(ctx, volume)
+	if err != nil {
+		return HeldVolume{}, err
 	}
-	return HeldVolume{}, errors.New("the engine does not say where it is mounted")
+	if !path.IsAbs(v.Mountpoint) {
+		return HeldVolume{}, errors.New("its driver does not say where it is mounted")
+	}
+	return HeldVolume{Directory: path.Clean(v.Mountpoint), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
 }
 
 func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
