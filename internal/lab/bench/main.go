@@ -19,6 +19,8 @@ const (
 	labThree = "bn3"
 	labFifty = "bn50"
 	labLost  = "bnlost"
+	labShop  = "bnshop"
+	labFound = "bnfound"
 
 	smallSize = "128 MB of preallocated log"
 )
@@ -27,16 +29,17 @@ var largeSize = fmt.Sprintf("%d services and %d secrets", manyServices, manySecr
 
 // bench is one run of this program.
 type bench struct {
-	program string // requeen
-	out     string // directory of the results
-	page    string // file that tells them
-	only    string // section, or empty for all
-	quick   bool
-	number  int   // of rounds, 0 for each section's own
-	bytes   int64 // that are archived, 0 for the section's own
-	keep    bool
-	began   time.Time
-	machine Machine // as the section found it
+	program  string // requeen
+	out      string // directory of the results
+	page     string // file that tells them
+	only     string // section, or empty for all
+	quick    bool
+	number   int   // of rounds, 0 for each section's own
+	bytes    int64 // that are archived or recovered, 0 for the section's own
+	services int   // whose sources are found
+	keep     bool
+	began    time.Time
+	machine  Machine // as the section found it
 }
 
 func main() {
@@ -47,7 +50,8 @@ func main() {
 	flag.StringVar(&b.only, "only", "", "measure one `SECTION` and keep the others: "+strings.Join(sections, ", "))
 	flag.BoolVar(&b.quick, "quick", false, "one round of everything, to try it; writes no results")
 	flag.IntVar(&b.number, "rounds", 0, "measure `N` rounds of everything, not as many as each section has")
-	flag.Int64Var(&b.bytes, "archive-bytes", 0, "archive a directory of `N` bytes, not of 2 GB")
+	flag.Int64Var(&b.bytes, "archive-bytes", 0, "archive a directory, or recover an application, of `N` bytes, not of 2 GB")
+	flag.IntVar(&b.services, "services", foundServices, "find the volumes of `N` services")
 	flag.BoolVar(&b.keep, "keep", false, "leave the labs, for another run with -keep")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -98,6 +102,12 @@ func (b *bench) run(ctx context.Context) error {
 		return err
 	}
 	if err := b.fifty(ctx, keep); err != nil {
+		return err
+	}
+	if err := b.finding(ctx, keep); err != nil {
+		return err
+	}
+	if err := b.applications(ctx, keep); err != nil {
 		return err
 	}
 	if err := b.archives(ctx, keep); err != nil {

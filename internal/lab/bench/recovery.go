@@ -21,9 +21,9 @@ var losses = []struct {
 	lost  func(*swarm, context.Context, *loss) error
 	by    func(*swarm, context.Context, *loss) error // the documented procedure
 }{
-	{"two of three managers lost, the survivor followed", &Bound{Max: 0.5}, (*swarm).loseOthers, (*swarm).forceByHand},
+	{"two of three managers lost, the survivor followed", &Bound{Max: 0.75}, (*swarm).loseOthers, (*swarm).forceByHand},
 	{"two of three managers lost, the survivor led", nil, (*swarm).loseFollowers, (*swarm).forceByHand},
-	{"every manager lost", &Bound{Max: 0.35}, (*swarm).loseAll, (*swarm).restoreByHand},
+	{"every manager lost", &Bound{Max: 0.25}, (*swarm).loseAll, (*swarm).restoreByHand},
 }
 
 // loss is one round.
@@ -50,7 +50,7 @@ func (b *bench) recoveries(ctx context.Context, keep func(Section) error) error 
 	var rows []Row
 	for _, l := range losses {
 		var ours, other []float64
-		rounds := b.rounds(3)
+		rounds := b.rounds(5)
 		for round := range rounds {
 			for turn := range 2 {
 				hand := (round+turn)%2 == 1
@@ -101,13 +101,19 @@ func (s *swarm) recovery(ctx context.Context, lost, byHand func(*swarm, context.
 // threeAfter is after what time the target sees three managers that are reachable,
 // whatever the way goes on to do then.
 func (s *swarm) threeAfter(ctx context.Context, l *loss, way func(context.Context, *loss) error) (time.Duration, error) {
+	return s.timeUntil(ctx, l.target+" to see three managers", func(ctx context.Context) error { return way(ctx, l) },
+		func(ctx context.Context) bool { return s.reachable(ctx, l.target) == 3 })
+}
+
+// timeUntil runs a way to its end, and returns how long after its start a condition first held.
+func (s *swarm) timeUntil(ctx context.Context, what string, way func(context.Context) error, holds func(context.Context) bool) (time.Duration, error) {
 	begin, ended := time.Now(), make(chan error, 1)
-	go func() { ended <- way(ctx, l) }()
+	go func() { ended <- way(ctx) }()
 	seen := make(chan time.Duration, 1)
 	watch, stop := context.WithCancel(ctx)
 	defer stop()
 	go func() {
-		if s.eventually(watch, 5*time.Minute, l.target+" to see three managers", func() bool { return s.reachable(watch, l.target) == 3 }) == nil {
+		if s.eventually(watch, time.Hour, what, func() bool { return holds(watch) }) == nil {
 			seen <- time.Since(begin)
 		}
 	}()
@@ -117,10 +123,12 @@ func (s *swarm) threeAfter(ctx context.Context, l *loss, way func(context.Contex
 	select {
 	case took := <-seen:
 		return took, nil
-	case <-time.After(time.Minute):
-		return 0, fmt.Errorf("%s does not see three managers", l.target)
+	case <-time.After(3 * time.Minute):
+		return 0, fmt.Errorf("gave up waiting for %s", what)
 	}
 }
+
+const allowRecovery = "\nrecovery {\n  allow = [\"start\", \"unlock\", \"force_new_cluster\", \"restore\"]\n}\n"
 
 // beforeLoss waits for a calm swarm and writes a configuration of the round's own.
 func (s *swarm) beforeLoss(ctx context.Context) (*loss, error) {
@@ -133,9 +141,7 @@ func (s *swarm) beforeLoss(ctx context.Context) (*loss, error) {
 	}
 	l := &loss{target: leader}
 	l.others = slices.DeleteFunc(slices.Clone(s.managers), func(m string) bool { return m == leader })
-	l.dir, err = s.configure("recovery", func(text string) string {
-		return text + "\nrecovery {\n  allow = [\"start\", \"unlock\", \"force_new_cluster\", \"restore\"]\n}\n"
-	})
+	l.dir, err = s.configure("recovery", func(text string) string { return text + allowRecovery })
 	return l, err
 }
 

@@ -25,6 +25,28 @@ the others as they are.
 
 // about says of each section what was measured and how.
 var about = map[string]string{
+	sectionApplications: `## From empty hosts until the application answers
+
+The lab's sample application (` + "`requeen lab app`" + `) runs on three managers: uploads and the page on the
+first, PostgreSQL on the second, media files on the third. Before each round all three lose every
+disk, and boot as empty hosts with their old names and addresses. The clock runs from the first command
+until the page counts all rows and files. For that it needs all three hosts, their images and the secret.
+
+- requeen: ` + "`requeen plan -out FILE`" + ` and ` + "`requeen apply -digest … FILE`" + `. That decrypts and checks
+  what it restores. The new cluster's first backup follows in the same run, and is not waited for
+- a script without a pause: on one host after another ` + "`docker load`" + ` and ` + "`tar xz`" + ` through ssh, from
+  archives that are not encrypted. Then the documented restore of the swarm, as in "From a loss to three managers"
+
+Both read their backups from this machine's disk. All hosts share its processors and that disk, so
+working on three hosts at once gains less here than on three machines.
+`,
+	sectionFinding: `## What finding the applications' data adds to a plan
+
+From the start of ` + "`requeen plan`" + ` to its end, on one manager and three workers. Every service has one
+running task and two volumes. With ` + "`applications {}`" + ` requeen asks every node for its volumes, containers
+and images, and measures the sources that no backup lists. Without a backup block it does none of that,
+and plans no backup.
+`,
 	sectionDowntime: `## Engine down in a backup
 
 The time from the last answer of the engine's API before the stop to its first answer

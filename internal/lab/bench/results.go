@@ -10,18 +10,20 @@ import (
 	"slices"
 )
 
-// The sections, in the order in which they are measured and shown.
+// The sections, in the order in which they are shown.
 const (
-	sectionDowntime = "downtime"
-	sectionLive     = "live"
-	sectionMemory   = "memory"
-	sectionRecovery = "recovery"
-	sectionPlan     = "plan"
-	sectionSize     = "size"
-	sectionArchive  = "archive"
+	sectionApplications = "applications"
+	sectionDowntime     = "downtime"
+	sectionLive         = "live"
+	sectionMemory       = "memory"
+	sectionRecovery     = "recovery"
+	sectionPlan         = "plan"
+	sectionFinding      = "finding"
+	sectionSize         = "size"
+	sectionArchive      = "archive"
 )
 
-var sections = []string{sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionSize, sectionArchive}
+var sections = []string{sectionApplications, sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
 type Results struct {

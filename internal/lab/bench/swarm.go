@@ -36,9 +36,14 @@ type swarm struct {
 
 // up makes a lab, or takes the one that -keep left.
 func (b *bench) up(ctx context.Context, name string, managers, workers int) (*swarm, error) {
-	b.say("making lab %s: %d managers, %d workers", name, managers, workers)
-	l, err := lab.Up(ctx, lab.Options{Name: name, Managers: managers, Workers: workers, DrainManagers: true, Suite: suite, Install: true},
-		func(line string) { b.say("  %s", line) })
+	return b.upWith(ctx, lab.Options{Name: name, Managers: managers, Workers: workers, DrainManagers: true})
+}
+
+// upWith is up for a lab whose managers may run tasks.
+func (b *bench) upWith(ctx context.Context, o lab.Options) (*swarm, error) {
+	b.say("making lab %s: %d managers, %d workers", o.Name, o.Managers, o.Workers)
+	o.Suite, o.Install = suite, true
+	l, err := lab.Up(ctx, o, func(line string) { b.say("  %s", line) })
 	if err != nil {
 		return nil, err
 	}
@@ -47,10 +52,10 @@ func (b *bench) up(ctx context.Context, name string, managers, workers int) (*sw
 		return nil, err
 	}
 	s := &swarm{bench: b, lab: l, dir: dir}
-	for i := range managers {
+	for i := range o.Managers {
 		s.managers = append(s.managers, fmt.Sprintf("m%d", i+1))
 	}
-	s.measured = s.managers[min(1, managers-1)]
+	s.measured = s.managers[min(1, o.Managers-1)]
 	var version struct{ Version string }
 	if err := s.call(ctx, "m1", http.MethodGet, "/version", nil, &version); err != nil {
 		return s, err
