@@ -113,7 +113,7 @@ enumerations: go-version
 LAB_TESTS := lab-recoveries lab-others
 RECOVERIES := ^Test(Recovery|Data|Kept)
 # Left out by their names, so that none passes that did not run.
-TORTURE_ONLY := ^Test(RecoveryOn20|RecoveryOn29|RecoveryRefusedOn28|AutolockedOn20|ShapePorts|Package|LabLife|KilledUp|TwoLabs|BreakAndReset|Google|Azure)$$
+TORTURE_ONLY := ^Test(ApplicationsOn29|RecoveryOn20|RecoveryOn29|RecoveryRefusedOn28|AutolockedOn20|ShapePorts|Package|LabLife|KilledUp|TwoLabs|BreakAndReset|Google|Azure)$$
 SAY_WHAT_FAILED = { for log in $(LAB_TESTS:%=bin/%.log); do internal/lab/failures.sh $$log; done; exit 1; }
 
 lab-test: go-version
@@ -143,7 +143,7 @@ torture-kills:
 torture-cuts:
 	RQ_LAB_SUFFIX=c $(TORTURE) -run 'TestRecoveryOn28$$/^cut_off'
 torture-29:
-	RQ_LAB_SUFFIX=n $(TORTURE) -run 'TestRecoveryOn29$$'
+	RQ_LAB_SUFFIX=n $(TORTURE) -run 'Test(Recovery|Applications)On29$$'
 torture-20:
 	$(TORTURE) -run 'TestRecoveryOn20$$'
 torture-others:
@@ -151,7 +151,7 @@ torture-others:
 	RQ_TORTURE=1 $(GO) test -tags lab -count=1 -v ./internal/lab
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
-	$(TORTURE) -run 'TestData$$|TestKeptOn28'
+	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'

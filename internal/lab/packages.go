@@ -22,6 +22,7 @@ var needs = []need{
 	{"ssh", "openssh-client"},
 	{"ssh-keygen", "openssh-client"},
 	{"age-keygen", "age"},
+	{"curl", "curl"},
 	{"go", "golang-go"},
 }
 

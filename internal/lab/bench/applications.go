@@ -120,9 +120,6 @@ func (s *swarm) saveShop(ctx context.Context) (string, error) {
 	if out, err := exec.CommandContext(ctx, "cp", "-al", filepath.Join(dir, "repository"), filepath.Join(dir, "saved")).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("keeping the repository: %w: %s", err, out)
 	}
-	if err := s.lab.WaitServices(ctx, "m1"); err != nil {
-		return "", err
-	}
 	s.say("backing up by hand")
 	script := ""
 	for _, h := range shopHosts {
@@ -134,9 +131,9 @@ func (s *swarm) saveShop(ctx context.Context) (string, error) {
 	return dir, s.script(ctx, dir, script+"on m1 '"+resetFailed+stopEngine+archive+"cat /root/swarm.tgz' >swarm.tgz")
 }
 
-// withApplications adds the block to the lab's configuration.
+// withApplications makes the lab's backup block what init writes.
 func withApplications(config string) string {
-	return strings.Replace(config, "  swarm {", "  applications {}\n\n  swarm {", 1)
+	return strings.Replace(config, "  swarm {", "  applications {}\n\n  swarm {\n    consistency = \"live\"", 1)
 }
 
 // script runs a script on this machine, in which `on NODE COMMAND` is ssh.

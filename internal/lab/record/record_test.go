@@ -136,9 +136,9 @@ func TestDemoPictureIsFresh(t *testing.T) {
 	}
 	var want []string
 	said := regexp.MustCompile(`(?m)^(run|say) (.*?)( \|\| .*)?$`)
-	values := strings.NewReplacer(`"`, "", "$name", "demo", "$dir", "/var/lib/requeen-lab/demo")
+	variable := regexp.MustCompile(`\\\$\w+`)
 	for _, m := range said.FindAllStringSubmatch(string(script), -1) {
-		command := values.Replace(m[2])
+		command := variable.ReplaceAllString(regexp.QuoteMeta(strings.ReplaceAll(m[2], `"`, "")), `\S+`)
 		if m[1] == "run" {
 			command = "requeen " + command
 		}
@@ -147,7 +147,7 @@ func TestDemoPictureIsFresh(t *testing.T) {
 	if len(want) < 8 {
 		t.Fatalf("demo.sh was not understood: %q", want)
 	}
-	if strings.Join(shown, "\n") != strings.Join(want, "\n") {
+	if !regexp.MustCompile("^" + strings.Join(want, "\n") + "$").MatchString(strings.Join(shown, "\n")) {
 		t.Errorf("demo.svg is stale: make recording\nit shows\n  %s\ndemo.sh runs\n  %s", strings.Join(shown, "\n  "), strings.Join(want, "\n  "))
 	}
 	if last := lines[len(lines)-1]; !strings.Contains(last, "nothing of the lab is left") {

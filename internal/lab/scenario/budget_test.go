@@ -14,7 +14,8 @@ var budgets = map[string]time.Duration{
 	"TestPlainOn20":            200 * time.Second,
 	"TestPlainOn28":            400 * time.Second,
 	"TestAutolockedOn28":       210 * time.Second,
-	"TestDemo":                 200 * time.Second,
+	"TestApplications":         240 * time.Second,
+	"TestDemo":                 140 * time.Second,
 	"TestRecoveryOn28":         820 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
 	"TestRecoveryShapes":       100 * time.Second,
@@ -27,6 +28,7 @@ var budgets = map[string]time.Duration{
 
 // onlyTortured are tests that make torture alone runs: they cost make test nothing.
 var onlyTortured = map[string]time.Duration{
+	"TestApplicationsOn29":    8 * time.Minute,
 	"TestAutolockedOn20":      4 * time.Minute,
 	"TestRecoveryOn20":        10 * time.Minute,
 	"TestRecoveryOn29":        18 * time.Minute,

@@ -29,10 +29,13 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, words := range []string{"stop     m", "verified (raft)", "verified: raft", "is overdue", "No problems found", "Nothing to do", "new cluster from m1", "m1 leads at", "m1 sees m3 as a reachable manager", "nothing of the lab is left"} {
+	for _, words := range []string{"volume.shop_pgdata", "image.localhost/shop-app:1", "4 of 4 services run", "nothing of the lab is left"} {
 		if !strings.Contains(string(out), words) {
 			t.Errorf("the demo does not say %q", words)
 		}
+	}
+	if pages := strings.Count(string(out), lab.Shop{}.Page()); pages != 2 {
+		t.Errorf("the demo shows the shop's page %d times, not before and after the loss", pages)
 	}
 	if _, err := lab.Open("demo"); err == nil {
 		t.Error("the demo left its lab")

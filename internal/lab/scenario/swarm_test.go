@@ -347,6 +347,10 @@ type backup struct {
 		Name string
 		Size int64
 	}
+	Data []struct {
+		Kind, Name string
+		Missing    bool
+	}
 }
 
 // backups are the backups in the repository, newest first.

@@ -1,0 +1,135 @@
+//go:build lab
+
+package scenario
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// TestApplications protects the lab's sample with what init writes, restores parts of it into the running
+// swarm, and brings all of it back on new hosts with a newer engine.
+func TestApplications(t *testing.T) {
+	s := newShop(t, lab.Options{Name: "apps", Suite: "bookworm", Managers: 1, Workers: 1})
+	s.backsUpALaterStack()
+	s.restoresWhatIsMissing()
+	s.restoresAVolumeInUse()
+	s.movesToNewHosts("sid")
+	s.recoversEverything()
+	s.recoversWithoutAnImage()
+}
+
+// TestApplicationsOn29 moves the sample from the classic image store to containerd's, onto a worker of another name, and
+// then restores what was stored from containerd's. It is for make torture, since the engine is built from its source.
+func TestApplicationsOn29(t *testing.T) {
+	reported(t, "from 20.10 to 29, and from 29 to 29", func(t *testing.T) {
+		s := newShop(t, lab.Options{Name: "apps29", Suite: "bookworm", Managers: 1, Workers: 1})
+		s.backsUpALaterStack()
+		s.movesToNewHosts("moby")
+		s.edit(`node "w1" {`, "node \"w2\" {\n  replaces = [\"w1\"]")
+		for _, node := range []string{s.manager, s.worker} {
+			if engine := s.on(node, "docker info -f '{{.ServerVersion}} {{.DriverStatus}}'"); !strings.HasPrefix(engine, "29.") || !strings.Contains(engine, "io.containerd.snapshotter") {
+				t.Fatalf("%s has no engine 29 with the containerd image store: %s", node, engine)
+			}
+		}
+		s.recoversEverything()
+		s.restoresWhatIsMissing()
+		s.restoresAVolumeInUse()
+		s.emptiesHosts()
+		s.recoversEverything()
+		s.recoversWithoutAnImage()
+	})
+}
+
+// backsUpALaterStack deploys a stack after the first backup. The next one takes it without an edit, and stores
+// no image again.
+func (s *shop) backsUpALaterStack() {
+	s.t.Helper()
+	first := []string{"directory./etc/traefik", "image.localhost/box:1", "image.localhost/shop-app:1", "image.localhost/shop-db:15",
+		"volume.notes", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"}
+	s.does("apply", "-auto-approve")
+	s.newestHolds(first)
+	images := s.storedImages()
+	if len(images) < 3 {
+		s.t.Errorf("the repository has not the three images that are in no registry: %v", images)
+	}
+	s.nothingToDo()
+
+	must(s.t, s.lab.DeployBlog(s.ctx))
+	s.does("apply", "-auto-approve", "-backup")
+	s.newestHolds(append(first, "volume.blog_posts"))
+	if now := s.storedImages(); !slices.Equal(now, images) {
+		s.t.Errorf("no image has changed, and the stored ones were\n%v\nand are\n%v", images, now)
+	}
+}
+
+// restoresWhatIsMissing removes the stack and the database's volume, and brings both back in one run.
+func (s *shop) restoresWhatIsMissing() {
+	s.t.Helper()
+	s.on(s.manager, "docker stack rm shop")
+	s.succeeds(s.worker, "docker volume rm shop_pgdata")
+	s.succeeds(s.manager, "! docker network inspect shop_default")
+	s.prints(s.run("backup", "diff", "latest", "live"), "shop_db", "volume.shop_pgdata")
+	s.does("apply", "-auto-approve", "-restore=latest", "-only=missing")
+	s.answers()
+}
+
+// restoresAVolumeInUse deletes uploads under the running service, which the restore has to stop and start.
+func (s *shop) restoresAVolumeInUse() {
+	s.t.Helper()
+	others := func() string {
+		return s.on(s.manager, "docker service ps -q --filter desired-state=running shop_db shop_media shop_traefik blog_web | sort")
+	}
+	before := others()
+	s.on(s.manager, "rm /var/lib/docker/volumes/shop_uploads/_data/file-*0")
+	s.applies(0, "-restore=latest", "-only=volume.shop_uploads")
+	s.answers()
+	if now := others(); now != before {
+		s.t.Errorf("services that don't use the volume had the tasks\n%s\nand have\n%s", before, now)
+	}
+}
+
+// recoversEverything goes from empty hosts to running services with one plan and one apply.
+func (s *shop) recoversEverything() {
+	s.t.Helper()
+	before := s.backups()[0].ID
+	s.prints(s.applies(0), "5 of 5 services run")
+	s.answers()
+	if mode := s.on(s.manager, "stat -c %a /etc/traefik/acme.json"); mode != "600" {
+		s.t.Errorf("acme.json has the mode %s", mode)
+	}
+	if note := s.on(s.worker, "cat /var/lib/docker/volumes/notes/_data/first"); note != "a note" {
+		s.t.Errorf("the volume of the container outside the swarm has %q", note)
+	}
+	if files := s.on(s.worker, "ls /srv/media | wc -l"); files != "20" {
+		s.t.Errorf("/srv/media has %s files", files)
+	}
+	want := strings.Join([]string{"blog_web [node.role==manager]", "shop_app [node.role==manager]", "shop_db [node.hostname==" + s.worker + "]",
+		"shop_media [node.role==worker]", "shop_traefik [node.role==manager]"}, "\n")
+	if have := s.on(s.manager, "docker service inspect -f '{{.Spec.Name}} {{.Spec.TaskTemplate.Placement.Constraints}}' $(docker service ls -q) | sort"); have != want {
+		s.t.Errorf("the placement constraints are\n%s\nwant\n%s", have, want)
+	}
+	if nodes := s.on(s.manager, "docker node ls --format '{{.Hostname}} {{.Status}}' | sort"); nodes != s.manager+" Ready\n"+s.worker+" Ready" {
+		s.t.Errorf("the swarm's nodes are\n%s", nodes)
+	}
+	if newest := s.backups()[0]; newest.ID == before || newest.NodeID != s.on(s.manager, "docker info -f '{{.Swarm.NodeID}}'") {
+		s.t.Errorf("the new cluster has no backup: the newest is %+v", newest)
+	}
+	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.blog_posts", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
+	s.nothingLeft()
+	s.nothingToDo()
+}
+
+// recoversWithoutAnImage leaves out the image of one service, so that the recovery must not end as a success.
+func (s *shop) recoversWithoutAnImage() {
+	s.t.Helper()
+	s.emptiesHosts()
+	s.edit("recovery {", "recovery {\n  service_timeout = \"45s\"")
+	r := s.applies(1, "-exclude=image.localhost/shop-app:1")
+	s.prints(r, "4 of 5 services run", "RQ451", "shop_app", "No such image: localhost/shop-app:1")
+	must(s.t, s.lab.WaitPage(s.ctx, s.manager, lab.BlogPort, lab.BlogPage))
+	s.prints(s.run("status"), "RQ192", "shop_app")
+}
