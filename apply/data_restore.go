@@ -260,11 +260,18 @@ const usedPatience = 3 * time.Minute
 func restoreVolume(ctx context.Context, t *task) (err error) {
 	what := t.step.DataRestore.Kind + "." + t.step.DataRestore.Name
 	t.restored, err = unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (DataRestored, error) {
-		tell := t.tellRestore(what)
-		return t.restoreUnused(call, func(p StoreProgress) {
-			moved()
-			tell(p)
-		})
+		reporter := func(what string) func(StoreProgress) {
+			tell := t.tellRestore(what)
+			return func(p StoreProgress) {
+				moved()
+				tell(p)
+			}
+		}
+		t.unpackAhead(ctx)
+		if err := t.awaitUnpacked(call, reporter("the data of several nodes")); err != nil {
+			return DataRestored{}, err
+		}
+		return t.restoreUnused(call, reporter(what))
 	})
 	return t.outOfAnother(t.step, t.acted(ctx, "Restoring "+what, err))
 }

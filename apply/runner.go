@@ -50,6 +50,7 @@ type runner struct {
 	tied        []string // services that have their scale back, and for whose tasks nobody waited
 	woken       []string // services that had no tasks, and have their scale back since
 	images      heldImages
+	unpacking   *unpacking
 	// servicesAwaited reports that a step has waited for all services.
 	servicesAwaited bool
 	// homes are the nodes on which services are to start again that this run has brought to rest,
@@ -86,6 +87,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 // run is the way of a run: look, compare, lock, settle what was cut, make
 // ready, then step after step.
 func (r *runner) run(ctx context.Context) error {
+	defer r.stopUnpacking()
 	ranBefore, err := r.begin()
 	if err != nil {
 		return err

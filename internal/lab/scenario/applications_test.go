@@ -17,6 +17,7 @@ func TestApplications(t *testing.T) {
 	s.backsUpALaterStack()
 	s.restoresWhatIsMissing()
 	s.restoresAVolumeInUse()
+	s.replacesTheWorker()
 	s.movesToNewHosts("sid")
 	s.recoversEverything()
 	s.recoversWithoutAnImage()
@@ -72,7 +73,7 @@ func (s *shop) restoresWhatIsMissing() {
 	s.on(s.manager, "docker stack rm shop")
 	s.succeeds(s.worker, "docker volume rm shop_pgdata")
 	s.succeeds(s.manager, "! docker network inspect shop_default")
-	s.prints(s.run("backup", "diff", "latest", "live"), "shop_db", "volume.shop_pgdata")
+	s.prints(s.run("backup", "diff", "latest", "live"), "service shop_db removed", "volume shop_pgdata removed")
 	s.does("apply", "-auto-approve", "-restore=latest", "-only=missing")
 	s.answers()
 }
@@ -90,6 +91,17 @@ func (s *shop) restoresAVolumeInUse() {
 	if now := others(); now != before {
 		s.t.Errorf("services that don't use the volume had the tasks\n%s\nand have\n%s", before, now)
 	}
+}
+
+// replacesTheWorker destroys the database's host. An empty one gets its data and images before it joins.
+func (s *shop) replacesTheWorker() {
+	s.t.Helper()
+	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
+	must(s.t, s.lab.Heal(s.ctx, s.worker))
+	s.succeeds(s.manager, "docker node ls | grep -q Down")
+	s.prints(s.applies(0), "2 of 2 services run")
+	s.answers()
+	s.nothingToDo()
 }
 
 // recoversEverything goes from empty hosts to running services with one plan and one apply.

@@ -14,7 +14,7 @@ var budgets = map[string]time.Duration{
 	"TestPlainOn20":            200 * time.Second,
 	"TestPlainOn28":            400 * time.Second,
 	"TestAutolockedOn28":       210 * time.Second,
-	"TestApplications":         240 * time.Second,
+	"TestApplications":         260 * time.Second,
 	"TestDemo":                 140 * time.Second,
 	"TestRecoveryOn28":         820 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
