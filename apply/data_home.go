@@ -152,24 +152,30 @@ func (t *task) waitFor(r *plan.DataRestore) []string {
 	return names
 }
 
-// heldAs returns what a backup says of a source, which may be named as a host knows it.
-func (t *task) heldAs(backup, source string) restoredSource {
+// heldSource returns what a backup says of a source, which may be named as a host knows it. It is empty where
+// the backup is not seen.
+func (t *task) heldSource(backup, source string) state.BackupData {
 	for _, r := range t.seen.Repositories {
 		at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.ID == backup })
 		if at < 0 {
 			continue
 		}
 		for _, d := range r.Backups[at].Data {
-			if state.SourceKey(d.ID()) != state.SourceKey(source) {
-				continue
+			if state.SourceKey(d.ID()) == state.SourceKey(source) {
+				return d
 			}
-			if d.Found && d.Kind == state.DataVolume {
-				d.Volume = state.SourceSubject(d.Name)
-			}
-			return restoredSource{from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@")}
 		}
 	}
-	return restoredSource{}
+	return state.BackupData{}
+}
+
+// heldAs is heldSource as a source that is restored.
+func (t *task) heldAs(backup, source string) restoredSource {
+	d := t.heldSource(backup, source)
+	if d.Found && d.Kind == state.DataVolume {
+		d.Volume = state.SourceSubject(d.Name)
+	}
+	return restoredSource{from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@")}
 }
 
 // homeNode is the node of a home, nil where the swarm does not have it.

@@ -160,12 +160,28 @@ func (t *task) complainOfServices(list []*serviceWatch) error {
 			texts = append(texts, words.Sentence(fmt.Sprintf("Service %s does not run: %s", w.name, diag.Hide(w.reason))))
 		}
 	}
-	for _, text := range slices.Concat(texts, t.withoutData(), t.step.Await.Lacks) {
+	for _, text := range slices.Concat(texts, t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
 		if err := t.complain(text); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// keptOut names the found data that a new host did not get, because something else was in their place, such
+// as the defaults of an installer. A file server is expected to have its data still.
+func (t *task) keptOut() (texts []string) {
+	for _, s := range t.plan.Steps {
+		if s.Kind != plan.RestoreVolume || !strings.HasPrefix(t.journal.Outcomes[s.ID].Text, keptWords) {
+			continue
+		}
+		held, h := t.heldSource(s.DataRestore.Backup, sourceOf(s)), t.seen.Host(s.Node)
+		if isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID); isOnNewHost && held.Found && !held.Shared {
+			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
+				sourceOf(s), s.Node, s.DataRestore.Backup, words.Argument(sourceOf(s))))
+		}
+	}
+	return texts
 }
 
 // withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.

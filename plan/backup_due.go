@@ -19,7 +19,11 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 	for i := range st.Repositories {
 		places = append(places, &st.Repositories[i])
 	}
-	best, _ := m.NewestHolding(places, func(b *state.Backup) bool { return b.Holds(id) })
+	holds := func(b *state.Backup) bool { return b.Holds(id) }
+	if listed := like.Source(id); listed != nil {
+		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
+	}
+	best, _ := m.NewestHolding(places, holds)
 	return best
 }
 

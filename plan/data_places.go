@@ -41,7 +41,10 @@ func (p *planner) dataOf(c *cluster.Candidate, wanted func(id string) bool) ([]r
 			list = append(list, d)
 		}
 	}
-	if len(refusals) > 0 {
+	// A directory comes before what lies in it, which would make it look filled.
+	all := slices.Clone(list)
+	slices.SortStableFunc(list, func(a, b restoredData) int { return a.depthIn(all) - b.depthIn(all) })
+	if refusals = append(refusals, p.innerRefusals(c.Backup, list)...); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
@@ -53,6 +56,38 @@ func (p *planner) dataOf(c *cluster.Candidate, wanted func(id string) bool) ([]r
 			Remedy: "Name one of those, or another backup. To see what a backup holds: requeen backup show"}
 	}
 	return list, nil
+}
+
+// depthIn counts the directories of a list that the data lie in. A volume with options may lie in any on its node.
+func (d restoredData) depthIn(list []restoredData) (depth int) {
+	for _, o := range list {
+		if o.node == d.node && o.cfg.Path != "" && (d.held.Mounted || o.holds(d.cfg)) {
+			depth++
+		}
+	}
+	return depth
+}
+
+// holds reports whether a directory has another one in it.
+func (d restoredData) holds(inner schema.Data) bool {
+	return d.cfg.Path != "" && inner.Node == d.cfg.Node && inner.Path != d.cfg.Path && state.Within(inner.Path, d.cfg.Path)
+}
+
+// innerRefusals name the directories that would be moved aside with a found one, whose archive lacks them.
+func (p *planner) innerRefusals(b *state.Backup, list []restoredData) (refusals []dataRefusal) {
+	for _, outer := range list {
+		if !outer.held.Found || p.in.Restore == "" || outer.isGone() {
+			continue
+		}
+		for _, held := range b.Data {
+			inner, placed := p.cluster.PlaceOf(b, held)
+			if placed && outer.holds(inner) && !brings(list, held.ID()) {
+				refusals = append(refusals, dataRefusal{id: outer.held.ID(), code: diag.DataUnfit, node: outer.cfg.Node,
+					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.held.ID()), remedy: "Restore " + held.ID() + ", too."})
+			}
+		}
+	}
+	return refusals
 }
 
 // mostParts is how many parts of a backup a message lists.
@@ -159,11 +194,15 @@ func (d restoredData) roomWith(others []restoredData) int64 {
 // repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.
 func (p *planner) repositoryIn(d restoredData) string {
 	seesRepository := d.node.Declared.Connection.Local || d.held.Shared
-	if d.cfg.Path == "" || !seesRepository || p.in.Restore == "" {
+	place := d.cfg.Path
+	if storage := d.node.Host.Storage; storage != nil && storage.Volume(d.cfg.Volume) != nil {
+		place = storage.Volume(d.cfg.Volume).Device
+	}
+	if place == "" || !seesRepository || p.in.Restore == "" {
 		return ""
 	}
 	for _, dir := range applications.RepositoryPaths(p.cluster.Declared) {
-		if state.Within(dir, d.cfg.Path) {
+		if state.Within(dir, place) {
 			return dir
 		}
 	}

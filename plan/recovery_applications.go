@@ -27,15 +27,22 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 		return
 	}
 	c = p.firstCopy(c)
-	var lost []string
+	var lost, lacks []string
 	for _, held := range c.Backup.Data {
-		if held.Kind != state.DataImage && p.isOnNewHost(c.Backup, held) && p.comesAlong(c)(held.ID()) {
-			lost = append(lost, held.ID())
+		d, _ := p.cluster.PlaceOf(c.Backup, held)
+		switch n := p.cluster.Node(d.Node); {
+		case held.Kind == state.DataImage || !p.comesAlong(c)(held.ID()):
+		case n != nil && n.Host.Looked == state.Present:
+			if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
+				lost = append(lost, held.ID())
+			}
+		case !held.Shared && (n == nil || n.IsManager()) && mayMove(survivor.Host.SwarmDir.Store, held):
+			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service starts without it. To restore it on another node, remove the block of %[2]s, "+
+				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, c.Backup.ID, words.Argument(held.ID())))
 		}
 	}
 	r := dataRestore{from: c, through: survivor}
 	list, u := p.dataOf(c, func(id string) bool { return slices.Contains(lost, id) })
-	var lacks []string
 	if why := p.unreadable(c); why != "" || u != nil { // the swarm does not wait for that
 		r.withoutImages = true
 		if u != nil {
@@ -58,10 +65,15 @@ func (p *planner) unreadable(c *cluster.Candidate) string {
 	return ""
 }
 
-// isOnNewHost reports whether a source belongs on a host that has nothing of a swarm.
-func (p *planner) isOnNewHost(b *state.Backup, held state.BackupData) bool {
-	d, placed := p.cluster.PlaceOf(b, held)
-	return placed && p.cluster.Node(d.Node) != nil && p.cluster.Node(d.Node).Fresh()
+// mayMove reports whether a service that the swarm would start elsewhere may use a source. store may be nil.
+func mayMove(store *state.Store, held state.BackupData) bool {
+	if store == nil {
+		return true
+	}
+	d := schema.Data{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
+	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
+		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || uses(&a, d))
+	})
 }
 
 // applicationSteps are the steps after the new cluster is made of a store, which may be nil. lacks say which data

@@ -37,18 +37,19 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 	f := &p.refill
 	f.hosts, f.to = hosts, p.destinationWith(newest.Backup, hosts)
 	var backups []*cluster.Candidate
-	from := map[string]string{}
+	from := map[string][]string{} // the sources by the IDs of their backups
 	for _, listed := range newest.Backup.Data {
-		c := p.bestCopy(listed.ID())
+		c := p.bestCopy(listed)
 		if c == nil || !p.wantsPart(listed.ID()) {
 			continue
 		}
-		if from[listed.ID()] = c.Backup.ID; !slices.ContainsFunc(backups, func(o *cluster.Candidate) bool { return o.Backup.ID == c.Backup.ID }) {
+		if from[c.Backup.ID] == nil {
 			backups = append(backups, c)
 		}
+		from[c.Backup.ID] = append(from[c.Backup.ID], c.Backup.CopyOf(listed).ID())
 	}
 	for _, c := range backups {
-		if f.unmet = p.addRefill(f, c, func(id string) bool { return from[id] == c.Backup.ID }); f.unmet != nil {
+		if f.unmet = p.addRefill(f, c, func(id string) bool { return slices.Contains(from[c.Backup.ID], id) }); f.unmet != nil {
 			f.restores = nil
 			return
 		}
@@ -75,11 +76,12 @@ func (f *refill) refusal(n *cluster.Node) *Unmet {
 }
 
 // bestCopy returns the newest backup with a good copy of a source, else the newest with any, else nil.
-func (p *planner) bestCopy(id string) *cluster.Candidate {
-	if c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsWhole(id) }); c != nil {
+func (p *planner) bestCopy(listed state.BackupData) *cluster.Candidate {
+	isGood := func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) }
+	if c := p.newestUsable(isGood); c != nil {
 		return c
 	}
-	return p.newestUsable(func(b *state.Backup) bool { return b.Holds(id) })
+	return p.newestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
 // destinationWith returns the swarm that answers, once the hosts have joined it.
@@ -106,7 +108,7 @@ func (p *planner) addRefill(f *refill, c *cluster.Candidate, wanted func(id stri
 	}
 	r := dataRestore{id: p.newRestoreID(c), from: c, to: f.to, through: p.cluster.Through()}
 	for _, d := range list {
-		if d.cfg.Quiesce = nil; d.isGone() || d.held.Mounted {
+		if d.cfg.Quiesce = nil; d.isGone() || d.held.Machine != state.MachineMark(d.node.Host.MachineID) {
 			r.list = append(r.list, d)
 		}
 	}

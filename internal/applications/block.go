@@ -28,6 +28,11 @@ func (inv *Inventory) TakenBy(block schema.Backup) (list []Source) {
 		}
 	}
 	list = outermost(list)
+	for _, d := range block.Data { // its own copy is the one to come back
+		if !d.Found && d.Kind == schema.DataDirectory {
+			left = append(left, Source{Kind: state.DataDirectory, Node: d.Node, Subject: d.Path})
+		}
+	}
 	for i := range list {
 		if s := &list[i]; s.Kind != state.DataImage {
 			s.ExcludeFiles = slices.Concat(block.Applications.ExcludeFiles, inv.leftOutOf(*s, block.Applications, left))

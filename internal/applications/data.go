@@ -1,6 +1,7 @@
 package applications
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ func (f *finder) volumes(n *Node) {
 		}
 		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
 		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
+		s.Unreadable = n.holdsEngine(v.Device)
 		s.usedBy(u)
 	}
 	mounted := func(m state.DataMount, u user) {
@@ -75,6 +77,15 @@ func (n *Node) dataRoot() string {
 		return ""
 	}
 	return n.Host.Engine.DataRoot
+}
+
+// holdsEngine says why a directory above the engine's data root is not read, "" for any other. A restore
+// would move the engine's files aside.
+func (n *Node) holdsEngine(dir string) string {
+	if dir == "" || !state.Within(n.dataRoot(), dir) {
+		return ""
+	}
+	return "it holds the engine's own directory " + n.dataRoot() + ", so give the data in it directory blocks and exclude it"
 }
 
 // volumeIn returns the name of the volume that a mount leads to on the node, "" for none. A bind mount
@@ -176,7 +187,7 @@ func (f *finder) paths(n *Node) {
 		s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
 		s.File, s.Shared, s.Bytes = p.Kind == state.PathFile, p.Server != "", p.Bytes
 		s.real, s.mount, s.server = p.Real, p.Mount, p.Server
-		if p.Kind == "" {
+		if s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real)); p.Kind == "" {
 			s.Unreadable = n.Name + " gives no answer for that path"
 		}
 		s.usedBy(b.user)
@@ -211,9 +222,11 @@ func (f *finder) unchecked(n *Node) {
 // carryOver keeps a source of the newest backups listed while its node can't be checked, or while a service
 // needs it and no node has it. Backups then say that they lack it, and its last copy stays.
 func (f *finder) carryOver() {
-	anywhere := map[sourceKey]bool{}
-	for key := range f.sources {
-		anywhere[sourceKey{kind: key.kind, subject: key.subject}] = true
+	// A copy that lies unused on another node does not stand for the one that is lost.
+	anywhere, inUse := map[sourceKey]bool{}, map[sourceKey]bool{}
+	for key, s := range f.sources {
+		key = sourceKey{kind: key.kind, subject: key.subject}
+		anywhere[key], inUse[key] = true, inUse[key] || s.inUse || s.Shared || s.Kind == state.DataImage
 	}
 	for _, d := range f.Listed {
 		subject := state.SourceSubject(d.Name)
@@ -221,23 +234,27 @@ func (f *finder) carryOver() {
 			subject = d.Image.Reference
 		}
 		key, n := sourceKey{kind: d.Kind, node: d.Node, subject: subject}, f.node(d.Node)
-		isElsewhere, users := anywhere[sourceKey{kind: d.Kind, subject: subject}], f.needing(d.Kind, subject)
+		onAnyNode, users := sourceKey{kind: d.Kind, subject: subject}, f.needing(d.Kind, subject)
+		isThere := f.sources[key] != nil || inUse[onAnyNode] || n == nil && anywhere[onAnyNode]
 		isUnchecked := n != nil && n.Connected && n.storage() == nil
 		switch {
 		case isUnchecked && d.Kind != state.DataImage:
 			s := f.source(key)
 			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
 			s.Containers = d.Containers
-		case isElsewhere || len(users) == 0:
+		case isThere || len(users) == 0:
 		default:
 			s := f.source(key)
-			if s.Unreadable = "no node that was checked has it any more"; isUnchecked {
+			switch s.Unreadable = "no node that was checked has it any more"; {
+			case isUnchecked:
 				s.Unreadable = d.Node + " was not checked"
+			case anywhere[onAnyNode]:
+				s.Unreadable = d.Node + " does not have it any more"
 			}
 			for _, a := range users {
 				s.usedBy(serviceUser(a))
 			}
-			anywhere[sourceKey{kind: d.Kind, subject: subject}] = true
+			inUse[onAnyNode] = true
 		}
 	}
 }

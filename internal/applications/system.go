@@ -24,7 +24,7 @@ var systemTrees = []string{
 // IsData reports whether a path of a host can hold an application's data, by its name. dataRoot is the
 // engine's, "" where it is not known.
 func IsData(path, dataRoot string) bool {
-	isEngines := dataRoot != "" && (state.Within(path, dataRoot) || state.Within(dataRoot, path))
+	isEngines := dataRoot != "" && state.Within(path, dataRoot)
 	isSystems := slices.Contains(systemPaths, path) || slices.ContainsFunc(systemTrees, func(tree string) bool { return state.Within(path, tree) })
 	return !isEngines && !isSystems && !strings.HasSuffix(path, ".sock")
 }

@@ -101,6 +101,22 @@ func (b *Backup) Source(id string) *BackupData {
 	return nil
 }
 
+// CopyOf returns the copy that a backup holds of a source of another backup, nil for none. A found source may
+// have had another name on its node: the plain one goes with the application when that moves.
+func (b *Backup) CopyOf(d BackupData) *BackupData {
+	if b.Holds(d.ID()) {
+		return b.Source(d.ID())
+	}
+	for i := range b.Data {
+		o := &b.Data[i]
+		isSame := o.Kind == d.Kind && o.Node == d.Node && SourceSubject(o.Name) == SourceSubject(d.Name)
+		if isSame && o.Found && d.Found && !o.Missing {
+			return o
+		}
+	}
+	return nil
+}
+
 // Holds tells whether a backup holds a data source, an empty one too.
 func (b *Backup) Holds(id string) bool {
 	d := b.Source(id)
