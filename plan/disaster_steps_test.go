@@ -21,6 +21,9 @@ func (d *disaster) step(p *plan.Plan, s plan.Step) {
 	case s.Shapes():
 		d.shape(s)
 		return
+	case s.Kind == plan.Adapt:
+		d.led(s)
+		return
 	case s.Recovery == "":
 		d.backup(p, s, i)
 		return
@@ -50,6 +53,8 @@ func (d *disaster) step(p *plan.Plan, s plan.Step) {
 		d.join(s, i)
 	case plan.UpdateNode, plan.RemoveNode:
 		d.entry(s, i)
+	case plan.AwaitServices:
+		d.led(s)
 	case plan.RotateUnlockKey, plan.Check:
 		d.finish(p, s)
 	}
