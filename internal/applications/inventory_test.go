@@ -1,0 +1,159 @@
+package applications
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// stack is a swarm of the nodes a and b, whose hosts were checked.
+type stack struct{ Input }
+
+func newStack() *stack {
+	s := &stack{Input{Config: &schema.Config{}, Swarm: &state.Swarm{}}}
+	for _, name := range []string{"a", "b"} {
+		s.Nodes = append(s.Nodes, Node{Name: name, ID: "id-" + name, Hostname: name, Connected: true, Host: &state.Host{Storage: &state.Storage{}}})
+	}
+	return s
+}
+
+func (s *stack) on(node string) *state.Storage { return s.Nodes[node[0]-'a'].Host.Storage }
+
+// run adds a service with a task on each of the nodes. Mounts have to be added in the order of their names.
+func (s *stack) run(name, kind, source string, nodes ...string) *state.Application {
+	a := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(len(nodes)), Mounts: []state.DataMount{{Type: kind, Source: source}}}
+	for i, node := range nodes {
+		task, storage := state.PlannedTask{Slot: i + 1, NodeID: "id-" + node, Running: true}, s.on(node)
+		filled := state.FillTask(source, task, node)
+		a.Tasks = append(a.Tasks, task)
+		storage.Containers = append(storage.Containers, state.LocalContainer{Name: name, Service: name, Running: true, Mounts: []state.DataMount{{Type: kind, Source: filled}}})
+		if kind == state.MountVolume {
+			storage.Volumes = append(storage.Volumes, state.LocalVolume{Name: filled})
+		} else {
+			storage.Paths = append(storage.Paths, state.LocalPath{Path: filled, Kind: state.PathDirectory, Real: filled, Mount: "/"})
+		}
+	}
+	s.Swarm.Applications = append(s.Swarm.Applications, a)
+	return &s.Swarm.Applications[len(s.Swarm.Applications)-1]
+}
+
+func TestWhatABlockTakes(t *testing.T) {
+	const volume, bind = state.MountVolume, state.MountBind
+	for name, c := range map[string]struct {
+		make func(*stack, *schema.Backup)
+		want []string
+	}{
+		"one name in use on two nodes": {func(s *stack, _ *schema.Backup) { s.run("db", volume, "data", "a", "b") },
+			[]string{"volume.data@a on a", "volume.data@b on b"}},
+		"the name follows a service that has moved": {func(s *stack, _ *schema.Backup) {
+			s.run("db", volume, "data", "b")
+			s.on("a").Volumes = []state.LocalVolume{{Name: "data"}}
+		}, []string{"volume.data on b", "volume.data@a on a"}},
+		"a template for slots": {func(s *stack, _ *schema.Backup) {
+			s.run("db", volume, "db-{{.Task.Slot}}", "a", "b")
+			s.on("a").Volumes = append(s.on("a").Volumes, state.LocalVolume{Name: "db-old"})
+		}, []string{"volume.db-1 on a", "volume.db-2 on b"}},
+		"a share is read once": {func(s *stack, _ *schema.Backup) {
+			s.run("web", volume, "nfs", "a", "b")
+			s.on("a").Volumes[0].Shared, s.on("b").Volumes[0].Shared = true, true
+		}, []string{"volume.nfs on a"}},
+		"what a monitoring stack mounts": {func(s *stack, _ *schema.Backup) {
+			for _, path := range []string{"/", "/etc/localtime", "/proc", "/srv/app.sock", "/sys/fs/cgroup", "/var/lib/docker"} {
+				s.run("agent"+path, bind, path, "a")
+			}
+			s.run("memory", volume, "scratch", "a")
+			s.on("a").Volumes[0].Type = "tmpfs"
+		}, nil},
+		"a link to the system": {func(s *stack, _ *schema.Backup) {
+			s.run("agent", bind, "/srv/link", "a")
+			s.on("a").Paths[0].Real = "/proc/1"
+		}, nil},
+		"the repository": {func(s *stack, _ *schema.Backup) {
+			s.Config.Repositories = []schema.Repository{{URL: "file:///srv/backups"}}
+			s.run("sync", bind, "/srv/backups/prod", "a")
+		}, nil},
+		"patterns": {func(s *stack, b *schema.Backup) {
+			b.Applications.Exclude = []string{"volume.cache_*", "directory./var/log", "volume.data@b"}
+			s.run("cache", volume, "cache_1", "a")
+			s.run("db", volume, "data", "a", "b")
+			s.run("log", bind, "/var/log/nginx", "a")
+			s.run("login", bind, "/var/login", "a")
+		}, []string{"volume.data@a on a", "directory./var/login on a"}},
+		"a label counts only if every user has it": {func(s *stack, _ *schema.Backup) {
+			s.run("cache", volume, "cache", "a").Excluded = true
+			s.run("reader", volume, "data", "b").Excluded = true
+			s.on("b").Containers = append(s.on("b").Containers, state.LocalContainer{Name: "writer", Mounts: []state.DataMount{{Type: volume, Source: "data"}}})
+		}, []string{"volume.data on b"}},
+		"a block wins on its node only": {func(s *stack, b *schema.Backup) {
+			b.Data = []schema.Data{{Kind: schema.DataVolume, Name: "pg", Volume: "data", Node: "a"}}
+			s.run("db", volume, "data", "a", "b")
+		}, []string{"volume.data@b on b"}},
+		"a directory holds what is in it, but no other disk": {func(s *stack, _ *schema.Backup) {
+			s.run("all", bind, "/srv", "a")
+			s.run("conf", bind, "/srv/conf", "a")
+			s.run("disk", bind, "/srv/disk", "a")
+			s.on("a").Paths[2].Mount = "/srv/disk"
+		}, []string{"directory./srv on a", "directory./srv/disk on a"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, block := newStack(), schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}
+			c.make(s, &block)
+			var got []string
+			for _, source := range Find(s.Input).TakenBy(block) {
+				got = append(got, source.ID()+" on "+source.Node)
+			}
+			if !slices.Equal(got, c.want) {
+				t.Errorf("takes %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestAnUnreachableNodeIsNotChecked(t *testing.T) {
+	s := newStack()
+	s.run("db", state.MountVolume, "data", "b")
+	s.Nodes[1].Host.Storage = nil
+	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "outside", Node: "b", Found: true}}
+	inv := Find(s.Input)
+	taken := inv.TakenBy(schema.Backup{Applications: &schema.Applications{}})
+	if !slices.Equal(inv.Unchecked, []string{"b"}) || len(taken) != 2 {
+		t.Fatalf("not checked: %q; taken: %+v", inv.Unchecked, taken)
+	}
+	for _, source := range taken {
+		if source.Unreadable != "b was not checked" {
+			t.Errorf("%s is unreadable because %q", source.ID(), source.Unreadable)
+		}
+	}
+}
+
+func TestWhichImagesARegistryServes(t *testing.T) {
+	for _, c := range []struct {
+		reference, digest, beside string
+		containerd, served        bool
+	}{
+		{reference: "app:1"},
+		{reference: "app:1", digest: "app@sha256:1", served: true},
+		{reference: "app:1", digest: "other@sha256:1"},
+		{reference: "app:1", digest: "app@sha256:1", containerd: true},
+		{reference: "app:1@sha256:1", digest: "app@sha256:1", containerd: true, served: true},
+		{reference: "127.0.0.1:5000/app:1", digest: "127.0.0.1:5000/app@sha256:1"},
+		{reference: "b:5000/app:1", digest: "b:5000/app@sha256:1"},
+		{reference: "r.example/app:1", digest: "r.example/app@sha256:1", served: true},
+		{reference: "r.example/app:1", digest: "r.example/app@sha256:1", beside: "registry:2"},
+		{reference: "ghcr.io/o/app:1", digest: "ghcr.io/o/app@sha256:1", beside: "registry:2", served: true},
+	} {
+		s := newStack()
+		tag, _ := state.SplitImage(c.reference)
+		s.Swarm.Applications = []state.Application{{Name: "app", Image: c.reference}, {Name: "beside", Image: c.beside}}
+		s.on("a").Images = []state.LocalImage{{ID: "sha256:a", Tags: []string{tag}, Digests: []string{c.digest}}}
+		s.Nodes[0].Host.Engine.ContainerdImages = c.containerd
+		inv := Find(s.Input)
+		for images, want := range map[string]bool{schema.ImagesLocal: !c.served, schema.ImagesAll: true, schema.ImagesNone: false} {
+			if got := len(inv.TakenBy(schema.Backup{Applications: &schema.Applications{Images: images}})) == 1; got != want {
+				t.Errorf("%+v with images = %q: stored is %v", c, images, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,46 @@
+package host
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestPathsScriptSaysWhatIsThere(t *testing.T) {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	for _, err := range []error{err, os.MkdirAll(dir+"/new disk/lost+found", 0o700), os.WriteFile(dir+"/a*", nil, 0o600),
+		os.Symlink("a*", dir+"/link"), os.Symlink("gone", dir+"/broken"), syscall.Mkfifo(dir+"/pipe", 0o600)} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	script := exec.Command("sh", "-c", pathsScript)
+	script.Env = append(os.Environ(), "mount_table="+dir+"/a*")
+	script.Stdin = strings.NewReader(strings.ReplaceAll("D\nD/new disk\nD/link\nD/broken\nD/pipe\n", "D", dir))
+	out, err := script.Output()
+	for _, want := range []string{"0 directory D", "1 empty D/new disk", "2 file D/a*", "3 missing D/broken", "4 special D/pipe"} {
+		if err != nil || !strings.Contains(string(out), strings.Replace(want, "D", dir, 1)+"\n") {
+			t.Errorf("no line %q (%v) in:\n%s", want, err, out)
+		}
+	}
+}
+
+func TestAPathLiesOnItsInnermostMount(t *testing.T) {
+	mounts := []mountEntry{parseMount("1 0 8:1 / / rw - ext4 /dev/sda1 rw"), parseMount(`2 1 0:2 / /my\040nas rw shared:1 - nfs4 nas:/x rw`),
+		parseMount("3 1 0:3 / /mem rw - tmpfs tmpfs rw"), parseMount("damaged")}
+	for _, want := range []state.LocalPath{
+		{Real: "/my nas/a", Kind: state.PathDirectory, Mount: "/my nas", Server: "nfs4 nas:/x /"},
+		{Real: "/mem/a", Kind: state.PathSpecial, Mount: "/mem"},
+		{Real: "/memory", Kind: state.PathDirectory, Mount: "/"},
+	} {
+		got := state.LocalPath{Real: want.Real, Kind: state.PathDirectory}
+		if locate(&got, mounts); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}

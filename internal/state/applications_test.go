@@ -1,0 +1,89 @@
+package state
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
+	files := map[string]string{}
+	long := strings.Repeat("x", 200)
+	for _, subject := range []string{"data", "data.new", "/srv/a b", "/srv/a_b", "/srv/a@b", "/srv/a%40b", "/a,b=*[", "/ü\n", "/", "..", long + "1", long + "2"} {
+		for _, node := range []string{"", "w1"} {
+			name := SourceName(subject, node)
+			if got := SourceSubject(name); got != subject || strings.ContainsAny(name, " ,*[\n") {
+				t.Errorf("%q is named %q, which stands for %q", subject, name, got)
+			}
+			file := FileName(name)
+			if !fileName.MatchString(file) || strings.HasSuffix(file, ".new") || files[file] != "" {
+				t.Errorf("%q has the file name %q; so has %q", name, file, files[file])
+			}
+			files[file] = name
+		}
+	}
+	if got := FileName("pgdata"); got != "pgdata" {
+		t.Errorf("a label becomes %q: stored backups would not open", got)
+	}
+}
+
+func TestPatternsAndTemplates(t *testing.T) {
+	for pattern, want := range map[string]bool{"directory.*": true, "directory./srv/a": true, "directory./srv/a@w1": true, "directory./srv/a@w2": false, "directory./srv": false, "[": false} {
+		if NamedBy([]string{pattern}, "directory./srv/a@w1") != want {
+			t.Errorf("%s: want %v", pattern, want)
+		}
+	}
+	for name, want := range map[string]bool{"/db/w1/1": true, "/db/w1/12": true, "/db/w1/old": false, "/db/w/1/1": false, "/db//1": false} {
+		if SourceMatches("/db/{{.Node.Hostname}}/{{ .Task.Slot }}", name) != want {
+			t.Errorf("%s: want %v", name, want)
+		}
+	}
+	source := FillService(`{{index .Service.Labels "a.b"}}-{{.Service.Name}}-{{.Task.Slot}}`, "id", "db", map[string]string{"a.b": "shop"})
+	if got := FillTask(source, PlannedTask{NodeID: "n1"}, "w1"); got != "shop-db-n1" {
+		t.Errorf("a global task mounts %q", got)
+	}
+}
+
+func TestSuccessorsAreAppliedOnce(t *testing.T) {
+	list := []Succession{{FormerID: "old", ID: "new", FormerHostname: "a", Hostname: "b"}, {FormerHostname: "b", Hostname: "c"}, {FormerID: "waits"}}
+	was := []string{"node.hostname == A", "node.hostname!=b", "node.id==old", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
+	want := []string{"node.hostname==b", "node.hostname!=c", "node.id==new", "node.id==waits", "node.labels.host==a", "node.hostname==ab"}
+	if got := WithSuccessors(was, list); !slices.Equal(got, want) || was[2] != "node.id==old" {
+		t.Errorf("got %q of %q", got, was)
+	}
+}
+
+func TestLocalTags(t *testing.T) {
+	digest := "sha256:" + strings.Repeat("0123456789abcdef", 4)
+	for reference, want := range map[string]string{
+		"docker.io/library/app": "app:latest", "r:5000/app": "r:5000/app:latest",
+		"r:5000/app:1@" + digest: "r:5000/app:requeen-0123456789ab", digest: "localhost/requeen:0123456789ab",
+	} {
+		if got := LocalTag(reference); got != want || IsPinned(got) || LocalTag(got) != got {
+			t.Errorf("%s gets the tag %s, want %s", reference, got, want)
+		}
+	}
+}
+
+func TestShrunkFrom(t *testing.T) {
+	const mib = 1 << 20
+	copyOf := func(day, bytes, from int64) Backup {
+		return Backup{Backup: "state", TakenAt: time.Unix(day*86400, 0), Data: []BackupData{{Kind: DataVolume, Name: "db", Bytes: bytes, ShrunkFrom: from}}}
+	}
+	for name, c := range map[string]struct {
+		earlier     []Backup
+		bytes, want int64
+	}{
+		"the first":               {nil, 1, 0},
+		"half is left":            {[]Backup{copyOf(1, 10*mib, 0)}, 5 * mib, 0},
+		"less than half":          {[]Backup{copyOf(1, 10*mib, 0)}, 4 * mib, 10 * mib},
+		"a small one":             {[]Backup{copyOf(1, 1000, 0)}, 1, 0},
+		"the newest counts":       {[]Backup{copyOf(2, 6*mib, 0), copyOf(1, 10*mib, 0)}, 4 * mib, 0},
+		"the second night as bad": {[]Backup{copyOf(2, mib, 10*mib)}, mib, 10 * mib},
+	} {
+		if got := ShrunkFrom(BackupData{Kind: DataVolume, Name: "db", Bytes: c.bytes}, "state", c.earlier); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
