@@ -148,6 +148,7 @@ torture-20:
 	$(TORTURE) -run 'TestRecoveryOn20$$'
 torture-others:
 	RQ_TORTURE=1 $(GO) test -count=1 -timeout 1h -run 'CutAnywhere|TestForgetData' ./internal/host
+	RQ_TORTURE=1 GOGC=400 $(GO) test -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
 	RQ_TORTURE=1 $(GO) test -tags lab -count=1 -v ./internal/lab
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'

@@ -126,6 +126,9 @@ func (p *planner) freshBackups(needs []*cluster.Need) {
 			p.unmetNeed(n, *u)
 			continue
 		}
+		if n.Block.Applications != nil && !p.bringsApplications && p.newestUsable(p.protectsApplications) != nil {
+			continue // the next plan brings them back, and notHealthy says to make it
+		}
 		if n.Block.Applications != nil {
 			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
 			continue

@@ -50,6 +50,9 @@ func (p *planner) lateData(needs []*cluster.Need) {
 		return
 	}
 	for _, n := range p.wanted(needs) {
+		if slices.Contains(p.plan.FirstBackups, n.Block.Name) {
+			continue // that backup is planned once the services run
+		}
 		if n.Repo == nil || n.Unmet {
 			continue
 		}

@@ -68,7 +68,9 @@ type planner struct {
 	// allThere says that the swarm has what was asked for, "" where it lacks any of it.
 	allThere string
 	strays   map[string]bool // services of which a hazard tells that they may leave their data
-	judged   bool            // the ladder said why the swarm is not brought back now
+	// bringsApplications reports that the recovery goes on until the services run.
+	bringsApplications bool
+	judged             bool // the ladder said why the swarm is not brought back now
 }
 
 // Build decides what to do. The same input gives the same plan, byte for byte.
@@ -184,6 +186,7 @@ func (p *planner) decide() []*cluster.Need {
 		p.madeAnew()
 		recovery.grow()
 		p.goOnRestoring()
+		p.finishApplications(needs)
 	}
 	p.startAway()
 	p.dataBack(needs)

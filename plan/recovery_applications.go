@@ -80,6 +80,7 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 // are known not to come back.
 func (p *recovering) applicationSteps(r dataRestore, store *state.Store, lacks []string) {
 	b := r.from.Backup
+	p.bringsApplications = true
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
 	r.id, r.recovers, r.to = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
@@ -104,14 +105,22 @@ func (p *recovering) applicationSteps(r dataRestore, store *state.Store, lacks [
 // joinNewWorkers plans that the declared workers join that are in no swarm.
 func (p *recovering) joinNewWorkers() {
 	for _, n := range p.cluster.Workers() {
-		isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
-		if !isFree || p.joins(n.Declared.Name) || !canJoin(n) {
-			continue
+		if isNewWorker(n) && !p.joins(n.Declared.Name) {
+			p.joinNewWorker(n)
 		}
-		p.step(n, Fence, Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
-		p.add(n, Step{Kind: Join, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(joinTimeout), Join: &JoinAs{Role: schema.RoleWorker},
-			Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, p.plan.Recovery.Address)})
 	}
+}
+
+// isNewWorker reports whether a declared worker is in no swarm, and can join one.
+func isNewWorker(n *cluster.Node) bool {
+	isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
+	return isFree && canJoin(n)
+}
+
+func (p *recovering) joinNewWorker(n *cluster.Node) {
+	p.step(n, Fence, Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+	p.add(n, Step{Kind: Join, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(joinTimeout), Join: &JoinAs{Role: schema.RoleWorker},
+		Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, cmp.Or(p.plan.Recovery.Address, "a manager"))})
 }
 
 // canJoin reports whether a host's clock and engine let it join. The next plan says why one can't.

@@ -30,8 +30,9 @@ func (p *recovering) grow() {
 			list = append(list, n)
 		}
 	}
+	list = append(list, p.unjoinedWorkers()...)
 	p.fencedMembers()
-	left := p.cluster.LeftEntries()
+	left := p.withLostEntries(p.cluster.LeftEntries())
 	if p.sim.Margin().Spare < 0 {
 		list, left = p.withoutJoins(list), nil
 	}
@@ -55,9 +56,12 @@ func (p *recovering) grow() {
 		}
 	}
 	for _, n := range list {
-		if n.IsManager() {
+		switch {
+		case n.IsManager():
 			p.growManager(n)
-		} else {
+		case isNewWorker(n):
+			p.joinNewWorker(n)
+		default:
 			p.growWorker(n)
 		}
 	}

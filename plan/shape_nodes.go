@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"slices"
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"

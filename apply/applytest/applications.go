@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ func (a *App) mount() (mounts []state.DataMount, node string) {
 		mounts = []state.DataMount{{Type: state.MountVolume, Source: name}}
 	case state.DataDirectory:
 		mounts = []state.DataMount{{Type: state.MountBind, Source: "/data/" + name}}
+		if path.IsAbs(name) { // a found one
+			mounts[0].Source = name
+		}
 	}
 	return mounts, node
 }
@@ -36,6 +40,9 @@ func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
 	for _, h := range w.hosts {
 		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == h.nodeID && n.Ready() })
 		if at < 0 || len(state.Unfulfilled(&nodes[at], a.Constraints)) > 0 {
+			continue
+		}
+		if w.Images != nil && !nodes[at].TakesTasks() {
 			continue
 		}
 		if first = cmp.Or(first, h); h.name == home {
@@ -93,7 +100,20 @@ func (w *World) seenStorage(h *host) *state.Storage {
 		}
 	}
 	for _, tag := range slices.Sorted(slices.Values(w.Images[h.name])) {
-		s.Images = append(s.Images, state.LocalImage{ID: "sha256:" + tag, Tags: []string{tag}, Bytes: 4096})
+		image := state.LocalImage{ID: "sha256:" + tag, Tags: []string{tag}, Bytes: 4096}
+		if state.IsPinned(tag) {
+			image.Tags, image.Digests = nil, image.Tags
+		}
+		s.Images = append(s.Images, image)
+	}
+	for _, key := range slices.Sorted(maps.Keys(w.Places)) {
+		if dir, ok := strings.CutPrefix(key, h.name+" directory./"); ok {
+			at := state.LocalPath{Path: "/" + dir, Kind: state.PathDirectory}
+			if w.Places[key].Holds == "" {
+				at.Kind = state.PathMissing
+			}
+			s.Paths = append(s.Paths, at)
+		}
 	}
 	return s
 }

@@ -59,7 +59,7 @@ func (p *Place) begin(d ports.DataRestore) *state.HostRestore {
 		return r
 	}
 	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool { return r.Phase != state.RestoreDone })
-	p.restores = append(p.restores, state.HostRestore{ID: d.RestoreID + "." + d.Kind + "." + d.Name, Cluster: d.Cluster,
+	p.restores = append(p.restores, state.HostRestore{ID: d.RestoreID + "." + state.SourceKey(d.Kind+"."+d.Name), Cluster: d.Cluster,
 		Place: "/data/" + d.Name, Phase: state.RestoreBegun, WasEmpty: p.Holds == ""})
 	return p.restore(d)
 }
@@ -228,7 +228,7 @@ func (p *Process) LookData(_ context.Context, d ports.DataRestore) (out ports.Da
 
 // forget removes what a restore has unpacked beside the place.
 func (p *Place) forget(d ports.DataRestore) {
-	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool { return r.ID == d.RestoreID+"."+d.Kind+"."+d.Name })
+	p.restores = slices.DeleteFunc(p.restores, func(r state.HostRestore) bool { return r.ID == d.RestoreID+"."+state.SourceKey(d.Kind+"."+d.Name) })
 }
 
 // ForgetData removes what is unpacked beside a place.
@@ -282,7 +282,7 @@ func (p *Process) Release(_ context.Context, d ports.DataRestore) error {
 				continue
 			}
 			a.remember(recorded)
-			if place := w.Places[a.Uses]; place == nil || place.Holds == "" {
+			if place := w.Places[a.Uses]; (a.Uses != "" || a.Image == "") && (place == nil || place.Holds == "") {
 				w.violate("%s is released, and its data are not back", name)
 			}
 			a.resume()

@@ -24,6 +24,7 @@ const (
 
 type host struct {
 	name, nodeID, machine, address string
+	hostname                       string // where it is not the name
 
 	leader    bool
 	gaveUp    bool // the engine does not try its join again

@@ -39,12 +39,13 @@ func (w *World) state() *state.State {
 	for _, name := range sorted(w.repos) {
 		st.Repositories = append(st.Repositories, w.repos[name].state(name))
 	}
+	w.openBackups(st)
 	return st
 }
 
 func (w *World) hostState(h *host) state.Host {
 	s := state.Host{Name: h.name, Address: h.address, Target: "root@" + h.address, Looked: state.Present,
-		MachineID: h.machine, HostKey: "SHA256:" + h.machine, Hostname: h.name, BootID: "boot", System: "linux/amd64", RunToken: h.token, ClockSkew: h.skew,
+		MachineID: h.machine, HostKey: "SHA256:" + h.machine, Hostname: cmp.Or(h.hostname, h.name), BootID: "boot", System: "linux/amd64", RunToken: h.token, ClockSkew: h.skew,
 		Service: state.Service{Unit: "docker.service", Socket: "docker.socket", ActiveState: "inactive"},
 		Engine:  state.Engine{Answered: state.Absent},
 		SwarmDir: state.SwarmDir{Presence: state.Present, Path: "/var/lib/docker/swarm", ClusterID: SwarmID, Role: "manager",
@@ -89,7 +90,7 @@ func (w *World) swarm() *state.Swarm {
 		if h.nodeID == "" {
 			continue // its old entry is removed with its return
 		}
-		n := state.SwarmNode{ID: h.nodeID, Hostname: h.name, Role: "manager", Availability: "drain", Status: "down", Addr: h.address,
+		n := state.SwarmNode{ID: h.nodeID, Hostname: cmp.Or(h.hostname, h.name), Role: "manager", Availability: "drain", Status: "down", Addr: h.address,
 			ManagerAddr: h.address + ":2377", Reachability: "unreachable", EngineVersion: "28.5.2"}
 		if !slices.Contains(w.epochs[epoch], h.nodeID) {
 			n.ManagerAddr, n.Reachability = "", ""

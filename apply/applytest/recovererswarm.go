@@ -152,6 +152,8 @@ func (p *Process) JoinSwarm(_ context.Context, op ports.Operation) error {
 	return p.onHost("JoinSwarm", op, func(h *host) error {
 		epoch, _, live := w.live()
 		switch {
+		case h.worker && op.Role == state.RoleWorker:
+			return w.joinWorker(h, op)
 		case h.up && h.raft && h.stateFile && slices.Contains(w.epochs[h.epoch], h.nodeID) && h.epoch == w.newest():
 			return h.lift(w, op) // it goes on in the background, or was asked for by hand
 		case !live:
@@ -185,7 +187,7 @@ func (p *Process) Joined(_ context.Context, op ports.Operation) (joined bool, se
 		if h.gaveUp {
 			return &ports.NotJoinedError{Node: op.Node, Text: "The swarm does not have a leader"}
 		}
-		joined = live && h.epoch == epoch && h.reachable(p.w.Clock.Now())
+		joined = live && h.epoch == epoch && h.ready(p.w.Clock.Now())
 		seen = op.Source + " sees " + op.Node
 		return nil
 	})
@@ -227,6 +229,7 @@ func (p *Process) RemoveEntry(_ context.Context, op ports.Operation) error {
 				p.w.violate("the entry of %s, which is in the swarm, is removed", h.name)
 			}
 		}
+		p.w.left = slices.DeleteFunc(p.w.left, func(n state.SwarmNode) bool { return n.ID == op.Entry })
 		return nil
 	})
 }

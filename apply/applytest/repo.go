@@ -17,6 +17,7 @@ type repo struct {
 	backups map[string]state.Backup
 	partial map[string]bool
 	apps    map[string]map[string]App // that the backups hold, by their IDs
+	stores  map[string]*state.Store   // the same as a plan sees it, in a world with images
 	last    uint64                    // the highest lock number ever
 	lock    *lock
 	away    string    // why it can't be used, "" where it can
@@ -171,6 +172,7 @@ func (p *Process) Store(ctx context.Context, q ports.StoreRequest, progress func
 			}
 		}
 		r.keepServices(id, run.apps)
+		w.keepStore(r, &b, q.Nodes)
 		return nil
 	}))
 	if err == nil {

@@ -14,6 +14,7 @@ import (
 // wait for that.
 type actor struct {
 	name   string
+	before func(*scene) // the run begins
 	acts   func(*scene)
 	then   func(*user)
 	later  func(*scene)

@@ -12,7 +12,7 @@ import (
 // What the words leave to a person, as they say it.
 var (
 	restoreOnto = regexp.MustCompile(`restore_onto = "(\w+)"`)
-	goWithout   = regexp.MustCompile(`-exclude=([\w.,]*\w)`)
+	goWithout   = regexp.MustCompile(`-exclude=([\w.,/:]*\w)`)
 )
 
 // decides does what the words leave to a person, once the world is as it stays: who is gone for

@@ -59,6 +59,9 @@ func (v world) try(t testing.TB, root string) *scene {
 	s := v.work.scene(t, filepath.Join(root, "world"))
 	defer os.RemoveAll(s.journals)
 	s.at, s.cut, s.act = v.at, v.cut, func() { v.actor.acts(s) }
+	if v.actor.before != nil {
+		v.actor.before(s)
+	}
 	operator := s.user("operator")
 	_, _ = operator.apply(v.work.wish)
 	if s.act != nil {

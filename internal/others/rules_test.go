@@ -69,6 +69,7 @@ func (s *scene) called(c applytest.Call) error {
 		return nil
 	}
 	if c.Stage == applytest.After {
+		s.breakWeb(c.Port)
 		s.judge(c)
 		s.owes(c)
 		s.waits()
@@ -270,7 +271,8 @@ func (s *scene) tidy(words string) {
 		return // whether the swarm comes back without those data is for its owner to say
 	}
 	for _, h := range s.w.State().Hosts {
-		if !strings.Contains(words, h.Name) {
+		awaitsSwarm := h.Hostname != h.Name && s.w.State().Swarm == nil // a new machine
+		if !strings.Contains(words, h.Name) && !awaitsSwarm {
 			s.well(h)
 		}
 	}

@@ -36,6 +36,10 @@ type scene struct {
 	owed         map[string]restored // the restores of data that have begun, by their IDs
 	restored     bool                // by a run: services may be as they were at the time of a backup
 
+	// awaited are the services that ran when the hosts were lost, until a run has reported that one does not.
+	awaited   []string
+	breaksWeb bool // see breakWeb
+
 	// The other actor acts at one of the calls of the first run.
 	calls, at int
 	places    []string // of the calls so far

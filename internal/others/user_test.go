@@ -33,6 +33,7 @@ type user struct {
 // wish is what is asked of a plan beside what is declared.
 type wish struct {
 	backup  bool
+	first   bool // the first backups after a recovery
 	restore string
 	onto    string
 	only    []string
@@ -84,11 +85,19 @@ func (u *user) applyFile(w wish) (p *plan.Plan, err error) {
 	if err != nil || len(p.Steps) == 0 {
 		return p, err
 	}
+	return u.runPlan(p)
+}
+
+// runPlan is requeen apply FILE.
+func (u *user) runPlan(p *plan.Plan) (*plan.Plan, error) {
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		return p, err
 	}
-	return p, u.run(&run{p: p, digest: digest, approved: u.agrees(p, digest)}, raw)
+	if err := u.run(&run{p: p, digest: digest, approved: u.agrees(p, digest)}, raw); err != nil || len(p.FirstBackups) == 0 {
+		return p, err
+	}
+	return p, u.firstBackups(p)
 }
 
 // agrees is the person at the prompt, who is asked where a plan destroys.
@@ -141,7 +150,7 @@ const election = 130 * time.Second
 
 func (u *user) plan(w wish) (*plan.Plan, error) {
 	p, err := plan.Build(plan.Input{Config: u.s.cfg, State: u.look(), Now: u.s.w.Clock.Now(), ToolVersion: "test",
-		Backup: w.backup, Made: u.made, Restore: w.restore, Onto: w.onto, Only: w.only, Exclude: w.exclude, Targets: w.targets,
+		Backup: w.backup, First: w.first, Made: u.made, Restore: w.restore, Onto: w.onto, Only: w.only, Exclude: w.exclude, Targets: w.targets,
 		Here: plan.Here{Refusing: apply.Refusing(u.journals, applytest.ClusterName, u.s.w.Clock.Now())}})
 	if err != nil {
 		u.s.fail("no plan can be made: %v", err)
@@ -195,6 +204,7 @@ func (u *user) run(r *run, raw []byte) (err error) {
 		s.tell("%s ran %s: %v", u.name, r.p.Summary, err)
 	}()
 	u.ran, err = apply.Start(ctx, r.process.Ports(), u.request(r.p, r.digest, raw))
+	s.reports(r, err)
 	if err != nil && strings.Contains(err.Error(), "Nothing of the data was changed") {
 		delete(s.approved, r.digest) // whoever reads that takes the restore for ended
 	}

@@ -1,0 +1,104 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// unfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
+// where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
+func (p *planner) unfinishedFrom() *cluster.Candidate {
+	if !p.cluster.Usable() || p.cluster.Observed.Swarm.Epoch == "" {
+		return nil
+	}
+	if r := p.recoveryRestore(); r != nil {
+		if c, _ := p.backupByID(r.Backup); c != nil && p.protectsApplications(c.Backup) {
+			return c
+		}
+	}
+	if c := p.newestUsable(p.protectsApplications); c != nil && c.Backup.Epoch != p.cluster.Observed.Swarm.Epoch {
+		return c
+	}
+	return nil
+}
+
+// recoveryRestore returns the restore of data that the swarm's recovery has not ended, nil where there is none.
+func (p *planner) recoveryRestore() *cluster.PendingRestore {
+	for _, r := range p.cluster.PendingRestores() {
+		if r.ID == p.cluster.Observed.Swarm.Epoch {
+			return r
+		}
+	}
+	return nil
+}
+
+// unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
+// constraints are planned for the nodes of the swarm, so they join first.
+func (p *planner) unjoinedWorkers() []*cluster.Node {
+	if p.unfinishedFrom() == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
+}
+
+// finishApplications plans the end of an interrupted recovery, once its nodes are back: services name the
+// successors of lost nodes, and the run waits for them.
+func (p *planner) finishApplications(needs []*cluster.Need) {
+	from, through := p.unfinishedFrom(), p.cluster.Through()
+	if from == nil || through == nil || p.plan.Recovery != nil || len(p.busy) > 0 {
+		return
+	}
+	swarm := p.cluster.Observed.Swarm
+	r := dataRestore{id: swarm.Epoch, from: from, through: through, to: p.liveDestination(from.Backup)}
+	continues := slices.ContainsFunc(p.plan.Steps, Step.RestoresData)
+	if !continues && len(p.cluster.PendingRestores()) > 0 {
+		return // an unmet goal says why it can't continue
+	}
+	if !slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Adapt }) {
+		p.adaptStep(r, nil)
+	}
+	if !slices.ContainsFunc(p.plan.Steps, Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
+		return
+	}
+	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	id := p.dataStep(through, AwaitServices, Safe, limit, DataRestore{ID: r.id, Backup: from.Backup.ID},
+		"Recovery %s has not ended with a backup. Waits up to %s for the services. The run fails if one does not run, and says why", r.id, words.Span(limit))
+	p.plan.Steps[id-1].Await = &ServiceWait{All: true, Volumes: p.workingVolumes(from.Backup, r.to)}
+	for _, n := range needs { // what is found before the data are back is not what a backup is to hold
+		isOpen := n.Due && !n.Met && !n.Unmet
+		if continues && isOpen && n.Block.Applications != nil {
+			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
+		}
+	}
+}
+
+// lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
+func (p *planner) lacksTask(a state.Application) bool {
+	return !a.IsJob() && (a.Replicas > 0 || len(a.Tasks) > 0) && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		n := p.cluster.EntryOf(t.NodeID)
+		return t.Running && n != nil && n.Ready()
+	})
+}
+
+// withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
+// recovery was interrupted before it removed them. Their hostnames may differ.
+func (p *planner) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
+	from := p.unfinishedFrom()
+	if from == nil {
+		return left
+	}
+	for _, f := range p.cluster.FormerNodes(from.Backup, nil) {
+		old, n := p.cluster.EntryOf(f.NodeID), f.Successor
+		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
+		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.cluster.InSwarm(n)
+		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
+			left[n] = append(left[n], old.ID)
+		}
+	}
+	return left
+}
