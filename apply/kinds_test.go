@@ -18,7 +18,9 @@ func TestEveryKindIsRun(t *testing.T) {
 				s.Recovery = "20260301T120000Z-0a1b2c"
 			case plan.ForData:
 				s.DataRestore = &plan.DataRestore{}
-			case plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects:
+			case plan.ForObjects:
+				s.Objects = &plan.ObjectsBack{}
+			case plan.ForShape, plan.ForKeeping, plan.ForSchedule:
 			}
 			if have := s.Purpose(); have != purpose {
 				t.Errorf("%s is for %s, want %s", kind, have, purpose)
