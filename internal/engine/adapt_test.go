@@ -38,10 +38,11 @@ func TestNoTieContradictsOrRepeatsAConstraint(t *testing.T) {
 		if err := c.WithholdService(t.Context(), "web", `{"id":"r1"}`, ""); err != nil {
 			t.Fatal(err)
 		}
+		scalesUp := len(l.specs)
 		if err := c.ReleaseService(t.Context(), "web", "", "m3", "r1"); err != nil {
 			t.Fatal(err)
 		}
-		got := constraintsOf(l.specs[len(l.specs)-1])
+		got := constraintsOf(l.specs[scalesUp])
 		if slices.Contains(got, "node.id!=io.requeen.home.m3") != isTied || !isTied && !slices.Equal(got, []string{own}) {
 			t.Errorf("with %s, a service whose data are on m3 has %q", own, got)
 		}
