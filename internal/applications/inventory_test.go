@@ -157,3 +157,32 @@ func TestWhichImagesARegistryServes(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnusedCopyDoesNotHideALoss(t *testing.T) {
+	s := newStack()
+	s.run("db", state.MountVolume, "data").Replicas = 1
+	s.on("b").Volumes = []state.LocalVolume{{Name: "data"}}
+	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "data", Node: "a", Found: true}}
+	found := Find(s.Input).Sources
+	if len(found) != 2 || found[0].Name != "data" || found[0].Node != "a" || found[0].Unreadable == "" || found[1].Name != "data@b" {
+		t.Errorf("the volume that a has lost is not missed: %+v", found)
+	}
+}
+
+func TestAMountAboveTheDataRootIsListed(t *testing.T) {
+	s := newStack()
+	s.Nodes[0].Host.Engine.DataRoot = "/data/docker"
+	s.run("app", state.MountBind, "/data", "a")
+	if found := Find(s.Input).Sources; len(found) != 1 || found[0].Unreadable == "" {
+		t.Errorf("/data is passed over, or read with the engine's files: %+v", found)
+	}
+}
+
+func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
+	s := newStack()
+	s.run("app", state.MountBind, "/srv/app", "a")
+	block := schema.Backup{Applications: &schema.Applications{}, Data: []schema.Data{{Kind: schema.DataDirectory, Name: "db", Node: "a", Path: "/srv/app/db"}}}
+	if taken := Find(s.Input).TakenBy(block); len(taken) != 1 || !slices.Equal(taken[0].ExcludeFiles, []string{"/db"}) {
+		t.Errorf("a copy of the running database would take the place of the declared one: %+v", taken)
+	}
+}

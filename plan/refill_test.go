@@ -1,0 +1,128 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// withFound returns a backup of applications that holds sources, each written as "volume.pg w1".
+func withFound(st *state.State, age time.Duration, sources ...string) state.Backup {
+	b := heldData(age)
+	b.Data = nil
+	for _, source := range sources {
+		id, node, _ := strings.Cut(source, " ")
+		kind, name, _ := strings.Cut(id, ".")
+		d := state.BackupData{Kind: kind, Name: name, Node: node, NodeID: idOf(node), Found: true, Files: 5, Machine: "lost", Object: state.DataArchive(kind, name)}
+		b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
+	}
+	for _, n := range st.Hosts {
+		b.Nodes = append(b.Nodes, state.BackupNode{Name: n.Name, NodeID: idOf(n.Name), Hostname: n.Name})
+	}
+	return b
+}
+
+// protected plans a case whose block has applications, and the lines given.
+func protected(t *testing.T, g golden, lines string) *plan.Plan {
+	t.Helper()
+	g.config = strings.Replace(g.config, "  swarm {", lines+"  applications {}\n  swarm {", 1)
+	p, err := plan.Build(given(t, g))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func dbService(constraints ...string) state.Application {
+	return state.Application{Name: "db", Mode: state.ModeReplicated, Replicas: 1, Constraints: constraints,
+		Mounts: []state.DataMount{{Type: state.MountVolume, Source: "pg"}}, Tasks: []state.PlannedTask{{Slot: 1}}}
+}
+
+// replacedWorker is a swarm whose database waits for w1, which is an empty host now.
+func replacedWorker(edit func(*state.State)) golden {
+	return of("replaced", "", func(st *state.State) {
+		wipedHost(st, "w1")
+		for i := range st.Hosts {
+			st.Hosts[i].Storage = &state.Storage{}
+		}
+		st.Swarm.Applications = []state.Application{dbService("node.id==" + idOf("w1"))}
+		keep(st, withFound(st, time.Hour, "volume.pg w1"))
+		if edit != nil {
+			edit(st)
+		}
+	}).with(ruled(3, allRungs, ""))
+}
+
+func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
+	const filled = "restore-volume w1, join w1, remove-node w1, adapt m1, await-services m1"
+	// afterTheLoss adds a backup that was made while w1 was away.
+	afterTheLoss := func(st *state.State, sources ...string) {
+		b := withFound(st, time.Minute, sources...)
+		b.Data[0].Missing = true
+		keep(st, b, withFound(st, time.Hour, "volume.pg w1"))
+	}
+	for name, c := range map[string]struct {
+		edit          func(*state.State)
+		steps, hazard string
+	}{
+		"from the newest backup":        {steps: filled},
+		"from the newest that holds it": {edit: func(st *state.State) { afterTheLoss(st, "volume.pg w1") }, steps: filled},
+		"a backup that is due waits":    {edit: func(st *state.State) { keep(st, withFound(st, 30*time.Hour, "volume.pg w1")) }, steps: filled},
+		"another host name and address": {edit: func(st *state.State) {
+			member(st, "w1").Addr, st.Host("w1").Hostname = "10.9.9.9", "new"
+		}, steps: filled},
+		"no room, no join": {edit: func(st *state.State) { st.Host("w1").SwarmDir.FreeBytes = 1 }},
+		"the service has moved": {edit: func(st *state.State) {
+			afterTheLoss(st, "volume.pg@w1 w1", "volume.pg m2")
+			db := dbService()
+			db.Tasks[0] = state.PlannedTask{Slot: 1, NodeID: idOf("m2"), Running: true}
+			st.Swarm.Applications = []state.Application{db}
+			st.Host("m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "pg"}}, Containers: []state.LocalContainer{{Service: "db", Running: true, Mounts: db.Mounts}}}
+		}, steps: "join w1, remove-node w1", hazard: "volume.pg was on w1, whose host is lost"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := protected(t, replacedWorker(c.edit), "")
+			if have := stepsOf(p); have != c.steps {
+				t.Errorf("the steps are %q, want %q; unmet: %+v", have, c.steps, p.Unmet)
+			}
+			if c.hazard != "" && !slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, c.hazard) }) {
+				t.Errorf("no hazard says %q: %+v", c.hazard, p.Hazards)
+			}
+		})
+	}
+}
+
+func TestANewClusterNamesTheDataOfADeadManager(t *testing.T) {
+	g := edited(alone("force", "", lose).with(ruled(3, allRungs+"  assume_dead = [\"m2\", \"m3\"]\n", "")), func(st *state.State) {
+		st.Host("m1").SwarmDir.Store = &state.Store{Applications: []state.Application{dbService()}}
+		keep(st, withFound(st, time.Hour, "volume.pg m2", "volume.unused m2"))
+	})
+	p := protected(t, g, "")
+	last := p.Steps[len(p.Steps)-1]
+	if last.Await == nil || len(last.Await.Lacks) != 1 || !strings.HasPrefix(last.Await.Lacks[0], "volume.pg was on m2, which is lost") {
+		t.Errorf("the run does not fail for the database's volume alone: %s, %+v", stepsOf(p), last.Await)
+	}
+}
+
+func TestNestedDirectories(t *testing.T) {
+	const inner = "  directory \"db\" {\n    node = \"m1\"\n    path = \"/srv/app/db\"\n  }\n"
+	restore := func(only ...string) *plan.Plan {
+		g := of("nested", "", func(st *state.State) {
+			b := withFound(st, time.Hour, "directory.db m1", "directory./srv/app m1")
+			b.Data[0].Found = false
+			keep(st, b)
+		}).with(ruled(3, allRungs, ""))
+		g.restore, g.only = "latest", only
+		return protected(t, g, inner)
+	}
+	if have, want := brought(restore("directory.*")), "directory./srv/app on m1 replacing, directory.db on m1 replacing"; have != want {
+		t.Errorf("restored are %q, want %q", have, want)
+	}
+	if p := restore("directory./srv/app"); len(p.Steps) > 0 || len(p.Unmet) == 0 || !strings.Contains(p.Unmet[0].Reason, "directory.db lies in") {
+		t.Errorf("the inner directory is moved aside and not restored: %s, %+v", stepsOf(p), p.Unmet)
+	}
+}
