@@ -107,9 +107,9 @@ func (w *World) seenStorage(h *host) *state.Storage {
 		s.Images = append(s.Images, image)
 	}
 	for _, key := range slices.Sorted(maps.Keys(w.Places)) {
-		if dir, ok := strings.CutPrefix(key, h.name+" directory./"); ok {
+		if node, dir, ok := strings.Cut(key, " directory./"); ok {
 			at := state.LocalPath{Path: "/" + dir, Kind: state.PathDirectory}
-			if w.Places[key].Holds == "" {
+			if node != h.name || w.Places[key].Holds == "" {
 				at.Kind = state.PathMissing
 			}
 			s.Paths = append(s.Paths, at)

@@ -53,7 +53,8 @@ func (s *scene) loseAll() {
 }
 
 // reports checks the outcome of a run after a loss: until one has said that a service does not run, none
-// succeeds while a service of the backup has no task. A plan with unmet goals is no success.
+// succeeds while a service of the backup has no task. A plan with unmet goals is no success, and no run
+// knows what happens after its last observation.
 func (s *scene) reports(r *run, err error) {
 	var failure *apply.RunError
 	switch {
@@ -61,7 +62,7 @@ func (s *scene) reports(r *run, err error) {
 		s.awaited = nil
 	case err == nil && len(r.p.Unmet)+len(r.p.Targets) == 0:
 		for _, name := range s.w.NotRunning() {
-			if slices.Contains(s.awaited, name) {
+			if slices.Contains(s.awaited, name) && slices.Contains(r.sawDown, name) {
 				s.fail("a run succeeds while a service has no task: %s, after %q", name, r.p.Summary)
 			}
 		}

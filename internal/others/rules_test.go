@@ -69,6 +69,9 @@ func (s *scene) called(c applytest.Call) error {
 		return nil
 	}
 	if c.Stage == applytest.After {
+		if c.Port == "Observe" && s.awaited != nil {
+			s.working[len(s.working)-1].sawDown = s.w.NotRunning()
+		}
 		s.breakWeb(c.Port)
 		s.judge(c)
 		s.owes(c)

@@ -54,6 +54,8 @@ type run struct {
 	step     int  // that it is at
 	// down are the services without tasks, with since when.
 	down map[string]time.Time
+	// sawDown are the services that had no running task at its last observation.
+	sawDown []string
 }
 
 // cut is the panic that stands for the end of a process.
