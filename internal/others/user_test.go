@@ -191,6 +191,9 @@ func (u *user) run(r *run, raw []byte) (err error) {
 		if e.Type == apply.StepStarted {
 			r.step = e.Step
 		}
+		if e.Type == apply.StepDone && r.p.Steps[e.Step-1].Kind == plan.AwaitServices && len(r.sawDown) == 0 {
+			s.awaited = nil // all were back: what fails later is no part of the recovery
+		}
 	}
 	s.working = append(s.working, r)
 	s.was = s.look()
