@@ -99,7 +99,7 @@ const dimmed = "#8b949e"
 func svg(t *terminal, total time.Duration) []byte {
 	width, height := int(columns*charWidth)+2*margin, rows*lineHeight+2*margin+barHeight
 	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="requeen backs up a manager of a real swarm">`+"\n",
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="requeen brings an application back after the loss of all hosts">`+"\n",
 		width, height, width, height)
 	var body bytes.Buffer
 	s := &sheet{total: total, names: map[string]string{}}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -125,8 +126,11 @@ func picture(t *testing.T) (data []byte, lines []string) {
 func TestDemoPictureIsFresh(t *testing.T) {
 	_, lines := picture(t)
 	var shown []string
-	for _, line := range lines {
+	for i, line := range lines {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			for ; len(lines[i]) >= columns-1; i++ { // it goes on in the next line
+				command += lines[i+1]
+			}
 			shown = append(shown, command)
 		}
 	}
@@ -147,7 +151,8 @@ func TestDemoPictureIsFresh(t *testing.T) {
 	if len(want) < 8 {
 		t.Fatalf("demo.sh was not understood: %q", want)
 	}
-	if !regexp.MustCompile("^" + strings.Join(want, "\n") + "$").MatchString(strings.Join(shown, "\n")) {
+	packed := func(commands []string) string { return strings.ReplaceAll(strings.Join(commands, "\n"), " ", "") } // a line's break may hide a blank
+	if !regexp.MustCompile("^" + packed(want) + "$").MatchString(packed(shown)) {
 		t.Errorf("demo.svg is stale: make recording\nit shows\n  %s\ndemo.sh runs\n  %s", strings.Join(shown, "\n  "), strings.Join(want, "\n  "))
 	}
 	if last := lines[len(lines)-1]; !strings.Contains(last, "nothing of the lab is left") {
@@ -162,10 +167,12 @@ func TestDemoPictureTellsNothing(t *testing.T) {
 	if len(data) > 400<<10 {
 		t.Errorf("demo.svg has %d KiB", len(data)>>10)
 	}
+	ofTheLab := []string{"/var/lib/requeen-lab/demo", "/tmp/", "/var/lib/docker/", "/etc/traefik", "/srv/media"}
 	path := regexp.MustCompile(`(?:^|[\s"'=(/])(/[a-z][\w./-]+)`)
 	for _, line := range lines {
-		for _, m := range path.FindAllStringSubmatch(line, -1) {
-			if !strings.HasPrefix(m[1], "/var/lib/requeen-lab/demo") && !strings.HasPrefix(m[1], "/tmp/") && !strings.HasPrefix(m[1], "/var/lib/docker/swarm") {
+		for _, m := range path.FindAllStringSubmatch(strings.ReplaceAll(line, "ssh://", ""), -1) {
+			// The end of a line may cut a path short.
+			if !slices.ContainsFunc(ofTheLab, func(dir string) bool { return strings.HasPrefix(m[1], dir) || strings.HasPrefix(dir, m[1]) }) {
 				t.Errorf("the picture shows %s", m[1])
 			}
 		}

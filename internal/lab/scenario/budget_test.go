@@ -15,7 +15,7 @@ var budgets = map[string]time.Duration{
 	"TestPlainOn28":            400 * time.Second,
 	"TestAutolockedOn28":       210 * time.Second,
 	"TestApplications":         260 * time.Second,
-	"TestDemo":                 140 * time.Second,
+	"TestDemo":                 130 * time.Second,
 	"TestRecoveryOn28":         820 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
 	"TestRecoveryShapes":       100 * time.Second,
