@@ -44,7 +44,13 @@ func (t *task) replaces() error { return t.record(journal.Record{Type: journal.R
 func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	for _, s := range p.Steps {
 		d := s.DataRestore
-		if d == nil || !s.RestoresSource() || d.ID != id {
+		if d == nil || d.ID != id {
+			continue
+		}
+		if !s.RestoresSource() {
+			if r.ID != "" { // a source may come from an earlier backup than the restore's own
+				r.Backup = d.Backup
+			}
 			continue
 		}
 		source := d.Kind + "." + d.Name

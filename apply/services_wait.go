@@ -153,11 +153,13 @@ func tally(list []*serviceWatch) string {
 	return fmt.Sprintf("%d of %s", running, words.Count(len(list), "service runs", "services run"))
 }
 
+const notRunning = " does not run: "
+
 func (t *task) complainOfServices(list []*serviceWatch) error {
 	var texts []string
 	for _, w := range list {
 		if !w.runs {
-			texts = append(texts, words.Sentence(fmt.Sprintf("Service %s does not run: %s", w.name, diag.Hide(w.reason))))
+			texts = append(texts, words.Sentence("Service "+w.name+notRunning+diag.Hide(w.reason)))
 		}
 	}
 	for _, text := range slices.Concat(texts, t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
@@ -266,6 +268,10 @@ func (r *runner) servicesNotBack() error {
 	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "All steps are done, and " + r.serviceTally(), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
 	if r.plan.Recovery != nil {
 		d.Summary = "The swarm is back, and " + r.serviceTally()
+	}
+	if !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, notRunning) }) {
+		d.Summary += ", but not all data are back"
+		d.Remedy = "Restore the data as the message says, unless you can do without them"
 	}
 	if len(r.plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"

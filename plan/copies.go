@@ -205,17 +205,17 @@ func (p *planner) copied(s Step) *state.Backup {
 }
 
 // firstCopy is the first repository, in the order of copies, from which a backup can
-// be restored; c itself where none of the others serves better.
+// be restored; c itself where none of the others serves better. The backup is completed.
 func (p *planner) firstCopy(c *cluster.Candidate) *cluster.Candidate {
 	if c == nil {
 		return nil
 	}
 	for _, r := range p.cluster.PlacesFirst() {
 		if b := p.copyIn(r, c.Backup); b != nil && p.copyFault(r, b) == "" {
-			return &cluster.Candidate{Backup: b, Repository: r.Name}
+			return p.completed(&cluster.Candidate{Backup: b, Repository: r.Name})
 		}
 	}
-	return c
+	return p.completed(c)
 }
 
 // copyIn is what a repository holds of the same backup, nil where it does not.

@@ -193,6 +193,10 @@ func (p *planner) lackingData(c *cluster.Candidate, target *cluster.Node) {
 // Where the first one is a safety copy, which is of no block, it may be of any.
 func (p *planner) holding(id string, than *state.Backup, block string) *state.Backup {
 	c := p.newestUsable(func(b *state.Backup) bool {
+		id := id
+		if listed := than.Source(id); listed != nil && b.CopyOf(*listed) != nil {
+			id = b.CopyOf(*listed).ID()
+		}
 		return b.HoldsAny(id) && b.ID != than.ID && (b.Backup == block || than.Kind == state.KindSafety)
 	})
 	if c == nil {
@@ -304,6 +308,9 @@ func (p *planner) heldApart(sources []string) string {
 // useAnother says which backup to take for data that one was made without.
 func (p *planner) useAnother(id string, than *state.Backup) string {
 	if other := p.holding(id, than, than.Backup); other != nil {
+		if listed := than.Source(id); listed != nil {
+			id = other.CopyOf(*listed).ID()
+		}
 		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.ID, id)
 	}
 	return "Use another backup."

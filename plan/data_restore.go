@@ -81,6 +81,7 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 	for _, d := range r.list {
 		p.restoreVolumeStep(r, d)
 	}
+	p.earlierHazard(r)
 	if brings && r.recovers || len(services) > 0 || r.continues && len(r.list) == 0 {
 		words := "Scales the services back up, now that their data are restored"
 		p.dataStep(r.through, Resume, Safe, releaseTimeout, DataRestore{ID: r.id, Backup: r.from.Backup.ID, Services: services, InPlaceOf: r.inPlaceOf}, "%s", words)
@@ -113,7 +114,7 @@ func doubt(d *state.BackupData) string {
 }
 
 func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
-	b, where := r.from.Backup, fmt.Sprintf("volume %q", d.cfg.Volume)
+	b, where := holderOf(r.from.Backup, d.held), fmt.Sprintf("volume %q", d.cfg.Volume)
 	if d.cfg.Kind == schema.DataDirectory {
 		where = d.cfg.Path
 	}
@@ -148,12 +149,12 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	}
 	other := ""
 	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
-		other = p.otherVersion(b)
+		other = p.otherVersion(r.from.Backup)
 	}
 	switch {
 	case back:
 	case gone:
-		p.usesOneVersion(b, other)
+		p.usesOneVersion(r.from.Backup, other)
 	case r.replace:
 		unseen := ""
 		if p.in.Restore == "latest" {

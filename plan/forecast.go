@@ -18,7 +18,7 @@ func (p *planner) forecast(r dataRestore) {
 	var problems alike
 	for i := range r.to.services {
 		a := &r.to.services[i]
-		f := ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a)}
+		f := ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a) || r.waitedForNode(a)}
 		takers := r.to.takers(a)
 		if len(takers) == 0 {
 			f.Problems = append(f.Problems, noNode(r.to.constraints(a)))

@@ -140,7 +140,7 @@ func (p *planner) loadImageStep(r dataRestore, load imageLoad) {
 	b, image := r.from.Backup, load.held.Image
 	r.replace = r.replace && !load.fills
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.held.Object })
-	work := DataRestore{ID: r.id, Backup: b.ID, Kind: state.DataImage, Name: load.held.Name, Bytes: load.held.Bytes, Replace: r.replace, Gone: true}
+	work := DataRestore{ID: r.id, Backup: holderOf(b, load.held).ID, Kind: state.DataImage, Name: load.held.Name, Bytes: load.held.Bytes, Replace: r.replace, Gone: true}
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
@@ -158,7 +158,7 @@ func (p *planner) loadImageStep(r dataRestore, load imageLoad) {
 		}
 	}
 	id := p.dataStep(load.nodes[0], LoadImage, Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
-		state.SourceSubject(load.held.Name), words.DecimalSize(load.held.Bytes), b.ID, words.Some(names), moved)
+		state.SourceSubject(load.held.Name), words.DecimalSize(load.held.Bytes), work.Backup, words.Some(names), moved)
 	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.from.Repository, slices.Clip(names[1:])
 	if len(foreign) > 0 {
 		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.held.Name), image.Platform, words.Some(foreign))

@@ -102,6 +102,9 @@ func (b *objectsBack) chooseData() (r dataRestore, u *Unmet) {
 		r.why = "Data that services use are missing"
 	}
 	gone := b.gone()
+	if b.in.Restore == "latest" && slices.Contains(b.in.Only, PartMissing) {
+		b.deletedEarlier(b.from.Backup)
+	}
 	if r.list, u = b.dataOf(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}

@@ -192,7 +192,7 @@ func (p *planner) lackingFound(r dataRestore) (texts []string) {
 		}
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		if other := p.holding(held.ID(), b, b.Backup); other != nil {
-			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), held.ID())
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
 		}
 		texts = append(texts, text)
 	}
@@ -233,6 +233,6 @@ func (p *planner) awaitServices(r dataRestore, wait ServiceWait) {
 		return
 	}
 	id := p.dataStep(r.through, AwaitServices, Safe, limit, DataRestore{ID: r.id, Backup: r.from.Backup.ID},
-		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(wait.Services))
+		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(wait.Services), "the services"))
 	p.plan.Steps[id-1].Await = &wait
 }

@@ -16,6 +16,7 @@ type refill struct {
 	hosts    []*cluster.Node
 	to       *destination
 	restores []dataRestore // one for each backup
+	lacks    []string      // say which data do not come back
 	unmet    *Unmet        // why the data can't come
 }
 
@@ -153,9 +154,10 @@ func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 	}
 	belongs := slices.Contains(hosts, p.cluster.Node(d.Node))
 	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
-		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataLeftBehind, Node: d.Node,
+		h := Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
-			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))})
+			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))}
+		p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
 }
@@ -184,7 +186,7 @@ func (p *planner) startSteps() {
 		all.list, all.images = slices.Concat(all.list, r.list), slices.Concat(all.images, r.images)
 	}
 	p.adaptStep(all, nil)
-	var wait ServiceWait
+	wait := ServiceWait{Lacks: f.lacks}
 	for i := range f.to.services {
 		a := &f.to.services[i]
 		isTaken := slices.ContainsFunc(f.to.takers(a), func(n destinationNode) bool { return slices.Contains(f.hosts, n.declared) })

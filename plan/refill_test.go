@@ -82,7 +82,7 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 			db.Tasks[0] = state.PlannedTask{Slot: 1, NodeID: idOf("m2"), Running: true}
 			st.Swarm.Applications = []state.Application{db}
 			st.Host("m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "pg"}}, Containers: []state.LocalContainer{{Service: "db", Running: true, Mounts: db.Mounts}}}
-		}, steps: "join w1, remove-node w1", hazard: "volume.pg was on w1, whose host is lost"},
+		}, steps: "join w1, remove-node w1, await-services m1", hazard: "volume.pg was on w1, whose host is lost"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := protected(t, replacedWorker(c.edit), "")
@@ -124,5 +124,32 @@ func TestNestedDirectories(t *testing.T) {
 	}
 	if p := restore("directory./srv/app"); len(p.Steps) > 0 || len(p.Unmet) == 0 || !strings.Contains(p.Unmet[0].Reason, "directory.db lies in") {
 		t.Errorf("the inner directory is moved aside and not restored: %s, %+v", stepsOf(p), p.Unmet)
+	}
+}
+
+func TestARecoveryTakesLackingDataFromAnEarlierBackup(t *testing.T) {
+	var newest, earlier state.Backup
+	g := of("earlier", "", func(st *state.State) {
+		newest, earlier = withFound(st, time.Hour, "volume.pg w1", "volume.uploads m1"), withFound(st, 25*time.Hour, "volume.pg w1", "volume.uploads m1")
+		newest.Data[0].Missing, newest.Data[0].Object = true, ""
+		newest.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{dbService()}}}
+		lost(st)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			wiped(st, name)
+		}
+		keep(st, newest, earlier)
+	}).with(ruled(3, allRungs, ""))
+	p := protected(t, g, "")
+	from := map[string]string{}
+	for _, s := range p.Steps {
+		if s.Kind == plan.RestoreVolume {
+			from[s.DataRestore.Name] = s.DataRestore.Backup
+		}
+	}
+	if from["pg"] != earlier.ID || from["uploads"] != newest.ID {
+		t.Fatalf("the volumes come from %v; unmet: %+v", from, p.Unmet)
+	}
+	if wait := p.Steps[len(p.Steps)-1].Await; wait == nil || !slices.Contains(wait.Services, "db") || len(wait.Lacks) > 0 {
+		t.Errorf("the database is not waited for: %+v", wait)
 	}
 }

@@ -123,9 +123,9 @@ func (c *Cluster) DataDue(n *Need, now time.Time) {
 	for _, s := range n.Sources {
 		d := n.Newest.Source(s.Cfg.ID())
 		switch {
-		case d != nil && (!d.Missing || !d.Skipped || !s.Late):
+		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
 		case s.Cfg.OnError == schema.OnErrorContinue && c.DataObstacle(s.Cfg).Code != "":
-		case d == nil:
+		case d == nil || d.Found:
 			lacks = append(lacks, s.Cfg.ID())
 		default:
 			back = append(back, s.Copied(now))

@@ -72,6 +72,9 @@ type BackupData struct {
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`
 
+	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
+	Earlier string `json:"-"`
+
 	// What follows is in DataFile only, and in no manifest (Public).
 
 	Volume   string            `json:"volume,omitempty"`   // its name for the engine
