@@ -166,8 +166,8 @@ func (a *app) liveSpecs(ctx context.Context, f *configFlags, swarmID string, b *
 	return append(list, data...), unchecked, nil
 }
 
-// liveData returns the sources of a backup that are not known to be gone, and those in use that it lacks.
-// An image that a registry serves is not among those.
+// liveData returns the sources of a backup that are not known to be gone, and those that it lacks and the
+// next backup of its block would take.
 func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked []string) {
 	var held schema.Backup
 	for _, d := range b.Data {
@@ -185,9 +185,13 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 			unchecked = append(unchecked, d.ID())
 		}
 	}
-	for _, s := range c.Inventory().Sources {
+	block := c.Declared.Backup(b.Backup)
+	if block == nil {
+		return list, unchecked
+	}
+	for _, s := range c.Inventory().TakenBy(*block) {
 		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
-		if !isHeld && !s.Served && s.Unreadable == "" {
+		if !isHeld && s.Unreadable == "" {
 			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
 		}
 	}

@@ -37,6 +37,8 @@ func TestApplicationsOn29(t *testing.T) {
 			}
 		}
 		s.recoversEverything()
+		s.on(s.worker, "docker create --name notes -v notes:/notes "+lab.Image) // no recovery brings it back
+		s.does("apply", "-auto-approve", "-backup")
 		s.restoresWhatIsMissing()
 		s.restoresAVolumeInUse()
 		s.emptiesHosts()
