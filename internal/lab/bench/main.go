@@ -203,6 +203,11 @@ func (s *swarm) keepStops(ctx context.Context, all []*stops, keep func(Section) 
 	var down, memory []Row
 	var notes []string
 	for _, o := range all {
+		for _, b := range o.backups {
+			if b.plan.memory == 0 || b.apply.memory == 0 {
+				return fmt.Errorf("requeen took no more memory than the %s of this program, and can't be told from it", megabytes(ownPeak()))
+			}
+		}
 		down, memory = append(down, o.downtimeRows()...), append(memory, o.memoryRows()...)
 		if o.judged {
 			notes = append(notes, fmt.Sprintf("At %s, %s.", o.size, o.note()))

@@ -97,7 +97,7 @@ func (s *swarm) configure(name string, edit func(string) string) (string, error)
 // ended is a command that has run.
 type ended struct {
 	took   time.Duration
-	memory int64         // bytes, the most that one process of it had resident
+	memory int64         // bytes, the most that one process of it had resident; 0 where this program had more
 	cpu    time.Duration // of requeen itself and of the ssh that it started
 }
 
@@ -131,10 +131,9 @@ func (s *swarm) requeen(ctx context.Context, dir string, watch func(stop <-chan 
 	if !ok {
 		return e, fmt.Errorf("this system does not tell what memory a process took")
 	}
-	e.memory = usage.Maxrss << 10
 	// The kernel counts what the child had before it became requeen: this program.
-	if own := ownPeak(); own >= e.memory {
-		return e, fmt.Errorf("requeen took no more memory than the %s of this program, and can't be told from it", megabytes(own))
+	if peak := usage.Maxrss << 10; peak > ownPeak() {
+		e.memory = peak
 	}
 	e.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	return e, nil
