@@ -3,10 +3,12 @@ package apply
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -38,7 +40,7 @@ func (t *task) unpackAhead(ctx context.Context) {
 	var nodes []string
 	archives := map[string][]DataRestore{}
 	for _, s := range t.plan.Steps[t.step.ID-1:] {
-		if s.Kind != plan.RestoreVolume || s.DataRestore.Bytes < worthUnpacking || t.unreached(s.Node) {
+		if s.Kind != plan.RestoreVolume || s.DataRestore.Bytes < worthUnpacking || t.unreached(s.Node) || t.mayBeNested(s) {
 			continue
 		}
 		d := t.task(s).dataRestore()
@@ -65,6 +67,15 @@ func (t *task) unpackAhead(ctx context.Context) {
 		})
 	}
 	t.unpacking = u
+}
+
+// mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
+func (t *task) mayBeNested(s plan.Step) bool {
+	isMounted := t.heldSource(s.DataRestore.Backup, sourceOf(s)).Mounted
+	return slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
+		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
+		return isDirectory && o.ID != s.ID && o.Node == s.Node && (isMounted || state.Within(s.DataRestore.Path, o.DataRestore.Path))
+	})
 }
 
 func (u *unpacking) unpack(ctx context.Context, to Recoverer, archives []DataRestore) {

@@ -40,7 +40,7 @@ func (p *planner) recoveryRestore() *cluster.PendingRestore {
 // unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
 // constraints are planned for the nodes of the swarm, so they join first.
 func (p *planner) unjoinedWorkers() []*cluster.Node {
-	if p.unfinishedFrom() == nil {
+	if p.unfinishedFrom() == nil || p.refills() {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
@@ -52,6 +52,9 @@ func (p *planner) finishApplications(needs []*cluster.Need) {
 	from, through := p.unfinishedFrom(), p.cluster.Through()
 	if from == nil || through == nil || p.plan.Recovery != nil || len(p.busy) > 0 {
 		return
+	}
+	if p.refills() && len(p.emptyHosts()) > 0 {
+		return // their refill waits for the services
 	}
 	swarm := p.cluster.Observed.Swarm
 	r := dataRestore{id: swarm.Epoch, from: from, through: through, to: p.liveDestination(from.Backup)}

@@ -3,11 +3,13 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
 
 // refill is what empty hosts get before they join a swarm that lives: the data and images of the nodes whose
@@ -30,13 +32,19 @@ func (p *planner) protectsApplications(b *state.Backup) bool {
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
 func (p *planner) planRefill(needs []*cluster.Need) {
 	hosts := slices.DeleteFunc(p.emptyHosts(), func(n *cluster.Node) bool { return unjoinable(p.cluster, n) != nil })
-	newest := p.newestUsable(p.protectsApplications)
 	mayJoin := p.shapeWaits().Reason == "" && p.cluster.Usable() && p.cluster.Through() != nil
-	if newest == nil || len(hosts) == 0 || !mayJoin {
+	if !mayJoin || !p.refills() {
 		return
 	}
-	f := &p.refill
+	f, newest := &p.refill, p.newestUsable(p.protectsApplications)
+	if newest == nil {
+		f.unmet = p.unreadRepository(needs)
+		return
+	}
 	f.hosts, f.to = hosts, p.destinationWith(newest.Backup, hosts)
+	if len(hosts) == 0 && !p.namesLostNode(f.to) {
+		return
+	}
 	var backups []*cluster.Candidate
 	from := map[string][]string{} // the sources by the IDs of their backups
 	for _, listed := range newest.Backup.Data {
@@ -64,6 +72,41 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
 		}
 	}
+}
+
+// refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
+// left to restore brings those itself.
+func (p *planner) refills() bool {
+	hasApplications := slices.ContainsFunc(p.in.Config.Backups, func(b schema.Backup) bool { return b.Applications != nil })
+	return hasApplications && p.cluster.Usable() && p.recoveryRestore() == nil
+}
+
+// unreadRepository says that the applications' backups can't be seen, nil where they can.
+func (p *planner) unreadRepository(needs []*cluster.Need) *Unmet {
+	at := slices.IndexFunc(needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
+	if at < 0 || len(p.in.Exclude) > 0 {
+		return nil
+	}
+	return &Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", needs[at].Block.Repository),
+		Remedy: "Make the repository reachable, then plan again. " + withoutRefill}
+}
+
+const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'"
+
+// namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
+// as after an interrupted refill, and no step changes that yet.
+func (p *planner) namesLostNode(to *destination) bool {
+	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Adapt })
+	return !isAdapted && !p.partial() && slices.ContainsFunc(to.services, func(a state.Application) bool {
+		return p.lacksTask(a) && adaptation(&a, to, nil) != ""
+	})
+}
+
+// wasRestored reports whether a host remembers a finished restore of the data.
+func (d restoredData) wasRestored() bool {
+	return slices.ContainsFunc(d.node.Host.DataRestores, func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreDone && strings.HasSuffix(r.ID, "."+state.SourceKey(d.held.ID()))
+	})
 }
 
 // refusal says why a host does not join, nil where it does.
@@ -109,7 +152,8 @@ func (p *planner) addRefill(f *refill, c *cluster.Candidate, wanted func(id stri
 	}
 	r := dataRestore{id: p.newRestoreID(c), from: c, to: f.to, through: p.cluster.Through()}
 	for _, d := range list {
-		if d.cfg.Quiesce = nil; d.isGone() || d.held.Machine != state.MachineMark(d.node.Host.MachineID) {
+		isItsOwn := d.held.Machine == state.MachineMark(d.node.Host.MachineID) || d.wasRestored()
+		if d.cfg.Quiesce = nil; d.isGone() || !isItsOwn {
 			r.list = append(r.list, d)
 		}
 	}
@@ -126,7 +170,7 @@ func (p *planner) addRefill(f *refill, c *cluster.Candidate, wanted func(id stri
 	why := p.unreadable(c)
 	switch {
 	case why != "" && len(r.list) > 0:
-		return &Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. To join without the data: -exclude='volume.*,directory.*'"}
+		return &Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. " + withoutRefill}
 	case why == "" && len(r.list)+len(r.images) > 0:
 		f.restores = append(f.restores, r)
 	}
@@ -190,7 +234,8 @@ func (p *planner) startSteps() {
 	for i := range f.to.services {
 		a := &f.to.services[i]
 		isTaken := slices.ContainsFunc(f.to.takers(a), func(n destinationNode) bool { return slices.Contains(f.hosts, n.declared) })
-		if !isTaken || !p.isAdrift(a) || a.Replicas == 0 || !all.serves(a) {
+		isDown := a.Replicas > 0 && p.isAdrift(a)
+		if !isTaken && len(f.hosts) > 0 || !isDown || !all.serves(a) {
 			continue
 		}
 		wait.Services = append(wait.Services, a.Name)

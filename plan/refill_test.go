@@ -75,6 +75,10 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 		"another host name and address": {edit: func(st *state.State) {
 			member(st, "w1").Addr, st.Host("w1").Hostname = "10.9.9.9", "new"
 		}, steps: filled},
+		"in a swarm that was recovered": {edit: func(st *state.State) { st.Swarm.Epoch = "20250301T000000Z-0a1b2c" }, steps: filled},
+		"no repository, no join": {edit: func(st *state.State) {
+			st.Repositories[0] = state.Repository{Name: "local", Looked: state.Absent}
+		}},
 		"no room, no join": {edit: func(st *state.State) { st.Host("w1").SwarmDir.FreeBytes = 1 }},
 		"the service has moved": {edit: func(st *state.State) {
 			afterTheLoss(st, "volume.pg@w1 w1", "volume.pg m2")
