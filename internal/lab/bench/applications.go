@@ -123,7 +123,9 @@ func (s *swarm) saveShop(ctx context.Context) (string, error) {
 	s.say("backing up by hand")
 	script := ""
 	for _, h := range shopHosts {
+		script += fmt.Sprintf("on %s 'docker pause $(docker ps -q)'\n", h.node) // PostgreSQL still writes its new rows
 		script += fmt.Sprintf("on %s tar czSf - --numeric-owner -C / %s %s >%[1]s-data.tgz\n", h.node, h.data, h.others)
+		script += fmt.Sprintf("on %s 'docker unpause $(docker ps -q --filter status=paused)'\n", h.node)
 		if h.images != "" {
 			script += fmt.Sprintf("on %s docker save %s | gzip >%[1]s-images.tgz\n", h.node, h.images)
 		}
