@@ -139,9 +139,10 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	const swarm = "one manager, 2000 services and 500 secrets"
 	for row, want := range map[string]float64{
-		"engine down in a stopped backup": measured(sectionDowntime, swarm),
-		"memory to back up 2000 services": (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
-		"the program":                     measured(sectionSize, "size of the program") / 1e6,
+		"from empty hosts until an application with 2 GB answers": measured(sectionApplications, "every host lost, with its data and images"),
+		"engine down in a stopped backup":                         measured(sectionDowntime, swarm),
+		"memory to back up 2000 services":                         (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
+		"the program":                                             measured(sectionSize, "size of the program") / 1e6,
 	} {
 		_, cell, _ := strings.Cut(string(page), "\n| "+row+" | ")
 		var have float64
