@@ -14,6 +14,7 @@ type Guide struct {
 // Guides are the page on recoveries, those to which it sends people who can't use it, and references.
 var Guides = []Guide{
 	{"recovery", "Bring back a swarm that is down, has no leader, or lost managers", recovery},
+	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
@@ -34,6 +35,8 @@ func GuideOf(name string) (Guide, bool) {
 var (
 	//go:embed recovery.md
 	recovery string
+	//go:embed new-hosts.md
+	newHosts string
 	//go:embed bring-back.md
 	bringBack string
 	//go:embed import.md

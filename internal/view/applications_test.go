@@ -77,7 +77,8 @@ func TestFirstSources(t *testing.T) {
 // manyServices is a plan that reads 200 found sources, and whose last 30 services have problems.
 func manyServices() view.Review {
 	p := &plan.Plan{Cluster: "prod", Summary: "a backup", Condition: plan.Condition{Name: plan.Healthy, Reason: "m1 leads."}, FirstBackups: []string{"state"},
-		Steps: []plan.Step{{ID: 1, Kind: plan.ArchiveData, Node: "w1", Risk: plan.Safe, Reason: "Reads.", Margin: plan.Margin{Managers: 1, Up: 1, Quorum: 1}, Data: &plan.DataWork{}}}}
+		Recovery: &plan.Recovery{Rung: plan.RungRestore, ID: "e1", Backup: "b1", Repository: "nas", Node: "m1", Address: "10.0.0.11:2377"},
+		Steps:    []plan.Step{{ID: 1, Kind: plan.ArchiveData, Node: "w1", Risk: plan.Safe, Reason: "Reads.", Margin: plan.Margin{Managers: 1, Up: 1, Quorum: 1}, Data: &plan.DataWork{}}}}
 	for i := range 200 {
 		name := fmt.Sprintf("app%03d", i)
 		p.Steps[0].Data.Sources = append(p.Steps[0].Data.Sources, plan.DataSource{Kind: state.DataVolume, Name: name, Node: "w1", Found: true, Bytes: int64(i) << 20, Services: []string{name}})
