@@ -73,6 +73,7 @@ first
 .SH SEE ALSO
 .BR requeen (1),
 .BR requeen\-recovery (1),
+.BR requeen\-new\-hosts (1),
 .BR requeen\-bring\-back (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
