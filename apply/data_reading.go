@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/internal/diag"
 )
 
 // archiveDataKind reads the sources and stores them.
@@ -195,6 +196,12 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 	case err == nil:
 		if stored.Data.Changed {
 			r.t.note(r.t.step, "files of %s changed or vanished while they were read: %s", s.ID(), stored.Data.Failure)
+		}
+		for _, text := range stored.Fallbacks {
+			r.t.note(r.t.step, "%s", diag.Hide(text))
+		}
+		for _, db := range stored.Data.Databases {
+			r.t.note(r.t.step, "%s in %s was copied %s", db.Words(), s.ID(), db.MethodWords())
 		}
 		if len(stored.Apart) > 0 {
 			r.t.note(r.t.step, "%s is stored without what lies in %s: other file systems, or snapshots", s.ID(), strings.Join(stored.Apart, ", "))

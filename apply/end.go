@@ -280,6 +280,13 @@ func (r *runner) failedSources() error {
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.result.LeftOut[b.ID]), isDeclared)) {
 			texts = append(texts, text+".")
 		}
+		for _, d := range b.Data {
+			for _, db := range d.Databases {
+				if db.Method == state.ByReading {
+					texts = append(texts, fmt.Sprintf("Backup %s has no consistent copy of %s, only its files as they were read. To stop it meanwhile, give %s a block with quiesce.", b.ID, db.Words(), d.ID()))
+				}
+			}
+		}
 	}
 	if len(texts) == 0 {
 		return nil

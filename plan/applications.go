@@ -18,6 +18,7 @@ import (
 func describeFound(d *DataSource, s applications.Source) {
 	d.Found, d.File, d.Shared, d.Bytes = true, s.File, s.Shared, s.Bytes
 	d.Services, d.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
+	d.Databases = slices.Clone(s.Databases)
 	if s.Kind == state.DataImage {
 		d.Image = &state.BackupImage{Reference: s.Subject, ID: s.ImageID}
 	}
@@ -40,6 +41,7 @@ func (p *planner) protectionHazards(needs []*cluster.Need) {
 	if len(names) > 0 {
 		p.hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
+	p.homelessHazard()
 	if nodes := p.cluster.Inventory().Unchecked; len(nodes) > 0 {
 		p.plan.NotChecked = slices.Clone(nodes)
 		p.hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))

@@ -84,6 +84,8 @@ func Build(in Input) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	asked := AskedBy(in.Restore, in.Only, in.Exclude)
+	in.Only, in.Exclude = withDatabaseSources(in.Only, in.State, in.Restore), withDatabaseSources(in.Exclude, in.State, in.Restore)
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && in.wantsPart(PartSwarm) {
 		id = id.ReplaceBegun()
@@ -108,7 +110,7 @@ func Build(in Input) (*Plan, error) {
 		return nil, fmt.Errorf("plan: %w", p.err)
 	}
 	if p.in.Restore != "" {
-		p.plan.Asked = AskedBy(p.in.Restore, p.in.Only, p.in.Exclude)
+		p.plan.Asked = asked
 	}
 	p.causeFirst()
 	p.expires()

@@ -255,7 +255,7 @@ func (p *planner) archiveReason(n *cluster.Need, g dataGroup) string {
 	if len(g.services) > 0 {
 		down = fmt.Sprintf(". Until that is done, %s %s down", words.List(g.services), words.Plural(len(g.services), "stays", "stay"))
 	}
-	return fmt.Sprintf("Reads %s, %s in %q%s", sourceNames(g.sources), how, n.Block.Repository, down)
+	return fmt.Sprintf("Reads %s, %s in %q%s%s", sourceNames(g.sources), how, n.Block.Repository, down, databaseWords(g.sources))
 }
 
 func resumeReason(g dataGroup) string {
@@ -325,20 +325,23 @@ func (p *planner) quiesceHazards(s Step) {
 
 func (p *planner) archiveHazards(s Step) {
 	var live []string
+	p.pauseHazard(s)
 	for _, d := range s.Data.Sources {
 		switch {
 		case d.LeftOut != "":
 			p.hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
 		case d.Kind == state.DataImage:
 		case d.Found:
-			live = append(live, d.ID())
+			if len(d.Databases) == 0 {
+				live = append(live, d.ID())
+			}
 		case d.Consistency == state.DataLive:
 			p.hazard(diag.DataWhileWritten, s.ID, d.Node, "%s on %s may be written to while it is read", d.ID(), d.Node)
 		}
 	}
 	if len(live) > 0 {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataWhileWritten, Step: s.ID,
-			Text:   fmt.Sprintf("%s %s read while the applications run. A database that is written to meanwhile may not start from such a copy.", words.Some(live), words.Plural(len(live), "is", "are")),
-			Remedy: `To stop a database while it is read, give its volume a block in the backup, with node = "NODE" and quiesce = ["SERVICE"].`})
+			Text:   fmt.Sprintf("%s %s read while the applications run. That is fine for files and SQLite. A database of a kind that requeen does not know may not start from such a copy.", words.Some(live), words.Plural(len(live), "is", "are")),
+			Remedy: `To stop such a database while it is read, give its volume a block in the backup, with node = "NODE" and quiesce = ["SERVICE"].`})
 	}
 }

@@ -116,6 +116,9 @@ func partsOf(b *state.Backup) []string {
 	parts := []string{PartSwarm}
 	for _, d := range b.Data {
 		parts = append(parts, d.ID())
+		for _, db := range d.Databases {
+			parts = appendOnce(parts, state.DatabasePart+"."+db.Name)
+		}
 	}
 	return parts
 }

@@ -110,6 +110,9 @@ func doubt(d *state.BackupData) string {
 	if d.ShrunkFrom > 0 {
 		return fmt.Sprintf("it has shrunk from %s to %s", words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes))
 	}
+	if len(d.Databases) > 0 {
+		return "the files of a database were read while it ran"
+	}
 	return "a service may have run before it was read to its end"
 }
 

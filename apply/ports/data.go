@@ -62,6 +62,8 @@ type StoredData struct {
 	// Apart are directories below whose content is not in it: other file systems, or
 	// snapshots of this one.
 	Apart []string `json:"apart,omitempty"`
+	// Fallbacks say which methods have failed for its databases. They may quote a server, so no file has them.
+	Fallbacks []string `json:"-"`
 }
 
 // NotAtRestError says that a service is to have tasks: it never was at rest, or somebody

@@ -28,14 +28,9 @@ backup "all" {
   }
 
   # The panel's own directory and database are found like any application's.
+  # PostgreSQL is copied by pg_basebackup, while it runs.
   applications {
     exclude = ["directory./etc/dokploy/logs"]
-  }
-
-  # This block wins for its volume: the database is stopped while its files are read.
-  volume "shop-db-data" {
-    node    = "vps"
-    quiesce = ["shop-db"]
   }
 
   keep {

@@ -59,6 +59,9 @@ type Source struct {
 	// ExcludeFiles are the patterns of files that a block leaves out of it.
 	ExcludeFiles []string
 
+	// Databases are those that run on it, with the method that is tried first.
+	Databases []state.Database
+
 	ImageID string
 	// Served reports that a registry outside the swarm is known to have the image.
 	Served bool
@@ -91,6 +94,8 @@ type Inventory struct {
 	Sources []Source // volumes, directories, then images; each sorted by Name
 	// Unchecked are the nodes whose hosts were not checked, by name.
 	Unchecked []string
+	// Homeless are the databases whose files lie in no named volume and no bind mount.
+	Homeless []state.Database
 
 	config *schema.Config
 }
@@ -116,6 +121,7 @@ func Find(in Input) *Inventory {
 		case n.storage() != nil:
 			f.volumes(n)
 			f.paths(n)
+			inv.Homeless = append(inv.Homeless, f.databases(n)...)
 		case n.ID != "" || n.Connected:
 			inv.Unchecked = append(inv.Unchecked, n.Name)
 			f.unchecked(n)
@@ -123,6 +129,7 @@ func Find(in Input) *Inventory {
 	}
 	f.images()
 	f.carryOver()
+	f.knownSQLite()
 	inv.Sources = f.named(f.sharedOnce())
 	return inv
 }

@@ -66,6 +66,8 @@ const (
 	ZoneLosesQuorum       = "RQ140"
 	DataUnprotected       = "RQ190"
 	DataShrunk            = "RQ191"
+	DatabasePaused        = "RQ198"
+	DatabaseHomeless      = "RQ199"
 	ServiceWontRun        = "RQ192"
 	ServiceAdapted        = "RQ194"
 	ContainersNotRestored = "RQ195"
@@ -240,6 +242,8 @@ var codes = []Code{
 	{DataNotHeld, Hazard, "The backup does not contain all configured data", "The volume or directory was added to the configuration after the backup, or could not be read then (on_error = \"continue\"), or this is the backup at the end of a recovery, which has the swarm only. Services that use the data start without it, although an older backup may have it.", "Restore the data from the backup that the message names, or find one with requeen backup list. Then: requeen plan -restore=ID -only=volume.NAME"},
 	{DataUnprotected, Notice, "Application data are in no backup", "Services or containers use volumes, files or images that no backup block takes. If their host is lost, they are lost with it.", "To back up all of them, add this line to the backup block: applications {}"},
 	{DataShrunk, Hazard, "Data have lost most of their size", "A volume or directory has less than half of what its last good copy has. It may have been deleted, or its service may have started on an empty one. The smaller copy is suspect: it pushes out no good copy, and -restore=latest with -only passes it over.", "If the data are lost, restore them: requeen plan -restore=latest -only=volume.NAME. If they shrank on purpose: requeen apply -backup -approve=RQ106"},
+	{DatabasePaused, Hazard, "A database is paused for its copy", "Its container is paused while its files are copied on its host, for a few seconds a gigabyte. Connections stay open, and requests are answered afterwards.", "Run the backup at a quiet time."},
+	{DatabaseHomeless, Hazard, "A database keeps its files in its container", "No backup can take them, and they are lost with the container, as at the next deployment. The image of PostgreSQL 18 needs its volume at /var/lib/postgresql, not at /var/lib/postgresql/data.", "Dump the database, mount a named volume at its data directory, and load the dump. If it is to start empty, give its service the label io.requeen.backup=false."},
 	{ServiceWontRun, Hazard, "A service can't run", "It lacks its image, a path that it mounts, its data, or a node that fulfils its placement constraints.", "Fix what the message names. To see the swarm's own reason, on a manager: docker service ps --no-trunc NAME"},
 	{ServiceAdapted, Hazard, "A service is changed so that it can run", "A placement constraint named a host that was replaced, or the digest of an image did not survive the restore. requeen changes the service in the swarm. It can't change the file or the panel that deploys it.", "Make the same change where the service is deployed from, or the next deployment undoes it."},
 	{ContainersNotRestored, Hazard, "Containers outside the swarm do not come back", "Their volumes and files are restored. The containers themselves and their images are in no backup.", "Start them again as you did the first time, for instance: docker compose up -d"},

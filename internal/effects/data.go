@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -147,9 +148,12 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 	if req.Source.Kind == state.DataImage {
 		return w.storeImage(ctx, req, progress)
 	}
-	d := &req.Source
+	d, store := &req.Source, w.storePlace
+	if d.Found {
+		store = w.storeWithDatabases
+	}
 	if d.Kind != state.DataVolume {
-		return w.storePlace(ctx, req, dataPlace{path: d.Path}, progress)
+		return store(ctx, req, dataPlace{path: d.Path}, progress)
 	}
 	out := ports.StoredData{Data: *d}
 	v, err := w.volume(ctx, d.Node, d.Volume)
@@ -161,7 +165,7 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 	}
 	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, w.withholdOptions(d.Node, v)
 	err = w.inVolume(ctx, d.Node, v, func(place dataPlace) (err error) {
-		out, err = w.storePlace(ctx, req, place, progress)
+		out, err = store(ctx, req, place, progress)
 		return err
 	})
 	return out, err
@@ -179,12 +183,15 @@ func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dat
 		return out, err
 	}
 	defer repo.Close()
-	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{Path: place.path, Exclude: d.Exclude, Witness: place.mounted.Witness})
+	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{Path: place.path, Exclude: slices.Concat(d.Exclude, place.copied), Witness: place.mounted.Witness})
 	if err != nil {
 		return out, err
 	}
 	d.TakenAt = w.o.Now().UTC()
 	listed := newListing(stream)
+	if place.head != nil {
+		listed.src = io.MultiReader(place.head, stream)
+	}
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})

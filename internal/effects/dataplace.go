@@ -2,6 +2,7 @@ package effects
 
 import (
 	"context"
+	"io"
 	"time"
 
 	"github.com/requeen/requeen/internal/engine"
@@ -14,6 +15,11 @@ type dataPlace struct {
 	path    string
 	mounted host.MountedVolume // set while a holder keeps a volume mounted there
 	bound   bool               // a volume stands for this directory of the host
+
+	// Of a place that is read with its databases.
+
+	head   io.Reader // the beginning of its archive, with the copies of the databases
+	copied []string  // patterns of the files that head stands for
 }
 
 // holdLimit is longer than any reading or restore may take.

@@ -2,13 +2,11 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
-	"github.com/docker/docker/pkg/stdcopy"
 )
 
 // RunInService runs a program in a container that a service has on this engine, as the
@@ -25,24 +23,6 @@ func (c *Client) RunInService(ctx context.Context, service string, args []string
 		if len(list) == 0 {
 			return 0, &Error{Call: what, Kind: ErrNoContainer, Cause: fmt.Errorf("none of %s runs here", service)}
 		}
-		made, err := c.api.ContainerExecCreate(ctx, list[0].ID, container.ExecOptions{Cmd: args, AttachStdout: true, AttachStderr: true})
-		if err != nil {
-			return 0, err
-		}
-		attached, err := c.api.ContainerExecAttach(ctx, made.ID, container.ExecAttachOptions{})
-		if err != nil {
-			return 0, err
-		}
-		defer attached.Close()
-		stop := context.AfterFunc(ctx, attached.Close)
-		defer stop()
-		if _, err := stdcopy.StdCopy(out, out, attached.Reader); err != nil {
-			return 0, errors.Join(ctx.Err(), err)
-		}
-		ended, err := c.api.ContainerExecInspect(ctx, made.ID)
-		if err == nil && ended.Running {
-			err = errors.New("its output ended, and it runs on")
-		}
-		return ended.ExitCode, err
+		return c.exec(ctx, Exec{Container: list[0].ID, Args: args, Stdout: out, Stderr: out})
 	})
 }

@@ -76,7 +76,7 @@ func localVolume(v *volume.Volume) state.LocalVolume {
 }
 
 func localContainer(s container.Summary) state.LocalContainer {
-	c := state.LocalContainer{Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
+	c := state.LocalContainer{ID: s.ID, Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
 		Running: s.State == container.StateRunning || s.State == container.StatePaused}
 	for _, m := range s.Mounts {
 		switch {

@@ -16,6 +16,8 @@ import (
 var (
 	//go:embed data.sh
 	dataScript string
+	//go:embed tar_options.sh
+	tarOptionsScript string
 	//go:embed data_command.sh
 	dataCommandScript string
 )
@@ -90,7 +92,7 @@ func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSour
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	args := append([]string{machineID, source.Path, source.Witness, renameOption(source.Path)}, excludeOptions(source.Exclude)...)
-	s, err := h.start(ctx, h.slots, Command{Script: guardScript + mountsScript + dataScript, Args: args, Stdout: w, Root: true})
+	s, err := h.start(ctx, h.slots, Command{Script: guardScript + mountsScript + tarOptionsScript + dataScript, Args: args, Stdout: w, Root: true})
 	if err != nil {
 		cancel()
 		return nil, err

@@ -11,9 +11,10 @@ case $(tar --version 2>/dev/null) in
 *) refuse 105 "the tar of this host is not GNU tar, which keeps owners, extended attributes and holes" ;;
 esac
 archive() { # OPTION… NAME
-	case $(tar --help 2>/dev/null) in *--xattrs-include*) set -- --xattrs '--xattrs-include=*' "$@" ;; esac
-	case $(tar --help 2>/dev/null) in *--acls*) set -- --acls "$@" ;; esac
-	tar --create --file=- --format=posix --sparse --numeric-owner "$@"
+	tar_options
+	set -f
+	# shellcheck disable=SC2086
+	tar $options "$@"
 }
 if [ -f "$2" ]; then
 	file=$(readlink -e -- "$2") && cd -P -- "${file%/*}/" || refuse 101 "$2 can't be read"

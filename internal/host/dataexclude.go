@@ -27,3 +27,24 @@ func excludeOptions(patterns []string) []string {
 func renameOption(file string) string {
 	return "--transform=s|.*|./" + strings.NewReplacer(`\`, `\\`, `&`, `\&`, `|`, `\|`).Replace(path.Base(file)) + "|"
 }
+
+// IsExcluded reports whether patterns leave out a path below the top, or a directory above it.
+func IsExcluded(relative string, patterns []string) bool {
+	for p := path.Join("/", relative); p != "/"; p = path.Dir(p) {
+		for _, pattern := range patterns {
+			name := path.Base(p)
+			if strings.Contains(pattern, "/") {
+				pattern, name = path.Clean("/"+pattern), p
+			}
+			if matches, _ := path.Match(pattern, name); matches {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// LiteralPattern returns the pattern that matches a path and nothing else.
+func LiteralPattern(p string) string {
+	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(p)
+}

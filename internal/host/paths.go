@@ -80,7 +80,7 @@ func (l *lockedText) Write(p []byte) (int, error) {
 }
 
 // mountEntry is a line of the kernel's mount table.
-type mountEntry struct{ root, point, kind, source string }
+type mountEntry struct{ device, root, point, kind, source string }
 
 var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
@@ -90,7 +90,7 @@ func parseMount(line string) mountEntry {
 	if len(place) < 5 || len(system) < 2 {
 		return mountEntry{}
 	}
-	return mountEntry{root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]), kind: system[0], source: mountEscapes.Replace(system[1])}
+	return mountEntry{device: place[2], root: mountEscapes.Replace(place[3]), point: mountEscapes.Replace(place[4]), kind: system[0], source: mountEscapes.Replace(system[1])}
 }
 
 var (
@@ -98,14 +98,19 @@ var (
 	networkSystems = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone", "fuse.juicefs", "fuse.seaweedfs"}
 )
 
-// locate adds the file system that a path lies on. Of several at one point the last hides the others.
-func locate(p *state.LocalPath, mounts []mountEntry) {
-	var on mountEntry
+// mountOf returns the mount that a path lies on. Of several at one point the last hides the others.
+func mountOf(path string, mounts []mountEntry) (on mountEntry) {
 	for _, m := range mounts {
-		if m.point != "" && state.Within(p.Real, m.point) && len(m.point) >= len(on.point) {
+		if m.point != "" && state.Within(path, m.point) && len(m.point) >= len(on.point) {
 			on = m
 		}
 	}
+	return on
+}
+
+// locate adds the file system that a path lies on.
+func locate(p *state.LocalPath, mounts []mountEntry) {
+	on := mountOf(p.Real, mounts)
 	p.Mount = on.point
 	switch {
 	case p.Kind == state.PathMissing:

@@ -3,7 +3,7 @@ package lab
 import (
 	"context"
 	"crypto/sha256"
-	_ "embed" // images.sh
+	_ "embed" // the scripts
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,12 +12,23 @@ import (
 	"path/filepath"
 )
 
-//go:embed sample/images.sh
-var imagesScript string
+var (
+	//go:embed sample/image_tools.sh
+	imageToolsScript string
+	//go:embed sample/images.sh
+	imagesScript string
+)
 
-// sampleImages returns the directory with the sample's images, and builds it if it is not cached.
+// sampleImages returns the directory with the sample's images.
 func sampleImages(ctx context.Context, say Progress) (string, error) {
-	sum := sha256.Sum256([]byte(imagesScript))
+	return builtImages(ctx, imagesScript, "postgresql-15 docker-registry tzdata", say)
+}
+
+// builtImages returns the directory with the images that a script makes of packages, and builds it if it is
+// not cached.
+func builtImages(ctx context.Context, script, packages string, say Progress) (string, error) {
+	script = imageToolsScript + script + "IMAGES\n"
+	sum := sha256.Sum256([]byte(script))
 	dir := filepath.Join(Root, fmt.Sprintf("sample-%x", sum[:6]))
 	if exists(dir) {
 		return dir, nil
@@ -36,12 +47,12 @@ func sampleImages(ctx context.Context, say Progress) (string, error) {
 		return "", err
 	}
 	defer func() { _ = os.RemoveAll(tmp) }()
-	packages := "--no-upgrade postgresql-15 docker-registry tzdata"
+	packages = "--no-upgrade " + packages
 	if _, err := exec.LookPath("/bin/busybox"); err != nil { // two packages have it, and each removes the other
 		packages += " busybox-static"
 	}
 	_, err = run(ctx, "unshare", "--mount", "--propagation", "private",
-		"env", "OUT="+tmp, "PACKAGES="+packages, "FROM=", "SUITE=", "ENGINE=", "sh", "-c", layerScript+imagesScript)
+		"env", "OUT="+tmp, "PACKAGES="+packages, "FROM=", "SUITE=", "ENGINE=", "sh", "-c", layerScript+script)
 	if err != nil {
 		return "", fmt.Errorf("the sample's images can't be built; the machine must reach its package mirror: %w", err)
 	}

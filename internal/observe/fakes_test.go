@@ -325,6 +325,8 @@ func (w *world) ports() ports {
 
 func (m *fakeMachine) Paths(context.Context, []string) []state.LocalPath { return nil }
 
+func (m *fakeMachine) Servers(context.Context) []state.LocalDatabase { return nil }
+
 func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
 
 func (c *fakeClient) Storage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

@@ -41,6 +41,7 @@ type machine interface {
 	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
 	Paths(ctx context.Context, paths []string) []state.LocalPath
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	Servers(ctx context.Context) []state.LocalDatabase
 }
 
 // probe is what a host is asked for in one remote command.

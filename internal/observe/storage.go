@@ -42,6 +42,11 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 		defer cancel()
 		storage.Paths = m.Paths(call, paths)
 	}
+	if swarm != nil && len(storage.Containers) > 0 {
+		call, cancel := bounded(ctx, l.o.HostTimeout)
+		defer cancel()
+		storage.Databases = m.Servers(call)
+	}
 	if swarm != nil && l.o.SizeTime > 0 {
 		l.measure(ctx, m, &r.host, listed)
 	}

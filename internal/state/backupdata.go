@@ -72,6 +72,8 @@ type BackupData struct {
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`
 
+	// Databases are those that ran on it.
+	Databases []Database `json:"databases,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
 	Earlier string `json:"-"`
 

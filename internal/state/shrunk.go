@@ -23,6 +23,9 @@ func ShrunkFrom(d BackupData, block string, earlier []Backup) int64 {
 	}
 	was := last.Source(d.ID())
 	good := max(was.Bytes, was.ShrunkFrom)
+	if d.isBaseBackup() && !was.isBaseBackup() { // it lacks the old log, which may be most of the files
+		good = was.ShrunkFrom
+	}
 	if d.Bytes*2 >= good || good-d.Bytes < leastLoss {
 		return 0
 	}

@@ -13,6 +13,8 @@ type Storage struct {
 	Images     []LocalImage     `json:"images,omitempty"`     // sorted by ID
 	// Paths are those that services, containers and the newest backups name, sorted by Path.
 	Paths []LocalPath `json:"paths,omitempty"`
+	// Databases are the servers that run in its containers.
+	Databases []LocalDatabase `json:"databases,omitempty"`
 }
 
 // LocalVolume is a named volume of one engine.
@@ -30,6 +32,7 @@ type LocalVolume struct {
 
 // LocalContainer is a container of one engine.
 type LocalContainer struct {
+	ID       string      `json:"id,omitempty"` // the engine's
 	Name     string      `json:"name"`
 	Service  string      `json:"service,omitempty"`  // empty outside the swarm
 	Running  bool        `json:"running,omitempty"`  // it is up, or paused

@@ -92,6 +92,8 @@ type DataSource struct {
 	Services   []string           `json:"services,omitempty"`   // that use it
 	Containers []string           `json:"containers,omitempty"` // outside the swarm that use it
 	Image      *state.BackupImage `json:"image,omitempty"`      // of the kind image
+	// Databases are those that were seen to run on it, with the method that is tried first.
+	Databases []state.Database `json:"databases,omitempty"`
 }
 
 // ID names a source as the command line does: volume.pgdata.

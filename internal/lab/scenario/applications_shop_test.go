@@ -28,12 +28,18 @@ func newShop(t *testing.T, o lab.Options) *shop {
 	t.Helper()
 	s := &shop{swarm: newSwarm(t, o), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployShop(s.ctx, lab.Shop{}, func(line string) { t.Log(line) }))
+	s.initialises()
+	return s
+}
+
+// initialises makes what init writes the configuration.
+func (s *shop) initialises() {
+	s.t.Helper()
 	recipient, err := exec.Command("age-keygen", "-y", s.identity()).Output()
-	must(t, err)
+	must(s.t, err)
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"),
 		"-repository", "file://"+s.repository(), "-recipient", string(recipient), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	return s
 }
 
 func (s *shop) identity() string { return filepath.Join(s.lab.Dir(), "identity.txt") }

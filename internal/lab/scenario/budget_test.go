@@ -15,8 +15,9 @@ var budgets = map[string]time.Duration{
 	"TestPlainOn28":            400 * time.Second,
 	"TestAutolockedOn28":       210 * time.Second,
 	"TestApplications":         260 * time.Second,
+	"TestDatabases":            130 * time.Second,
 	"TestDemo":                 130 * time.Second,
-	"TestRecoveryOn28":         820 * time.Second,
+	"TestRecoveryOn28":         740 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
 	"TestRecoveryShapes":       100 * time.Second,
 	"TestRecoveryOfLiveCopies": 110 * time.Second,
@@ -44,7 +45,7 @@ func TestBudgets(t *testing.T) {
 	sums := map[string]time.Duration{}
 	for name, d := range budgets {
 		lane := "the others"
-		if strings.HasPrefix(name, "TestRecovery") || name == "TestData" || name == "TestKeptOn28" { // as in the Makefile
+		if strings.HasPrefix(name, "TestRecovery") || strings.HasPrefix(name, "TestData") || name == "TestKeptOn28" { // as in the Makefile
 			lane = "the recoveries"
 		}
 		sums[lane] += d

@@ -1,0 +1,51 @@
+package applications
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// databases adds the servers of a node to the sources that hold their files. It returns those that no source holds.
+func (f *finder) databases(n *Node) (homeless []state.Database) {
+	storage := n.storage()
+	for _, server := range storage.Databases {
+		at := slices.IndexFunc(storage.Containers, func(c state.LocalContainer) bool { return c.ID == server.Container })
+		if at < 0 {
+			continue
+		}
+		c, isHeld := &storage.Containers[at], false
+		db := state.Database{Kind: server.Kind, Name: cmp.Or(c.Service, c.Name), Method: state.UsualMethod(server.Kind)}
+		for _, s := range f.sources {
+			if s.Node == n.Name && server.In(s.place(storage)) != "" {
+				s.Databases, isHeld = append(s.Databases, db), true
+			}
+		}
+		isCache := server.Kind == state.Redis || server.Kind == state.Valkey // most are meant to start empty
+		if !isHeld && !isCache && !f.containerUser(c).labelled {
+			homeless = append(homeless, db)
+		}
+	}
+	return homeless
+}
+
+// place returns the directory of the host that has a source's files.
+func (s *Source) place(storage *state.Storage) string {
+	if s.Kind == state.DataVolume {
+		return cmp.Or(s.device, storage.Volume(s.Subject).Mountpoint)
+	}
+	return cmp.Or(s.real, s.Subject)
+}
+
+// knownSQLite adds the SQLite files that the newest backup has met. To find them takes a walk through the source.
+func (f *finder) knownSQLite() {
+	for _, d := range f.Listed {
+		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: state.SourceSubject(d.Name)}]
+		for _, db := range d.Databases {
+			if s != nil && db.Kind == state.SQLite {
+				s.Databases = append(s.Databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
+			}
+		}
+	}
+}

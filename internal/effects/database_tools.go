@@ -1,0 +1,144 @@
+package effects
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	_ "embed" // the scripts
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var (
+	//go:embed database_postgres.sh
+	postgresScript string
+	//go:embed database_redis.sh
+	redisScript string
+)
+
+// inDatabase runs a script in a server's container, as the server's user. It returns what that wrote to its
+// standard error.
+func (w *World) inDatabase(ctx context.Context, node string, server state.LocalDatabase, e engine.Exec) (said string, err error) {
+	var stderr bounded
+	e.Container, e.User, e.Stderr = server.Container, server.User, &stderr
+	var failed error // names no node
+	err = w.onEngineFor(ctx, node, holdLimit, func(ctx context.Context, c *engine.Client) error {
+		status, err := c.Exec(ctx, e)
+		if said = strings.Join(strings.Fields(stderr.String()), " "); status == 126 || status == 127 {
+			failed = errors.New("the image has no shell")
+		} else if status != 0 {
+			failed = errors.New(cmp.Or(said, fmt.Sprintf("its tools ended with status %d", status)))
+		}
+		return err
+	})
+	return said, cmp.Or(err, failed)
+}
+
+// baseBackup writes the entries of a base backup of PostgreSQL, below its directory in the source.
+func (w *World) baseBackup(ctx context.Context, node string, db foundDatabase, out *tar.Writer) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	archive, sent := io.Pipe()
+	defer func() { _ = archive.Close() }()
+	go func() {
+		said, err := w.inDatabase(ctx, node, db.server, engine.Exec{Args: []string{"sh", "-c", postgresScript, "requeen", db.server.Directory}, Stdout: sent, KeepsStdin: true})
+		if err == nil && !strings.HasSuffix(said, "requeen-whole") {
+			err = errors.New(cmp.Or(said, "pg_basebackup has failed"))
+		}
+		_ = sent.CloseWithError(err)
+	}()
+	return copyBaseBackup(out, archive, db.paths[0])
+}
+
+var walSegment = regexp.MustCompile(`^pg_wal/[0-9A-F]{24}$`)
+
+// copyBaseBackup refuses an archive from which no server could start, whatever the tool has said.
+func copyBaseBackup(out *tar.Writer, archive io.Reader, dir string) error {
+	lacks := []string{"PG_VERSION", "backup_label", "global/pg_control", "its log"}
+	err := copyEntries(out, archive, func(name string) string {
+		name = path.Clean(name)
+		lacks = slices.DeleteFunc(lacks, func(part string) bool { return part == name || part == "its log" && walSegment.MatchString(name) })
+		if name == "backup_manifest" { // the server would keep it among its files for ever
+			return ""
+		}
+		return dir + "/" + name
+	})
+	if err == nil && len(lacks) > 0 {
+		err = fmt.Errorf("the copy of pg_basebackup lacks %s", lacks[0])
+	}
+	return err
+}
+
+// copyEntries writes the entries of an archive under the names that rename returns, and none for "". It reads
+// the archive to its end, where the error of its maker is.
+func copyEntries(out *tar.Writer, archive io.Reader, rename func(string) string) error {
+	in, buffer := tar.NewReader(archive), make([]byte, 256<<10)
+	for {
+		header, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			_, err = io.Copy(io.Discard, archive)
+			return err
+		}
+		if err != nil {
+			return err
+		}
+		if header.Name = rename(header.Name); header.Name == "" {
+			continue
+		}
+		header.Format = tar.FormatPAX
+		if err := out.WriteHeader(header); err != nil {
+			return err
+		}
+		if _, err := io.CopyBuffer(out, in, buffer); err != nil {
+			return err
+		}
+	}
+}
+
+// snapshot has Redis or Valkey write its data. usesLog reports that it would start from its append-only
+// file instead, which a snapshot does not replace.
+func (w *World) snapshot(ctx context.Context, node string, db foundDatabase) (usesLog bool, err error) {
+	port := "6379"
+	if found := redisPort.FindStringSubmatch(db.server.Title); found != nil {
+		port = found[1]
+	}
+	var answer bounded
+	_, err = w.inDatabase(ctx, node, db.server, engine.Exec{Args: []string{"sh", "-c", redisScript, "requeen", port}, Env: redisLogin(db.started), Stdout: &answer})
+	return strings.TrimSpace(answer.String()) == "log", err
+}
+
+var (
+	redisPort     = regexp.MustCompile(`^\S+ \S*:(\d+)`)
+	redisConfig   = regexp.MustCompile(`/\S+\.conf\b`)
+	redisPassword = regexp.MustCompile(`--requirepass\s+(?:"?\$\((?:cat |< ?)([^)]+)\)|'([^']*)'|"([^"]*)"|(\S+))`)
+)
+
+// redisLogin returns what a container's command says of the password, as variables for the script. The
+// command may be one for a shell.
+func redisLogin(s engine.Started) (env []string) {
+	command := strings.Join(s.Args, " ")
+	env = []string{"RQ_CONFIG=" + redisConfig.FindString(command)}
+	if at := slices.Index(s.Args, "--requirepass"); at >= 0 && at+1 < len(s.Args) {
+		return append(env, "RQ_PASSWORD="+s.Args[at+1])
+	}
+	found := redisPassword.FindStringSubmatch(command)
+	if found == nil {
+		return env
+	}
+	variable := func(name string) string {
+		if at := slices.IndexFunc(s.Env, func(v string) bool { return strings.HasPrefix(v, name+"=") }); at >= 0 {
+			return s.Env[at][len(name)+1:]
+		}
+		return ""
+	}
+	return append(env, "RQ_PASSWORD_FILE="+os.Expand(strings.Trim(found[1], `" `), variable), "RQ_PASSWORD="+found[2]+os.Expand(found[3]+found[4], variable))
+}

@@ -1,0 +1,42 @@
+package effects
+
+import (
+	"archive/tar"
+	"bytes"
+	"io"
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/internal/engine"
+)
+
+func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
+	whole := []string{"backup_label", "PG_VERSION", "global/pg_control", "pg_wal/000000010000000000000002"}
+	for count := range len(whole) + 1 {
+		var archive bytes.Buffer
+		sent := tar.NewWriter(&archive)
+		for _, name := range whole[:count] {
+			if err := sent.WriteHeader(&tar.Header{Name: name}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := copyBaseBackup(tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
+			t.Errorf("with %v: %v", whole[:count], err)
+		}
+	}
+}
+
+func TestRedisLogin(t *testing.T) {
+	for want, args := range map[string][]string{
+		"RQ_PASSWORD=a $b":                    {"redis-server", "--requirepass", "a $b"},
+		"RQ_PASSWORD=plain":                   {"-c", "redis-server --requirepass plain --port 1"},
+		"RQ_PASSWORD=a $c":                    {"-c", "redis-server --requirepass 'a $c'"},
+		"RQ_PASSWORD=from=env":                {"-c", `redis-server --requirepass "${PASS}"`},
+		"RQ_PASSWORD_FILE=/run/secrets/redis": {"-c", `redis-server --requirepass "$(cat /run/secrets/redis)"`},
+		"RQ_CONFIG=/etc/redis/redis.conf":     {"redis-server", "/etc/redis/redis.conf"},
+	} {
+		if env := redisLogin(engine.Started{Args: args, Env: []string{"PASS=from=env"}}); !slices.Contains(env, want) {
+			t.Errorf("%q gives %q, want %s", args, env, want)
+		}
+	}
+}

@@ -1,0 +1,254 @@
+package effects
+
+import (
+	"archive/tar"
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// The archive of a source with databases begins with a consistent copy of each. The rest of the source follows,
+// as the host's tar reads it. So it is restored like any other.
+
+const (
+	// pauseLimit is how long containers may be paused, and mostPaused for how many bytes that is tried.
+	pauseLimit = 30 * time.Second
+	mostPaused = 8 << 30
+	// mostSQLite is how many SQLite files are copied one by one. With more, all of the source is.
+	mostSQLite = 200
+)
+
+// foundDatabase is a database in a source that is being read.
+type foundDatabase struct {
+	state.Database
+	server     state.LocalDatabase // empty for SQLite
+	started    engine.Started
+	paths      []string // of its files, relative to the source
+	containers []string // that write to them
+}
+
+// copyError is the failure of a method. The next one may work.
+type copyError struct {
+	db  state.Database
+	err error
+}
+
+func (e *copyError) Error() string {
+	return fmt.Sprintf("%s can't be copied %s: %v", e.db.Words(), e.db.MethodWords(), e.err)
+}
+
+// storeWithDatabases is storePlace for a found source. Where a database's own tools fail, it is paused. Where
+// that fails too, its files are read as they are, and the copy is marked as disturbed.
+func (w *World) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	var failures []*copyError
+	for {
+		list, isIdle, err := w.databasesIn(ctx, req, place)
+		if err != nil {
+			return ports.StoredData{Data: req.Source}, err
+		}
+		for i := range list {
+			for _, failure := range failures {
+				list[i].giveUp(failure.db)
+			}
+		}
+		out, err := w.storeOnce(ctx, req, place, list, progress)
+		var failure *copyError
+		if errors.As(err, &failure) && ctx.Err() == nil {
+			failures = append(failures, failure)
+			continue
+		}
+		if err == nil && isIdle {
+			err = w.stayedIdle(ctx, req, place)
+		}
+		describeDatabases(&out, list, failures)
+		return out, err
+	}
+}
+
+// giveUp takes the next method, if a failure is of this database's.
+func (db *foundDatabase) giveUp(failed state.Database) {
+	switch {
+	case db.Database != failed:
+	case db.Method == state.ByPause || db.server.Spread:
+		db.Method = state.ByReading
+	default:
+		db.Method = state.ByPause
+	}
+}
+
+func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
+	for _, failure := range failures {
+		out.Fallbacks = append(out.Fallbacks, failure.Error())
+	}
+	for _, db := range list {
+		out.Data.Databases = append(out.Data.Databases, db.Database)
+		if db.Method == state.ByReading {
+			out.Data.Disturbed = true
+		}
+	}
+}
+
+// stayedIdle is an error where a server has started on files that were read as those of a stopped one.
+func (w *World) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
+	_, isIdle, err := w.databasesIn(ctx, req, place)
+	if err == nil && !isIdle {
+		err = fmt.Errorf("%s: a database has started in %s while that was read", req.Source.Node, req.Source.ID())
+	}
+	return err
+}
+
+// databasesIn returns the databases in a place that may be written to. isIdle reports that it has the files of a
+// server, and that none runs on them.
+func (w *World) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
+	d := req.Source
+	h, err := w.host(d.Node)
+	if err != nil {
+		return nil, false, err
+	}
+	found, err := h.Databases(ctx, place.path)
+	if err != nil {
+		return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
+	}
+	servers := slices.DeleteFunc(found.Servers, func(s state.LocalDatabase) bool {
+		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
+	})
+	files := slices.DeleteFunc(found.SQLite, func(file string) bool { return host.IsExcluded(file, d.Exclude) })
+	isIdle = found.HasServerFiles && len(servers) == 0
+	if len(servers)+len(files) == 0 {
+		return nil, isIdle, nil
+	}
+	err = w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+		for _, s := range servers {
+			started, err := c.Started(ctx, s.Container)
+			if err != nil {
+				return err
+			}
+			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.UsualMethod(s.Kind)}
+			list = append(list, foundDatabase{Database: db, server: s, started: started, paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
+		}
+		if len(files) == 0 {
+			return nil
+		}
+		users, err := c.Users(ctx, d.Volume, place.path, w.beside(ports.DataRestore{Shape: ports.Shape{Node: d.Node, Host: req.Host}}))
+		if len(users) > 0 {
+			list = append(list, sqliteFiles(files, users, len(servers) == 0))
+		}
+		return err
+	})
+	return list, isIdle, err
+}
+
+// sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.
+func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
+	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}}
+	for _, u := range users {
+		db.containers = append(db.containers, u.Name)
+	}
+	if len(files) > mostSQLite && isAlone {
+		db.paths = []string{"."}
+		return db
+	}
+	for _, file := range files {
+		db.paths = append(db.paths, file, file+"-wal", file+"-shm", file+"-journal")
+	}
+	return db
+}
+
+// storeOnce stores a place with each database copied by its method.
+func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	var copied []foundDatabase
+	for i := range list {
+		db := &list[i]
+		if db.server.Spread && db.Method != state.ByReading {
+			return ports.StoredData{}, &copyError{db.Database, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
+		}
+		if db.Method == state.BySnapshot {
+			if usesLog, err := w.snapshot(ctx, req.Source.Node, *db); err != nil {
+				return ports.StoredData{}, &copyError{db.Database, err}
+			} else if usesLog {
+				db.Method = state.ByPause
+			}
+		}
+		if db.Method == state.ByBaseBackup || db.Method == state.ByPause {
+			copied = append(copied, *db)
+			place.copied = append(place.copied, db.patterns()...)
+		}
+	}
+	if len(copied) == 0 {
+		return w.storePlace(ctx, req, place, progress)
+	}
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	head, sent := io.Pipe()
+	ended := make(chan error, 1)
+	go func() {
+		err := w.writeDatabases(call, req, place, copied, sent)
+		ended <- err
+		_ = sent.CloseWithError(err)
+	}()
+	place.head = head
+	out, err := w.storePlace(ctx, req, place, progress)
+	select {
+	case failed := <-ended:
+		return out, cmp.Or(failed, err)
+	default: // the repository has failed
+		cancel()
+		_ = head.Close()
+		<-ended
+		return out, cmp.Or(err, errors.New("the copy of a database was not read to its end"))
+	}
+}
+
+// patterns returns those that leave the database's files out of the rest of its source.
+func (db foundDatabase) patterns() (list []string) {
+	for _, p := range db.paths {
+		pattern := host.LiteralPattern(path.Join("/", p))
+		if isDirectory := db.Kind != state.SQLite || p == "."; isDirectory {
+			pattern = path.Join(pattern, "*")
+		}
+		list = append(list, pattern)
+	}
+	return list
+}
+
+// writeDatabases writes the beginning of a tar archive.
+func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer) error {
+	buffered := bufio.NewWriterSize(to, 256<<10)
+	out := tar.NewWriter(buffered)
+	for _, db := range list {
+		var err error
+		if db.Method == state.ByBaseBackup {
+			err = w.baseBackup(ctx, req.Source.Node, db, out)
+		} else {
+			err = w.pausedCopy(ctx, req, place, db, out)
+		}
+		if err != nil {
+			return &copyError{db.Database, err}
+		}
+	}
+	return cmp.Or(out.Flush(), buffered.Flush())
+}
+
+func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out *tar.Writer) error {
+	h, err := w.host(req.Source.Node)
+	if err != nil {
+		return err
+	}
+	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Containers: db.containers, Limit: pauseLimit, MostBytes: mostPaused})
+	if err != nil {
+		return err
+	}
+	err = copyEntries(out, archive, func(name string) string { return name })
+	return cmp.Or(err, archive.Close())
+}

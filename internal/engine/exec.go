@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/pkg/stdcopy"
+)
+
+// Exec is a program that runs in a container.
+type Exec struct {
+	Container      string
+	User           string // "" is the container's own
+	Args, Env      []string
+	Stdout, Stderr io.Writer
+	// KeepsStdin keeps its standard input open and silent for as long as somebody waits for its end.
+	KeepsStdin bool
+}
+
+// Exec runs a program in a container, and returns its exit status.
+func (c *Client) Exec(ctx context.Context, e Exec) (status int, err error) {
+	return call(ctx, c, "run a command in a container", func(ctx context.Context) (int, error) { return c.exec(ctx, e) })
+}
+
+func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
+	made, err := c.api.ContainerExecCreate(ctx, e.Container, container.ExecOptions{Cmd: e.Args, Env: e.Env, User: e.User,
+		AttachStdin: e.KeepsStdin, AttachStdout: true, AttachStderr: true})
+	if err != nil {
+		return 0, err
+	}
+	attached, err := c.api.ContainerExecAttach(ctx, made.ID, container.ExecAttachOptions{})
+	if err != nil {
+		return 0, err
+	}
+	defer attached.Close()
+	stop := context.AfterFunc(ctx, attached.Close)
+	defer stop()
+	if _, err := stdcopy.StdCopy(e.Stdout, e.Stderr, attached.Reader); err != nil {
+		return 0, errors.Join(ctx.Err(), err)
+	}
+	ended, err := c.api.ContainerExecInspect(ctx, made.ID)
+	if err == nil && ended.Running {
+		err = errors.New("its output ended, and it runs on")
+	}
+	return ended.ExitCode, err
+}
+
+// Started is how a container was started. Args and Env may hold passwords.
+type Started struct {
+	User
+	Args, Env []string
+}
+
+// Started inspects a container.
+func (c *Client) Started(ctx context.Context, id string) (Started, error) {
+	found, err := call(ctx, c, "inspect a container", func(ctx context.Context) (container.InspectResponse, error) { return c.api.ContainerInspect(ctx, id) })
+	if err != nil || found.Config == nil {
+		return Started{}, err
+	}
+	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Args: found.Args, Env: found.Config.Env}, nil
+}

@@ -1,0 +1,96 @@
+# Images of databases that take their variables, users and paths as the official ones do. Each has /write, which
+# adds to two tables or keys in one transaction and prints how often it has, and /check, which prints both
+# counts. It follows image_tools.sh.
+
+# writer makes /write of the function once, which is on standard input.
+writer() {
+	{
+		echo '#!/bin/sh'
+		cat
+		echo 'while :; do if n=$(once 2>>/tmp/errors); then echo "$n" >/tmp/n && mv /tmp/n /tmp/acknowledged; else echo failed >>/tmp/errors; fi; sleep 0.1; done'
+	} | script /write
+}
+
+begin postgres
+copy $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_basebackup $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
+ln -s $pg/bin/psql "$root/bin/psql"
+cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"
+printf 'root:x:0:0::/tmp:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n' >"$root/etc/passwd"
+printf 'root:x:0:\npostgres:x:999:\n' >"$root/etc/group"
+install -d -o 999 -g 999 "$root/var/lib/postgresql" "$root/var/run/postgresql"
+script /start <<'END'
+#!/bin/sh -e
+# The volume is above the data directory, as from PostgreSQL 18 on.
+export PATH=/usr/lib/postgresql/15/bin:$PATH PGDATA=/var/lib/postgresql/15/docker
+[ "$(id -u)" != 0 ] || exec start-stop-daemon -S -c postgres:postgres -p /none -x /start
+if [ ! -e $PGDATA/PG_VERSION ]; then
+	initdb --no-sync --no-locale --username="$POSTGRES_USER" --auth=scram-sha-256 --pwfile="$POSTGRES_PASSWORD_FILE"
+	echo 'create table a(n serial, t text); create table b(n serial)' | postgres --single postgres
+fi
+exec postgres -c max_wal_size=32MB -c min_wal_size=32MB
+END
+script /sql <<'END'
+#!/bin/sh
+PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") exec psql -U "$POSTGRES_USER" -d postgres -qAtc "$1"
+END
+writer <<'END'
+once() { /sql "begin; insert into a(t) values (repeat('x', 900)); insert into b default values; commit; select count(*) from b"; }
+END
+script /check <<'END'
+#!/bin/sh
+exec /sql "select (select count(*) from a) || ' ' || (select count(*) from b)"
+END
+finish
+
+begin mariadb
+copy /usr/sbin/mariadbd /usr/bin/mariadb /usr/bin/mariadb-install-db /usr/bin/my_print_defaults /usr/bin/resolveip
+cp -rL --parents /usr/share/mysql "$root"
+printf 'root:x:0:0::/tmp:/bin/sh\nmysql:x:999:999::/tmp:/bin/sh\n' >"$root/etc/passwd"
+install -d -o 999 -g 999 "$root/var/lib/mysql" "$root/run/mysqld"
+script /start <<'END'
+#!/bin/sh -e
+options='--datadir=/var/lib/mysql --user=mysql --innodb-log-file-size=8M'
+if [ ! -d /var/lib/mysql/mysql ]; then
+	mariadb-install-db --basedir=/usr --force $options
+	printf '%s;\n' 'create database shop' 'create table shop.a(n serial, t text)' 'create table shop.b(n serial)' | mariadbd $options --bootstrap
+fi
+exec mariadbd $options
+END
+writer <<'END'
+once() { mariadb -Ne "begin; insert into a(t) values (repeat('x', 900)); insert into b values (); commit; select count(*) from b" shop; }
+END
+script /check <<'END'
+#!/bin/sh
+exec mariadb -Ne "select concat((select count(*) from a), ' ', (select count(*) from b))" shop
+END
+finish
+
+begin redis
+copy /usr/bin/redis-server /usr/bin/redis-cli
+install -d -o 999 -g 999 "$root/data"
+writer <<'END'
+once() { REDISCLI_AUTH=$(cat /run/secrets/password) redis-cli -e eval "redis.call('incr', 'a') return redis.call('incr', 'b')" 0; }
+END
+script /check <<'END'
+#!/bin/sh
+REDISCLI_AUTH=$(cat /run/secrets/password) redis-cli -e eval "return (redis.call('get', 'a') or 0) .. ' ' .. (redis.call('get', 'b') or 0)" 0
+END
+finish
+
+begin sqlite
+copy /usr/bin/sqlite3
+script /start <<'END'
+#!/bin/sh -e
+mkdir -p /data/app
+sqlite3 /data/app/main.db 'pragma journal_mode=wal; create table if not exists a(t); create table if not exists b(t)'
+exec sleep 9999999
+END
+writer <<'END'
+once() { sqlite3 -cmd '.timeout 60000' /data/app/main.db 'begin; insert into a values (randomblob(90000)); insert into b values (1); commit; select count(*) from b'; }
+END
+script /check <<'END'
+#!/bin/sh
+[ "$(sqlite3 /data/app/main.db 'pragma integrity_check')" = ok ] &&
+	exec sqlite3 -cmd '.timeout 60000' /data/app/main.db "select (select count(*) from a) || ' ' || (select count(*) from b)"
+END
+finish

@@ -1,0 +1,141 @@
+//go:build lab
+
+package scenario
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+var databaseServices = []string{"postgres", "mariadb", "redis", "queue", "sqlite"}
+
+// databases is a swarm that runs the lab's databases on its worker, with the configuration that init writes.
+type databases struct{ *shop }
+
+// TestDatabases backs up databases that are written to, and restores them.
+func TestDatabases(t *testing.T) {
+	s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "dbs", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}}
+	_, err := s.lab.DeployDatabases(s.ctx, func(line string) { t.Log(line) })
+	must(t, err)
+	s.startWriters()
+	s.initialises()
+
+	acknowledged, r := s.backsUpUnderLoad()
+	s.prints(r, "Copies PostgreSQL of data_postgres by pg_basebackup", "PostgreSQL of data_postgres in volume.data_postgres was copied by pg_basebackup",
+		"MariaDB of data_mariadb in volume.data_mariadb was copied in a short pause", "Redis of data_redis in volume.data_redis was copied from a snapshot",
+		"Redis of data_queue in volume.data_queue was copied in a short pause", "SQLite of data_sqlite in volume.data_sqlite was copied in a short pause")
+	s.on(s.manager, "docker stack rm data")
+	s.succeeds(s.worker, "docker volume ls -q | xargs -r docker volume rm")
+	s.succeeds(s.manager, "! docker network inspect data_default")
+	s.applies(0, "-restore=latest", "-only=missing")
+	s.holds(acknowledged)
+
+	s.fallsBackWithoutALogin()
+	s.survivesInterruptions()
+}
+
+// in returns the script that runs a command in a database's container.
+func (s databases) in(service, command string) string {
+	return fmt.Sprintf("docker exec $(docker ps -q --filter name=data_%s.) %s", service, command)
+}
+
+func (s databases) startWriters() {
+	s.t.Helper()
+	for _, service := range databaseServices {
+		s.succeeds(s.worker, s.in(service, "/check"))
+		s.on(s.worker, strings.Replace(s.in(service, "/write"), "exec", "exec -d", 1))
+	}
+	for _, service := range databaseServices {
+		s.succeeds(s.worker, s.in(service, "sh -c '[ $(cat /tmp/acknowledged) -gt 10 ]'"))
+	}
+}
+
+// backsUpUnderLoad returns how many writes each database had acknowledged before the backup. No write fails,
+// no container ends, and no password is shown.
+func (s databases) backsUpUnderLoad() (map[string]int, result) {
+	s.t.Helper()
+	acknowledged, containers := map[string]int{}, s.on(s.worker, "docker ps -q --filter status=running")
+	for _, service := range databaseServices {
+		n, err := strconv.Atoi(s.on(s.worker, s.in(service, "cat /tmp/acknowledged")))
+		must(s.t, err)
+		acknowledged[service] = n
+	}
+	r := s.does("apply", "-auto-approve", "-backup")
+	if strings.Contains(r.both(), strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret))) {
+		s.t.Error("the run shows the databases' password")
+	}
+	if now := s.on(s.worker, "docker ps -q --filter status=running"); now != containers {
+		s.t.Errorf("the containers were\n%s\nand are\n%s", containers, now)
+	}
+	for _, service := range databaseServices {
+		if failures := s.on(s.worker, s.in(service, "cat /tmp/errors")); failures != "" {
+			s.t.Errorf("writes to %s have failed: %s", service, failures)
+		}
+	}
+	return acknowledged, r
+}
+
+// holds expects both counts of each database to be equal, and at least what was acknowledged.
+func (s databases) holds(acknowledged map[string]int) {
+	s.t.Helper()
+	for service, least := range acknowledged {
+		s.succeeds(s.worker, s.in(service, "/check"))
+		var a, b int
+		_, err := fmt.Sscan(s.on(s.worker, s.in(service, "/check")), &a, &b)
+		if must(s.t, err); a != b || a < least {
+			s.t.Errorf("%s counts %d and %d, and had acknowledged %d", service, a, b, least)
+		}
+	}
+}
+
+// fallsBackWithoutALogin forbids the login that pg_basebackup needs. The copy in a pause is restored by the
+// database's name.
+func (s databases) fallsBackWithoutALogin() {
+	s.t.Helper()
+	const rules = "/var/lib/docker/volumes/data_postgres/_data/15/docker/pg_hba.conf"
+	s.on(s.worker, "sed -i '/replication/s/scram-sha-256/reject/' "+rules+" && "+s.in("postgres", "/sql 'select pg_reload_conf()'"))
+	s.startWriters()
+	acknowledged, r := s.backsUpUnderLoad()
+	s.prints(r, "PostgreSQL of data_postgres can't be copied by pg_basebackup", "rejects replication connection", "volume.data_postgres was copied in a short pause")
+	s.applies(0, "-restore=latest", "-only=database.data_postgres")
+	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
+	s.on(s.worker, "sed -i '/replication/s/reject/scram-sha-256/' "+rules+" && "+s.in("postgres", "/sql 'select pg_reload_conf()'"))
+}
+
+// survivesInterruptions kills requeen, and then the database, while pg_basebackup runs.
+func (s databases) survivesInterruptions() {
+	s.t.Helper()
+	s.on(s.worker, s.in("postgres", `/sql "create table large as select md5(n::text) || repeat('x', 900) from generate_series(1, 200000) n"`))
+	const whileItCopies = "until pkill -STOP -x pg_basebackup; do sleep 0.02; done"
+	killed := s.command(nil, "apply", "-auto-approve", "-backup")
+	must(s.t, killed.Start())
+	s.on(s.worker, whileItCopies)
+	must(s.t, killed.Process.Kill())
+	_ = killed.Wait()
+	s.on(s.worker, "pkill -CONT -x pg_basebackup")
+	s.eventually(time.Minute, "nothing of requeen in the database", func() (bool, error) {
+		left := s.on(s.worker, s.in("postgres", `/sql "select (select count(*) from pg_replication_slots) + (select count(*) from pg_stat_activity where application_name = 'requeen')"`))
+		return left == "0" && s.on(s.worker, "pgrep -x pg_basebackup; docker ps -q --filter status=paused") == "", nil
+	})
+
+	rows, _ := strconv.Atoi(strings.Fields(s.on(s.worker, s.in("postgres", "/check")))[0])
+	died := make(chan error, 1)
+	go func() {
+		_, err := s.lab.Run(s.ctx, s.worker, whileItCopies+"; docker kill $(docker ps -q --filter name=data_postgres.)")
+		died <- err
+	}()
+	r := s.run("apply", "-auto-approve")
+	must(s.t, <-died)
+	s.prints(r, "PostgreSQL of data_postgres can't be copied by pg_basebackup")
+	s.succeeds(s.worker, s.in("postgres", "/check"))
+	s.applies(0, "-restore=latest", "-only=volume.data_postgres")
+	if r.status != 0 { // the next task has started while its files were read, and an earlier copy is the newest
+		rows = 1
+	}
+	s.holds(map[string]int{"postgres": rows})
+}

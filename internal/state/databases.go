@@ -1,0 +1,93 @@
+package state
+
+import (
+	"slices"
+	"strings"
+)
+
+// The kinds of databases that are recognised.
+const (
+	PostgreSQL = "postgresql"
+	MySQL      = "mysql"
+	MariaDB    = "mariadb"
+	MongoDB    = "mongodb"
+	Redis      = "redis"
+	Valkey     = "valkey"
+	SQLite     = "sqlite"
+)
+
+// The methods by which a database is copied while it runs.
+const (
+	ByBaseBackup = "pg_basebackup" // the server sends its files, with the log that makes them consistent
+	BySnapshot   = "snapshot"      // the server writes its data into one file, which it never changes
+	ByPause      = "pause"         // its containers are paused while its files are copied on their host
+	ByReading    = "none"          // its files were read while it ran, and may be torn
+)
+
+// DatabasePart is the kind by which -only and -exclude name a source after its database's service.
+const DatabasePart = "database"
+
+// LocalDatabase is a database server that runs in a container.
+type LocalDatabase struct {
+	Kind      string `json:"kind"`      // such as postgresql
+	Container string `json:"container"` // its ID
+	User      string `json:"user"`      // of the server, as UID:GID
+	Directory string `json:"directory"` // of its files, in the container
+	// Paths are those at which the host sees that directory.
+	Paths []string `json:"paths,omitempty"`
+	// Spread reports that some of its files lie outside of that directory, or on another mount.
+	Spread bool `json:"spread,omitempty"`
+	// Title is what the server shows as its command line, of Redis and Valkey.
+	Title string `json:"-"`
+}
+
+// In returns the database's directory relative to a directory of the host, "" where it lies elsewhere.
+func (d LocalDatabase) In(dir string) string {
+	for _, p := range d.Paths {
+		if dir != "" && Within(p, dir) {
+			return "." + strings.TrimPrefix(p, strings.TrimSuffix(dir, "/"))
+		}
+	}
+	return ""
+}
+
+// Database is a database in a volume or directory, with the method of its copy.
+type Database struct {
+	Kind string `json:"kind"` // such as postgresql
+	// Name is that of its service, or of its container outside the swarm.
+	Name   string `json:"name"`
+	Method string `json:"method"` // pg_basebackup, snapshot, pause or none
+}
+
+// UsualMethod returns the method that is tried first for a kind of database.
+func UsualMethod(kind string) string {
+	switch kind {
+	case PostgreSQL:
+		return ByBaseBackup
+	case Redis, Valkey:
+		return BySnapshot
+	}
+	return ByPause
+}
+
+var databaseTitles = map[string]string{PostgreSQL: "PostgreSQL", MySQL: "MySQL", MariaDB: "MariaDB", MongoDB: "MongoDB", Redis: "Redis", Valkey: "Valkey", SQLite: "SQLite"}
+
+// Words returns the database as a message names it: PostgreSQL of shop_db.
+func (d Database) Words() string { return databaseTitles[d.Kind] + " of " + d.Name }
+
+// MethodWords returns how the database is copied, as the end of a sentence.
+func (d Database) MethodWords() string {
+	switch d.Method {
+	case ByBaseBackup:
+		return "by pg_basebackup"
+	case BySnapshot:
+		return "from a snapshot of its own"
+	case ByPause:
+		return "in a short pause"
+	}
+	return "while it may be written to"
+}
+
+func (d BackupData) isBaseBackup() bool {
+	return slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Method == ByBaseBackup })
+}

@@ -1,0 +1,86 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+func databasesOf(sources []DataSource) (list []state.Database) {
+	for _, s := range sources {
+		if s.LeftOut == "" {
+			list = append(list, s.Databases...)
+		}
+	}
+	return list
+}
+
+func databaseNames(list []state.Database) string {
+	var names []string
+	for _, db := range list {
+		names = appendOnce(names, db.Words())
+	}
+	return words.Few(names, 8)
+}
+
+// databaseWords returns a sentence for each method by which the databases of sources are copied.
+func databaseWords(sources []DataSource) (text string) {
+	for _, group := range words.Alike(databasesOf(sources), func(db state.Database) string { return db.Method }) {
+		text += ". Copies " + databaseNames(group) + " " + group[0].MethodWords()
+	}
+	return text
+}
+
+// pauseHazard names the database servers whose clients have to wait.
+func (p *planner) pauseHazard(s Step) {
+	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
+	if len(paused) > 0 {
+		p.hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to 30 s, while the files are copied on the host", databaseNames(paused))
+	}
+}
+
+// homelessHazard names the databases that no backup can take.
+func (p *planner) homelessHazard() {
+	if list := p.cluster.Inventory().Homeless; len(list) > 0 {
+		p.hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", databaseNames(list))
+	}
+}
+
+// withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
+// in the newest backup that has one. restore is the backup that is asked for.
+func withDatabaseSources(parts []string, st *state.State, restore string) (list []string) {
+	for _, part := range parts {
+		if ids := databaseSources(part, st, restore); len(ids) > 0 {
+			list = append(list, ids...)
+		} else {
+			list = append(list, part)
+		}
+	}
+	return list
+}
+
+func databaseSources(part string, st *state.State, restore string) (ids []string) {
+	if !strings.HasPrefix(part, state.DatabasePart+".") {
+		return nil
+	}
+	isNamed := func(db state.Database) bool { return NamedBy([]string{part}, state.DatabasePart+"."+db.Name) }
+	var newest *state.Backup
+	for _, r := range st.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			held := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !slices.ContainsFunc(d.Databases, isNamed) })
+			isAsked := restore == "latest" || strings.HasPrefix(b.ID, restore)
+			if !isAsked || len(held) == 0 || newest != nil && !b.TakenAt.After(newest.TakenAt) {
+				continue
+			}
+			newest, ids = b, nil
+			for _, d := range held {
+				ids = append(ids, d.ID())
+			}
+		}
+	}
+	return ids
+}
