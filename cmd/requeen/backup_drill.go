@@ -38,12 +38,15 @@ func newBackupDrillCommand(a *app) *cobra.Command {
 Docker on a host, creates a cluster from the backup, and checks that every service,
 secret, config, network and node is there. Without an ID it tests the newest backup.
 
-The host's own Docker is not affected. The second one has no network, starts no
+The host's own Docker is not affected by that. The second one has no network, starts no
 container, and writes only to memory (about 300 MB plus the size of the swarm state).
 
 Data of volumes and directories is unpacked below /var/tmp on that host, unencrypted,
 and deleted afterwards. If there is too little space, requeen only reads it. If a source
 has a drill block, its command then checks the data.
+
+Each database server is started from the backup, in a container without a network. That
+runs in the Docker of this host if it has the image, else in that of the database's node.
 
 requeen status and requeen backup show tell when the last test was and how long it took.
 
@@ -150,6 +153,12 @@ func drillFailed(cfg *schema.Config, b state.Backup, drill state.Drill) error {
 			return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: strings.TrimSpace(words.Sentence(d.Untried) + " " + d.Said), Remedy: remedy}
 		}
 	}
+	for _, db := range drill.Databases() {
+		if !db.Started && db.Untried == "" {
+			return diag.Diagnostic{Severity: diag.Error, Summary: db.Words() + " does not start from backup " + b.ID, Detail: "It said: " + diag.Hide(db.Said),
+				Remedy: "if it needs settings or modules of its service, a drill can't judge it. Otherwise make a new backup now, and test that one: requeen apply -backup"}
+		}
+	}
 	return nil
 }
 
@@ -188,14 +197,15 @@ func drillTarget(cfg *schema.Config, on string) (host.Target, error) {
 		Detail: "requeen contacted nothing.", Remedy: "use a node from the configuration in -on"}
 }
 
-// boots boots a backup on one host; no other is contacted.
+// boots boots a backup on one host. Another is contacted only for a database whose image that one lacks.
 func (a *app) boots(ctx context.Context, cfg *schema.Config, f *drillFlags, target host.Target, repo string, b state.Backup) (state.Drill, error) {
 	s, err := a.connect(cfg, &f.configFlags)
 	if err != nil {
 		return state.Drill{}, err
 	}
 	defer s.close()
-	pool, err := host.NewPool([]host.Target{target}, host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
+	others := slices.DeleteFunc(observe.Targets(cfg), func(t host.Target) bool { return t.Name == target.Name })
+	pool, err := host.NewPool(append(others, target), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
 	if err != nil {
 		return state.Drill{}, err
 	}

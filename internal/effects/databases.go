@@ -64,7 +64,7 @@ func (w *World) storeWithDatabases(ctx context.Context, req ports.DataRequest, p
 		}
 		out, err := w.storeOnce(ctx, req, place, list, progress)
 		var failure *copyError
-		if errors.As(err, &failure) && ctx.Err() == nil {
+		if errors.As(err, &failure) && ctx.Err() == nil && len(failures) < 2*len(list) {
 			failures = append(failures, failure)
 			continue
 		}
@@ -79,8 +79,8 @@ func (w *World) storeWithDatabases(ctx context.Context, req ports.DataRequest, p
 // giveUp takes the next method, if a failure is of this database's.
 func (db *foundDatabase) giveUp(failed state.Database) {
 	switch {
-	case db.Database != failed:
-	case db.Method == state.ByPause || db.server.Spread:
+	case db.Kind != failed.Kind || db.Name != failed.Name:
+	case failed.Method == state.ByPause || db.Method == state.ByReading || db.server.Spread:
 		db.Method = state.ByReading
 	default:
 		db.Method = state.ByPause
@@ -134,7 +134,8 @@ func (w *World) databasesIn(ctx context.Context, req ports.DataRequest, place da
 			if err != nil {
 				return err
 			}
-			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.UsualMethod(s.Kind)}
+			db := state.Database{Kind: s.Kind, Name: cmp.Or(started.Service, started.Name), Method: state.UsualMethod(s.Kind),
+				Image: started.Image, Program: s.Program, User: s.User, Directory: s.In(found.Directory)}
 			list = append(list, foundDatabase{Database: db, server: s, started: started, paths: []string{s.In(found.Directory)}, containers: []string{s.Container}})
 		}
 		if len(files) == 0 {
@@ -245,10 +246,15 @@ func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dat
 	if err != nil {
 		return err
 	}
-	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Containers: db.containers, Limit: pauseLimit, MostBytes: mostPaused})
+	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
+		Containers: db.containers, Limit: pauseLimit, MostBytes: mostPaused})
 	if err != nil {
 		return err
 	}
-	err = copyEntries(out, archive, func(name string) string { return name })
-	return cmp.Or(err, archive.Close())
+	empty := errors.New("none of its files was copied")
+	err = copyEntries(out, archive, func(name string) string {
+		empty = nil
+		return name
+	})
+	return cmp.Or(err, archive.Close(), empty)
 }

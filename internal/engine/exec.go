@@ -50,6 +50,7 @@ func (c *Client) exec(ctx context.Context, e Exec) (status int, err error) {
 // Started is how a container was started. Args and Env may hold passwords.
 type Started struct {
 	User
+	Image     string // its ID
 	Args, Env []string
 }
 
@@ -59,5 +60,5 @@ func (c *Client) Started(ctx context.Context, id string) (Started, error) {
 	if err != nil || found.Config == nil {
 		return Started{}, err
 	}
-	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Args: found.Args, Env: found.Config.Env}, nil
+	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Args: found.Args, Env: found.Config.Env}, nil
 }

@@ -22,18 +22,18 @@ copy=$dir/.paused.$$
 exec 3>"$copy" 4<"$copy" || refuse 104 "$copy can't be written"
 rm -f "$copy"
 
+# shellcheck disable=SC2086
+case $(docker -H "$socket" inspect --format '{{.State.Paused}}' $containers) in *true*) refuse 101 "somebody else has paused its container" ;; esac
 # Whatever ends this script, the host lets the containers run again.
 unit=requeen-unpause-$$-$(date +%s)
 # shellcheck disable=SC2086
-systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 10)) --timer-property=AccuracySec=1s \
+systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 15)) --timer-property=AccuracySec=1s \
 	"$(command -v docker)" -H "$socket" unpause $containers || refuse 101 "no timer can be set that ends the pause"
 trap '' HUP INT PIPE TERM
+tar_options
 # shellcheck disable=SC2086
-if said=$(timeout 5 docker -H "$socket" pause $containers 2>&1); then
-	tar_options
-	# shellcheck disable=SC2086
+said=$(timeout 10 docker -H "$socket" pause $containers 2>&1) &&
 	said=$(set -f && existing | timeout -s KILL "$seconds" tar $options --one-file-system "$@" --null --no-unquote --files-from=- 2>&1 >&3)
-fi
 status=$?
 # shellcheck disable=SC2086
 resumed=$(docker -H "$socket" unpause $containers 2>&1) && systemctl --no-block stop "$unit.timer"
@@ -41,6 +41,6 @@ ended=$?
 trap - HUP INT PIPE TERM
 
 [ "$status" != 137 ] || refuse 101 "its files were not copied within $seconds s"
-[ "$status" = 0 ] || refuse 101 "$(reason "$said")"
+[ "$status" = 0 ] || refuse 101 "the pause has failed with status $status: $(reason "$said")"
 [ "$ended" = 0 ] || refuse 101 "a container has ended in the pause: $(reason "$resumed")"
 exec cat <&4

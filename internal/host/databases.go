@@ -63,6 +63,8 @@ func parseDatabases(text string) (found Databases, err error) {
 			tables = append(tables, nil)
 		case word == "container" && last >= 0:
 			servers[last].Container = rest
+		case word == "program" && last >= 0:
+			servers[last].Program = rest
 		case word == "title" && last >= 0:
 			servers[last].Title = rest
 		case word == "top":
@@ -104,6 +106,7 @@ func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase
 type PausedCopy struct {
 	Directory  string
 	Paths      []string // relative to it, such as ./mysql
+	Exclude    []string // as in a DataSource
 	Containers []string
 	Limit      time.Duration // of the pause
 	MostBytes  int64         // for which it is tried
@@ -113,5 +116,10 @@ type PausedCopy struct {
 func (h *Host) OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
 	args := []string{machineID, h.pool.stateDir(), c.Directory, h.knownSocket(), strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
 		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n")}
-	return h.openStream(ctx, Command{Script: guardScript + tarOptionsScript + dataPausedScript, Args: append(args, excludeOptions(nil)...), Root: true})
+	return h.openStream(ctx, Command{Script: guardScript + tarOptionsScript + dataPausedScript, Args: append(args, excludeOptions(c.Exclude)...), Root: true})
+}
+
+// HasRoom is an error where a directory's disk has not so many bytes free.
+func (h *Host) HasRoom(ctx context.Context, dir string, bytes int64) error {
+	return h.refused(h.Run(ctx, Command{Script: guardScript + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true}))
 }

@@ -39,6 +39,7 @@ server() { # PROCESS
 	esac
 	printf 'server %s %s:%s %s %s\n' "$kind" "$uid" "$gid" "$spread" "$dir"
 	printf 'container %s\n' "$(grep -oE '[0-9a-f]{64}' "$1/cgroup" | tail -n 1)"
+	printf 'program %s\n' "$(readlink "$1/exe")"
 	[ "$name" = "${name%-server}" ] || printf 'title %s\n' "$(tr '\0\n' '  ' <"$1/cmdline")"
 	mounts "$1/mountinfo"
 }

@@ -36,7 +36,8 @@ type LocalDatabase struct {
 	// Paths are those at which the host sees that directory.
 	Paths []string `json:"paths,omitempty"`
 	// Spread reports that some of its files lie outside of that directory, or on another mount.
-	Spread bool `json:"spread,omitempty"`
+	Spread  bool   `json:"spread,omitempty"`
+	Program string `json:"-"` // the server's path in the container
 	// Title is what the server shows as its command line, of Redis and Valkey.
 	Title string `json:"-"`
 }
@@ -57,6 +58,34 @@ type Database struct {
 	// Name is that of its service, or of its container outside the swarm.
 	Name   string `json:"name"`
 	Method string `json:"method"` // pg_basebackup, snapshot, pause or none
+
+	// Of a server in a backup, for a drill to start it.
+
+	Image     string `json:"image,omitempty"`     // its ID
+	Program   string `json:"program,omitempty"`   // the server's path in that image
+	User      string `json:"user,omitempty"`      // UID:GID
+	Directory string `json:"directory,omitempty"` // of its files in the archive
+}
+
+// DrillDatabase is what came of starting a database from a backup.
+type DrillDatabase struct {
+	Kind    string `json:"kind"`              // such as postgresql
+	Name    string `json:"name"`              // of its service, or of its container outside the swarm
+	Started bool   `json:"started,omitempty"` // and has answered
+	Untried string `json:"untried,omitempty"` // why it was not tried
+	// Said is what one wrote last that did not start. That may be of the data, so it is in no manifest.
+	Said string `json:"said,omitempty"`
+}
+
+// Words returns the database as a message names it.
+func (d DrillDatabase) Words() string { return Database{Kind: d.Kind, Name: d.Name}.Words() }
+
+// Databases returns those of all sources of a drill.
+func (d *Drill) Databases() (list []DrillDatabase) {
+	for _, source := range d.Data {
+		list = append(list, source.Databases...)
+	}
+	return list
 }
 
 // UsualMethod returns the method that is tried first for a kind of database.

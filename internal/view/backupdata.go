@@ -115,6 +115,9 @@ func foundNote(d state.BackupData) string {
 	if d.ShrunkFrom > 0 {
 		notes = append(notes, shrunkWords(d))
 	}
+	for _, db := range d.Databases {
+		notes = append(notes, db.Words()+", copied "+db.MethodWords())
+	}
 	if d.Changed {
 		notes = append(notes, "files changed while it was read")
 	}
@@ -184,6 +187,16 @@ func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []s
 			sum.Files, sum.Bytes = sum.Files+d.Files, sum.Bytes+d.Bytes
 		}
 		lines = append(lines, DrilledData(sum))
+	}
+	for _, db := range (&state.Drill{Data: data}).Databases() {
+		switch {
+		case db.Started:
+			lines = append(lines, db.Words()+" has started from the backup, and answers")
+		case db.Untried != "":
+			lines = append(lines, db.Words()+" was not started: "+words.Clause(db.Untried))
+		default:
+			lines = append(lines, db.Words()+" does not start from the backup")
+		}
 	}
 	return lines
 }

@@ -238,6 +238,7 @@ func (s Screen) statusSources(r *status.Report, b status.Backup, all bool) {
 	if len(parts) > 0 {
 		s.hanging("   ", fmt.Sprintf("age of the data in %q: %s", b.Name, strings.Join(parts, "; ")))
 	}
+	s.statusDatabases(r.ObservedAt, b.Databases)
 }
 
 // statusCopies is a line on the repositories of a backup with copies.

@@ -29,6 +29,12 @@ func TestDatabases(t *testing.T) {
 	s.prints(r, "Copies PostgreSQL of data_postgres by pg_basebackup", "PostgreSQL of data_postgres in volume.data_postgres was copied by pg_basebackup",
 		"MariaDB of data_mariadb in volume.data_mariadb was copied in a short pause", "Redis of data_redis in volume.data_redis was copied from a snapshot",
 		"Redis of data_queue in volume.data_queue was copied in a short pause", "SQLite of data_sqlite in volume.data_sqlite was copied in a short pause")
+	s.prints(s.does("backup", "drill", "-on", s.manager), "PostgreSQL of data_postgres has started", "MariaDB of data_mariadb has started",
+		"Redis of data_redis has started", "Redis of data_queue has started")
+	s.prints(s.does("status"), "PostgreSQL of data_postgres: copied by pg_basebackup, last started in a drill")
+	if left := s.on(s.worker, "docker ps -aq --filter name=requeen; docker volume ls -q --filter dangling=true"); left != "" {
+		t.Errorf("the drill has left %s", left)
+	}
 	s.on(s.manager, "docker stack rm data")
 	s.succeeds(s.worker, "docker volume ls -q | xargs -r docker volume rm")
 	s.succeeds(s.manager, "! docker network inspect data_default")
@@ -37,6 +43,22 @@ func TestDatabases(t *testing.T) {
 
 	s.fallsBackWithoutALogin()
 	s.survivesInterruptions()
+	s.failsWithoutAPause()
+}
+
+// failsWithoutAPause pauses a Redis that has an append-only file, so that requeen can use neither method.
+func (s databases) failsWithoutAPause() {
+	s.t.Helper()
+	s.on(s.worker, "docker pause $(docker ps -q --filter name=data_queue.)")
+	defer s.on(s.worker, "docker unpause $(docker ps -q --filter name=data_queue.)") // nothing can end a frozen process
+	r := s.run("apply", "-auto-approve", "-backup")
+	if s.prints(r, "RQ452", "no consistent copy of Redis of data_queue"); r.status != 1 {
+		s.t.Errorf("the run ends with %d", r.status)
+	}
+	s.prints(s.run("status"), "no consistent copy of Redis of data_queue")
+	if paused := s.on(s.worker, "docker ps --filter status=paused --format '{{.Names}}'"); !strings.HasPrefix(paused, "data_queue") || strings.Contains(paused, "\n") {
+		s.t.Errorf("paused are %q", paused)
+	}
 }
 
 // in returns the script that runs a command in a database's container.
@@ -76,6 +98,9 @@ func (s databases) backsUpUnderLoad() (map[string]int, result) {
 		if failures := s.on(s.worker, s.in(service, "cat /tmp/errors")); failures != "" {
 			s.t.Errorf("writes to %s have failed: %s", service, failures)
 		}
+	}
+	if log := s.on(s.worker, "docker logs $(docker ps -q --filter name=data_postgres.) 2>&1"); strings.Contains(log, "terminated by signal") {
+		s.t.Errorf("PostgreSQL has taken a process for a crashed one:\n%s", log)
 	}
 	return acknowledged, r
 }

@@ -1,0 +1,62 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Database is a database in the newest backup of a block.
+type Database struct {
+	Kind   string `json:"kind"`   // such as postgresql
+	Name   string `json:"name"`   // of its service, or of its container outside the swarm
+	Source string `json:"source"` // that holds it, such as volume.shop_pgdata
+	Method string `json:"method"` // of its copy: pg_basebackup, snapshot, pause or none
+	// StartedAt is when a drill last started it from a backup; absent where none has.
+	StartedAt time.Time `json:"started_at,omitzero"`
+}
+
+// databases says of each database in a block's newest backup when a drill last started it. It names those
+// that did not start in their last drill, and those without a consistent copy.
+func (j *judge) databases(f plan.Freshness, b *Backup) {
+	if f.Newest == nil {
+		return
+	}
+	for _, d := range f.Newest.Data {
+		for _, db := range d.Databases {
+			started, failed := j.drilledAt(b.Name, db)
+			b.Databases = append(b.Databases, Database{Kind: db.Kind, Name: db.Name, Source: d.ID(), Method: db.Method, StartedAt: started})
+			if db.Method == state.ByReading {
+				j.find(NeedsHand, "", "", fmt.Sprintf("The newest %q backup has no consistent copy of %s.", b.Name, db.Words()),
+					"The output of that run says why. To stop the database meanwhile, give "+d.ID()+" a block with quiesce")
+			} else if failed.After(started) {
+				j.find(NeedsHand, "", "", fmt.Sprintf("%s did not start from its backup in a drill %s.", db.Words(), ago(j.in.Now, failed)),
+					"To see what it says: requeen backup drill -on "+d.Node)
+			}
+		}
+	}
+}
+
+// drilledAt returns when a database last started in a drill, and when it last failed to.
+func (j *judge) drilledAt(block string, db state.Database) (started, failed time.Time) {
+	is := func(o state.DrillDatabase) bool { return o.Kind == db.Kind && o.Name == db.Name && o.Untried == "" }
+	for _, r := range j.in.State.Repositories {
+		for _, b := range r.Backups {
+			if b.Backup != block || b.Checked == nil || b.Checked.Drill == nil {
+				continue
+			}
+			drill, all := b.Checked.Drill, b.Checked.Drill.Databases()
+			switch at := slices.IndexFunc(all, is); {
+			case at < 0:
+			case all[at].Started && drill.At.After(started):
+				started = drill.At
+			case !all[at].Started && drill.At.After(failed):
+				failed = drill.At
+			}
+		}
+	}
+	return started, failed
+}
