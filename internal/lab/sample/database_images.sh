@@ -12,7 +12,7 @@ writer() {
 }
 
 begin postgres
-copy $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_basebackup $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
+copy $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_basebackup $pg/bin/pg_dump $pg/bin/pg_restore $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
 ln -s $pg/bin/psql "$root/bin/psql"
 cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"
 printf 'root:x:0:0::/tmp:/bin/sh\npostgres:x:999:999::/tmp:/bin/sh\n' >"$root/etc/passwd"
@@ -27,11 +27,15 @@ if [ ! -e $PGDATA/PG_VERSION ]; then
 	initdb --no-sync --no-locale --username="$POSTGRES_USER" --auth=scram-sha-256 --pwfile="$POSTGRES_PASSWORD_FILE"
 	echo 'create table a(n serial, t text); create table b(n serial)' | postgres --single postgres
 fi
-exec postgres -c max_wal_size=32MB -c min_wal_size=32MB
+exec postgres
+END
+script /tool <<'END'
+#!/bin/sh
+PATH=/usr/lib/postgresql/15/bin:$PATH PGUSER=$POSTGRES_USER PGDATABASE=postgres PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") exec env "$@"
 END
 script /sql <<'END'
 #!/bin/sh
-PGPASSWORD=$(cat "$POSTGRES_PASSWORD_FILE") exec psql -U "$POSTGRES_USER" -d postgres -qAtc "$1"
+exec /tool psql -qAtc "$1"
 END
 writer <<'END'
 once() { /sql "begin; insert into a(t) values (repeat('x', 900)); insert into b default values; commit; select count(*) from b"; }
