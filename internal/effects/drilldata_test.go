@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"reflect"
 	"archive/tar"
 	"bytes"
 	"context"
@@ -87,7 +88,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 			if c.want.Files > 0 {
 				c.want.Bytes = int64(archive.Len())
 			}
-			if got != c.want {
+			if !reflect.DeepEqual(got, c.want) {
 				t.Errorf("%+v, want %+v", got, c.want)
 			}
 		})

@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"reflect"
 	"bytes"
 	"context"
 	"errors"
@@ -137,7 +138,7 @@ func TestDrillReadsAnImageWithoutItsHost(t *testing.T) {
 		return io.NopCloser(bytes.NewReader(archive)), nil
 	}}
 	got, damaged := q.source(t.Context(), nil, state.BackupData{Kind: state.DataImage, Name: "app:1", Files: 3}, func(ports.StoreProgress) {})
-	if want := (state.DrillData{Source: "image.app:1", Files: 3, Bytes: int64(len(archive))}); got != want || damaged {
+	if want := (state.DrillData{Source: "image.app:1", Files: 3, Bytes: int64(len(archive))}); !reflect.DeepEqual(got, want) || damaged {
 		t.Errorf("%+v, damaged: %v", got, damaged)
 	}
 }
