@@ -206,8 +206,7 @@ func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place data
 	default: // the repository has failed
 		cancel()
 		_ = head.Close()
-		<-ended
-		return out, cmp.Or(err, errors.New("the copy of a database was not read to its end"))
+		return out, cmp.Or(err, <-ended)
 	}
 }
 
