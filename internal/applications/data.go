@@ -51,6 +51,22 @@ func (f *finder) volumes(n *Node) {
 			}
 		}
 	}
+	f.absentContainers(n, state.DataVolume, func(name string, u user) { mounted(state.DataMount{Type: state.MountVolume, Source: name}, u) })
+}
+
+// absentContainers calls use for the sources that the newest backups list with containers outside the swarm
+// which a node does not have now. A recovery brings back none, and docker compose down removes them.
+func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
+	for _, d := range f.Listed {
+		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; d.Kind != kind || !mayBeHere {
+			continue
+		}
+		for _, name := range d.Containers {
+			if !slices.ContainsFunc(n.storage().Containers, func(c state.LocalContainer) bool { return c.Name == name }) {
+				use(state.SourceSubject(d.Name), user{container: name})
+			}
+		}
+	}
 }
 
 // isPerTask reports whether each task gets a source of its own, which no later task sees.
@@ -138,6 +154,7 @@ func (f *finder) binds(n *Node) (list []bind) {
 			}
 		}
 	}
+	f.absentContainers(n, state.DataDirectory, add)
 	return list
 }
 

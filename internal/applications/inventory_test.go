@@ -186,3 +186,13 @@ func TestAFoundDirectoryLeavesOutADeclaredOne(t *testing.T) {
 		t.Errorf("a copy of the running database would take the place of the declared one: %+v", taken)
 	}
 }
+
+func TestDataOutlastTheirContainer(t *testing.T) {
+	s := newStack()
+	s.on("a").Volumes = []state.LocalVolume{{Name: "notes"}, {Name: "unused"}}
+	s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "notes", Node: "a", Found: true, Containers: []string{"notes"}},
+		{Kind: state.DataVolume, Name: "removed", Node: "a", Found: true, Containers: []string{"removed"}}}
+	if found := Find(s.Input).Sources; len(found) != 1 || found[0].Name != "notes" || !slices.Equal(found[0].Containers, []string{"notes"}) {
+		t.Errorf("the first backup after a recovery takes %+v", found)
+	}
+}

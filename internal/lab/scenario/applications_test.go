@@ -37,8 +37,6 @@ func TestApplicationsOn29(t *testing.T) {
 			}
 		}
 		s.recoversEverything()
-		s.on(s.worker, "docker create --name notes -v notes:/notes "+lab.Image) // no recovery brings it back
-		s.does("apply", "-auto-approve", "-backup")
 		s.restoresWhatIsMissing()
 		s.restoresAVolumeInUse()
 		s.emptiesHosts()
@@ -132,7 +130,7 @@ func (s *shop) recoversEverything() {
 	if newest := s.backups()[0]; newest.ID == before || newest.NodeID != s.on(s.manager, "docker info -f '{{.Swarm.NodeID}}'") {
 		s.t.Errorf("the new cluster has no backup: the newest is %+v", newest)
 	}
-	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.blog_posts", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
+	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.blog_posts", "volume.notes", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.nothingLeft()
 	s.nothingToDo()
 }
