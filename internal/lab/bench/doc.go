@@ -1,6 +1,6 @@
 // The program bench measures what requeen costs, next to what one would do
 // without it: how long it takes until an application answers on empty hosts,
-// what finding its data adds to a plan, how long an engine is down in a backup, what memory an apply
+// how long PostgreSQL takes to back up and restore, what finding its data adds to a plan, how long an engine is down in a backup, what memory an apply
 // takes, how long a plan of three and of fifty nodes takes, how large the
 // program is, and how fast a directory is archived. make bench runs it; it needs what a lab needs.
 //

@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	labOne   = "bn1" // one manager and a worker
-	labThree = "bn3"
-	labFifty = "bn50"
-	labLost  = "bnlost"
-	labShop  = "bnshop"
-	labFound = "bnfound"
+	labOne      = "bn1" // one manager and a worker
+	labThree    = "bn3"
+	labFifty    = "bn50"
+	labLost     = "bnlost"
+	labShop     = "bnshop"
+	labFound    = "bnfound"
+	labDatabase = "bndb"
 
 	smallSize = "128 MB of preallocated log"
 )
@@ -105,6 +106,9 @@ func (b *bench) run(ctx context.Context) error {
 		return err
 	}
 	if err := b.finding(ctx, keep); err != nil {
+		return err
+	}
+	if err := b.database(ctx, keep); err != nil {
 		return err
 	}
 	if err := b.applications(ctx, keep); err != nil {

@@ -40,6 +40,19 @@ until the page counts all rows and files. For that it needs all three hosts, the
 Both read their backups from this machine's disk. All hosts share its processors and that disk, so
 working on three hosts at once gains less here than on three machines.
 `,
+	sectionDatabase: `## Backup and restore of PostgreSQL
+
+One table with a primary key, on one manager. The server runs throughout each backup, and nothing writes to it.
+
+- requeen: ` + "`requeen apply -backup`" + `, which also backs up the swarm and encrypts; and
+  ` + "`requeen apply -restore=latest -only=database.NAME`" + `, which checks the archive first, stops the service and starts it
+- by hand, through ssh and without encryption: ` + "`pg_dump -Fc -Z0 | zstd`" + `; and ` + "`zstd -d | pg_restore`" + ` into a new
+  database of the running server
+
+A restore ends when its command has ended and the table's last row can be read. The aims are 1.0 for the backup
+and 0.5 for the restore. Neither is reached, so neither is a bound. A table with one small index is the best case
+for a dump: requeen also copies the index, and pg_restore has little to build.
+`,
 	sectionFinding: `## What finding the applications' data adds to a plan
 
 From the start of ` + "`requeen plan`" + ` to its end, on one manager and three workers. Every service has one

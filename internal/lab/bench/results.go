@@ -13,6 +13,7 @@ import (
 // The sections, in the order in which they are shown.
 const (
 	sectionApplications = "applications"
+	sectionDatabase     = "database"
 	sectionDowntime     = "downtime"
 	sectionLive         = "live"
 	sectionMemory       = "memory"
@@ -23,7 +24,7 @@ const (
 	sectionArchive      = "archive"
 )
 
-var sections = []string{sectionApplications, sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionSize, sectionArchive}
+var sections = []string{sectionApplications, sectionDatabase, sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
 type Results struct {
