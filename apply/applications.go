@@ -134,8 +134,11 @@ func (t *task) successions() (list []state.Succession) {
 
 // applicationsPayload refuses a step on images or services that does not say what it is to do.
 func applicationsPayload(s plan.Step) error {
-	loadsNothing := s.Kind == plan.LoadImage && (s.DataRestore == nil || s.DataRestore.Name == "" || s.Repository == "")
-	if loadsNothing || s.Kind == plan.Adapt && s.Adapt == nil || s.Kind == plan.AwaitServices && s.Await == nil {
+	namesImage := s.DataRestore != nil && s.DataRestore.Name != "" && s.Repository != ""
+	loadsNothing := s.Kind == plan.LoadImage && !namesImage
+	adaptsNothing := s.Kind == plan.Adapt && s.Adapt == nil
+	awaitsNothing := s.Kind == plan.AwaitServices && s.Await == nil
+	if loadsNothing || adaptsNothing || awaitsNothing {
 		return fmt.Errorf("step %d (%s %s) does not say what it is to do", s.ID, s.Kind, s.Node)
 	}
 	return nil

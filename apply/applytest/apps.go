@@ -134,7 +134,8 @@ func restoredServices(r *repo, op ports.Operation) map[string]*App {
 	for name, a := range r.apps[op.Backup] {
 		_, data, _ := strings.Cut(a.Uses, " ")
 		kind, of, _ := strings.Cut(data, ".")
-		uses := slices.Contains(op.Withheld.Services, name) || kind == state.DataVolume && slices.Contains(op.Withheld.Volumes, of) || slices.Contains(op.Withheld.Paths, of)
+		usesVolume := kind == state.DataVolume && slices.Contains(op.Withheld.Volumes, of)
+		uses := slices.Contains(op.Withheld.Services, name) || usesVolume || slices.Contains(op.Withheld.Paths, of)
 		if op.Withheld.Label != "" && uses {
 			a.quiesce()
 			a.Waits = op.Withheld.Label

@@ -282,7 +282,8 @@ func (p *Process) Release(_ context.Context, d ports.DataRestore) error {
 				continue
 			}
 			a.remember(recorded)
-			if place := w.Places[a.Uses]; (a.Uses != "" || a.Image == "") && (place == nil || place.Holds == "") {
+			waitsForData := a.Uses != "" || a.Image == "" // else for its image alone
+			if place := w.Places[a.Uses]; waitsForData && (place == nil || place.Holds == "") {
 				w.violate("%s is released, and its data are not back", name)
 			}
 			a.resume()

@@ -223,8 +223,9 @@ func (w Wish) wants(part string) bool {
 // application has all of its data from one backup.
 func (w Wish) Unwanted(p *plan.Plan) (parts []string) {
 	swarm := p.Recovery != nil && w.Restore != "" && w.wants(plan.PartSwarm)
+	isUnwanted := func(part string) bool { return plan.NamedBy(w.Exclude, part) || swarm && !w.wants(part) }
 	for _, s := range p.Steps {
-		if s.RestoresSource() && (plan.NamedBy(w.Exclude, part(s)) || swarm && !w.wants(part(s))) {
+		if s.RestoresSource() && isUnwanted(part(s)) {
 			parts = append(parts, part(s))
 		}
 	}
