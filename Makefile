@@ -82,7 +82,7 @@ unit: vet
 
 scripts: go-version
 	$(GO) test -count=1 -parallel 8 -timeout 30m ./internal/host
-	$(GO) test -count=1 -timeout 30m -run '$(PROCESSES)' ./cmd/requeen
+	$(GO) test -count=1 -timeout 30m -run '$(PROCESSES)' ./internal/cli
 
 # The tag adds files and leaves out none, so this is everything.
 vet: go-version
@@ -94,7 +94,7 @@ lint: go-version
 	@since=$$(sed -n 's/.*new-from-rev: //p' .golangci.yml); git cat-file -e "$$since^{commit}" 2>/dev/null || git fetch --quiet --unshallow || \
 	  { echo "make lint compares with commit $$since, which this clone lacks. Fetch the whole history: git fetch --unshallow"; exit 1; }
 	$(LINT) ./...
-	$(LINT) --build-tags lab ./internal/lab/... ./cmd/requeen
+	$(LINT) --build-tags lab ./internal/lab/... ./internal/cli
 	@# The example calls a workflow of its own, which is looked for at the top of a repository.
 	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \
 	  $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml

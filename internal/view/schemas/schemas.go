@@ -3,7 +3,7 @@
 // what backup diff -json and status -json print.
 //
 // They are written by a test of the command, out of the types that are encoded and
-// their comments: see cmd/requeen. The package must not read, check or explain a
+// their comments: see internal/cli. The package must not read, check or explain a
 // document; it imports nothing of ours.
 package schemas
 

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"flag"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/schema"
+)
+
+var update = flag.Bool("update", false, "write the examples' plans anew")
+
+// TestExamples plans every example from the state that was observed for it.
+func TestExamples(t *testing.T) {
+	dirs, err := filepath.Glob("../../examples/*")
+	if err != nil || len(dirs) == 0 {
+		t.Fatalf("no examples: %v", err)
+	}
+	for _, dir := range dirs {
+		t.Run(filepath.Base(dir), func(t *testing.T) { planExample(t, dir) })
+	}
+}
+
+func planExample(t *testing.T, dir string) {
+	cfg, ds := schema.Load(dir, schema.Options{})
+	if len(ds) > 0 {
+		t.Fatal(ds)
+	}
+	observation, err := statefile.Read(filepath.Join(dir, "state.json")) // as plan -state reads it
+	if err != nil {
+		t.Fatal(err)
+	}
+	st, err := observe.Declared(cfg, observation.Observed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := plan.Build(plan.Input{Config: cfg, State: st, Now: st.ObservedAt.Add(time.Second), ToolVersion: "example"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	doc, digest, err := planfile.Encode(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var text strings.Builder
+	view.Screen{Out: &text, Width: 100}.Plan(p, digest)
+	golden(t, filepath.Join(dir, "plan.json"), string(doc))
+	golden(t, filepath.Join(dir, "plan.txt"), text.String())
+}
+
+func golden(t *testing.T, file, have string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(file, []byte(have), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want, err := os.ReadFile(file)
+	if err != nil || string(want) != have {
+		t.Errorf("%s is stale (%v): go test ./internal/cli -run %s -update\n%s", file, err, t.Name(), have)
+	}
+}
+
+// TestReadme holds the pages to what is there: the first configuration is examples/first, the
+// plan is an example's, and the README names the commands of the Makefile.
+func TestReadme(t *testing.T) {
+	page := func(file string) string {
+		data, err := os.ReadFile(filepath.Join(repositoryRoot, file))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(data)
+	}
+	if !strings.Contains(page("docs/first-backup.md"), "```hcl\n"+page("examples/first/prod.rq.hcl")+"```") {
+		t.Error("the first configuration of docs/first-backup.md is not examples/first/prod.rq.hcl")
+	}
+	if !strings.Contains(page("docs/plans.md"), "```text\n"+page("examples/five-managers-three-zones/plan.txt")+"```") {
+		t.Error("the plan of docs/plans.md is not examples/five-managers-three-zones/plan.txt")
+	}
+	for _, risk := range []plan.Risk{plan.Safe, plan.Interrupts, plan.Deletes, plan.Destructive} {
+		if !strings.Contains(page("docs/plans.md"), "`"+string(risk)+"`") {
+			t.Errorf("docs/plans.md does not explain the risk %s", risk)
+		}
+	}
+	for _, target := range []string{"install", "demo", "test"} {
+		if !strings.Contains(page("README.md"), "make "+target) || !strings.Contains(page("Makefile"), "\n"+target+":") {
+			t.Errorf("make %s is not both in the README and in the Makefile", target)
+		}
+	}
+}

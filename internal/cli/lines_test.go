@@ -1,0 +1,27 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/plan"
+)
+
+// TestNoKeyInLines: pipelines keep the lines of plan -json and apply -json, and a released configuration may hold
+// a key in a command or a label.
+func TestNoKeyInLines(t *testing.T) {
+	const key = "SWMTKN-1-3pu6hszjas19xyp7ghgosyx9k8atbfcr8p2is99znpy26u2lkl"
+	var out bytes.Buffer
+	s := &session{app: &app{out: &out, now: time.Now}}
+	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Command: "check " + key, Change: &plan.NodeChange{Labels: map[string]string{"join": key}}}}}
+	if err := s.printPlan(p, "sha256:00", true); err != nil {
+		t.Fatal(err)
+	}
+	s.sink(true, p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})
+	if text := out.String(); strings.Contains(text, "SWMTKN") || strings.Count(text, "(sensitive)") != 3 {
+		t.Error(text)
+	}
+}

@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// packagers stand in for what builds and packs a release. nfpm writes the version of a pre-release with a ~.
+var packagers = map[string]string{
+	"git": "echo 1",
+	"go": `case $1 in
+env) echo amd64 ;;
+install) cp "${0%/*}/$(basename "${2%@*}")" "$GOBIN" ;;
+build)
+	while [ "$1" != -o ]; do shift; done
+	mkdir -p "${2%/*}" && cp "${0%/*}/requeen" "$2" ;;
+esac`,
+	"requeen": `case $1 in
+-version) echo requeen version 0.1.0-rc.1 ;;
+man) echo page >"$3/requeen.1" ;;
+esac`,
+	"cyclonedx-gomod": `while [ "$1" != -output ]; do shift; done
+echo '{}' >"$2"`,
+	"nfpm": `echo "$ARCH" >"dist/requeen_0.1.0~rc.1_$ARCH.$5"`,
+}
+
+// TestChecksumsNameTheFilesOfAPreRelease as they can be downloaded: GitHub makes a dot of each ~ in a name.
+func TestChecksumsNameTheFilesOfAPreRelease(t *testing.T) {
+	dir := t.TempDir()
+	script, err := os.ReadFile(filepath.Join(repositoryRoot, "internal", "packaging", "build.sh"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{"internal/packaging/build.sh": string(script), "LICENSE": "license", "README.md": "readme"}
+	for name, text := range packagers {
+		files["bin/"+name] = "#!/bin/sh\n" + text + "\n"
+	}
+	for name, text := range files {
+		file := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(file, []byte(text), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "internal/packaging/build.sh"), "tags", "flags")
+	cmd.Env = append(os.Environ(), "PATH="+filepath.Join(dir, "bin")+":"+os.Getenv("PATH"), "TARGETS=linux/amd64")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	sums, err := os.ReadFile(filepath.Join(dir, "dist", "SHA256SUMS"))
+	if err != nil || strings.Contains(string(sums), "~") || !strings.Contains(string(sums), "  requeen_0.1.0.rc.1_amd64.deb\n") {
+		t.Errorf("%v\n%s", err, sums)
+	}
+	check := exec.CommandContext(t.Context(), "sha256sum", "-c", "SHA256SUMS")
+	check.Dir = filepath.Join(dir, "dist")
+	if out, err := check.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

@@ -1,0 +1,225 @@
+package cli
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"sort"
+	"strings"
+	"testing"
+
+	"golang.org/x/tools/go/packages"
+)
+
+const module = "github.com/requeen/requeen/"
+
+// walls says what each package may import of ours, directly, and why.
+var walls = map[string]struct {
+	may []string
+	why string
+}{
+	"internal/repository/tarball": {[]string{"internal/diag", "internal/repository"}, "finds a swarm directory in what people keep; it judges none"},
+	"docs":                        {nil, "the manual, of which the program holds a page"},
+	"internal/state":              {[]string{"internal/words"}, "plain data that every package shares"},
+	"internal/diag":               {nil, "what is said when something is wrong; everybody says something"},
+	"internal/words":              {nil, "how a number, a list, a span of time or a size is written; it knows nothing of ours"},
+	"internal/repourl":            {[]string{"internal/words"}, "what a repository's URL may be: it looks at none"},
+	"internal/recipients":         {nil, "whether recipients name the same public keys; it judges none"},
+	"internal/savedtext":          {nil, "text as the programs of people save it; it judges none"},
+	"schema":                      {[]string{"internal/diag", "internal/recipients", "internal/repourl", "internal/savedtext", "internal/words"}, "the language knows no swarm: files in, Config out"},
+	"internal/specdiff":           {[]string{"internal/state"}, "compares two contents of a swarm: pure"},
+	"internal/retention":          {[]string{"internal/words"}, "which backups stay is a pure function of their times"},
+	"internal/applications":       {[]string{"schema", "internal/state", "internal/words"}, "what services and containers use, and which block takes it: pure"},
+	"internal/cluster":            {[]string{"internal/applications", "schema", "internal/state", "internal/diag", "internal/words"}, "what the cluster is like is judged once: pure, and knows no plan"},
+	"plan/document":               {[]string{"internal/cluster", "internal/retention", "internal/state", "internal/words"}, "what a plan says, as plain data: it decides nothing"},
+	"plan/simulation":             {[]string{"internal/cluster", "internal/state", "plan/document", "schema"}, "how the cluster stands while a plan runs: it plans nothing"},
+	"plan/keeping":                {[]string{"internal/cluster", "internal/retention", "internal/state", "plan/document"}, "which backups stay is judged once, for the planner and for the run"},
+	"plan/stale":                  {[]string{"internal/cluster", "internal/diag", "internal/state", "internal/words", "plan/document", "plan/keeping", "schema"}, "whether a plan still fits: it plans nothing anew"},
+	"plan":                        {[]string{"plan/document", "plan/keeping", "plan/simulation", "plan/stale", "internal/applications", "internal/cluster", "schema", "internal/state", "internal/diag", "internal/recipients", "internal/retention", "internal/specdiff", "internal/words"}, "the decision is pure: no host, engine or repository"},
+	"plan/planfile":               {[]string{"plan", "internal/diag", "internal/atomicfile"}, "bytes of a plan, nothing else"},
+	"internal/runlog":             {[]string{"internal/diag"}, "a line for what was asked of a host, an engine or a repository; it asks nobody"},
+	"internal/host":               {[]string{"internal/state", "internal/diag", "internal/runlog", "internal/words"}, "one machine; it knows no plan"},
+	"internal/engine":             {[]string{"internal/state", "internal/diag", "internal/clusterlock", "internal/runlog", "internal/specdiff", "internal/swarmobjects"}, "the only door to the Docker client"},
+	"internal/raftdir":            {[]string{"internal/state", "internal/diag", "internal/swarmobjects", "internal/words"}, "the only door to swarmkit"},
+	"internal/swarmobjects":       {[]string{"internal/state"}, "what a swarm was asked for, in the types of Docker's API: it contacts nothing"},
+	"internal/clusterlock":        {[]string{"internal/state", "internal/process"}, "one run at a time by a record that a swarm keeps; it reaches no swarm itself"},
+	"internal/process":            {nil, "whether another process still runs; it knows no lock"},
+	"internal/repository":         {[]string{"internal/state", "internal/diag", "internal/process", "internal/recipients", "internal/repourl", "internal/atomicfile", "internal/runlog", "internal/savedtext", "internal/words"}, "the only door to object storage, age and zstd"},
+	"internal/observe": {[]string{"internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects"},
+		"reads the world; knows no plan"},
+	"apply":          {[]string{"apply/journal", "apply/ports", "apply/progress", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
+	"apply/asked":    {[]string{"apply", "plan", "internal/state"}, "whether a run that was cut is what is asked for now: pure"},
+	"apply/journal":  {[]string{"apply/ports", "plan/document", "internal/atomicfile", "internal/diag"}, "what a run has begun and done, on the disk; it knows no run"},
+	"apply/ports":    {[]string{"plan/document", "internal/state"}, "what a run asks of the world, in interfaces: it acts on nothing"},
+	"apply/progress": {[]string{"apply/journal", "apply/ports", "plan"}, "how far a run has come, by its plan and its journal: it asks and changes nothing else"},
+	"internal/effects": {[]string{"apply/ports", "internal/atomicfile", "internal/state", "internal/diag", "internal/clusterlock", "internal/host", "internal/engine", "internal/raftdir", "internal/repository", "internal/repository/tarball", "internal/swarmobjects", "internal/words"},
+		"joins the four doors into apply's ports; it decides nothing, so it knows no run, plan or schema"},
+	"internal/view":            {[]string{"apply/ports", "plan", "plan/document", "schema", "internal/status", "internal/state", "internal/diag", "internal/specdiff", "internal/words"}, "words on a screen"},
+	"internal/status":          {[]string{"plan", "internal/applications", "internal/cluster", "schema", "internal/state", "internal/diag", "internal/words"}, "a judgement as pure as plan's, which it repeats"},
+	"internal/adopt":           {[]string{"schema", "internal/state", "internal/diag"}, "observation to configuration: pure, and knows no plan"},
+	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},
+	"internal/lab/bench":       {[]string{"internal/lab"}, "measures the built program from outside"},
+	"internal/lab/objectstore": {nil, "tests alone: repositories at a real S3 server"},
+	"internal/lab/filesystems": {nil, "tests alone: data on file systems that a machine has to be given"},
+	"internal/lab/record":      {nil, "draws a recorded terminal; it knows nothing of what it shows"},
+	"internal/lab":             {[]string{"internal/diag"}, "the test bed must not stand on what it tests"},
+
+	"internal/state/statefile": {[]string{"internal/state", "internal/diag", "internal/atomicfile", "internal/savedtext"}, "bytes of an observation, nothing else"},
+	"internal/atomicfile":      {nil, "a file that is there whole or not; it knows nothing of what is in it"},
+	"internal/view/schemas":    {nil, "the published schemas, as files"},
+	"internal/others":          {nil, "tests alone: no run does harm while somebody else acts"},
+	"internal/forgetest":       {nil, "runs the example pipelines in tests; it knows nothing of what they run"},
+
+	"internal/lab/bench/archiver": {[]string{"internal/repository", "internal/state"}, "what the product does with an archive, as a process to measure"},
+}
+
+// ajar are the parts of a door's vendor that another package may import, too.
+var ajar = map[string][]string{
+	"internal/raftdir":      {"github.com/docker/docker/daemon/cluster/convert"},
+	"internal/swarmobjects": {"github.com/docker/docker/api/types/"},
+}
+
+// doors are the vendors that one package alone may import.
+var doors = map[string]string{
+	"github.com/docker/docker":      "internal/engine",
+	"github.com/moby/swarmkit":      "internal/raftdir",
+	"go.etcd.io/":                   "internal/raftdir",
+	"gocloud.dev":                   "internal/repository",
+	"github.com/aws":                "internal/repository",
+	"github.com/Azure":              "internal/repository",
+	"golang.org/x/oauth2":           "internal/repository",
+	"filippo.io/age":                "internal/repository",
+	"github.com/klauspost/compress": "internal/repository",
+	"github.com/mikelolasagasti":    "internal/repository",
+	"github.com/hashicorp/hcl":      "schema",
+	"github.com/zclconf/go-cty":     "schema",
+	"github.com/spf13/cobra":        "internal/cli",
+
+	"github.com/itchyny/gojq": "internal/forgetest",
+	"gopkg.in/yaml.v3":        "internal/forgetest",
+
+	"github.com/santhosh-tekuri/jsonschema": "(tests)",
+}
+
+// noVendors are the packages which reach no door at all, however indirectly.
+var noVendors = []string{"internal/state", "internal/state/statefile", "internal/diag", "plan/planfile", "apply", "internal/view", "internal/lab", "internal/host", "internal/retention"}
+
+func TestWalls(t *testing.T) {
+	pkgs, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedImports | packages.NeedDeps}, "../../...")
+	if err != nil {
+		t.Fatal(err)
+	}
+	seen := map[string]bool{}
+	for _, p := range pkgs {
+		for _, e := range p.Errors {
+			t.Fatalf("%s: %v", p.PkgPath, e)
+		}
+		name := strings.TrimPrefix(p.PkgPath, module)
+		seen[name] = true
+		checkDirect(t, name, p)
+	}
+	for name := range walls {
+		if !seen[name] {
+			t.Errorf("%s stands in the table of walls and is not there", name)
+		}
+	}
+	for _, p := range pkgs {
+		checkTransitive(t, strings.TrimPrefix(p.PkgPath, module), p)
+	}
+}
+
+func checkDirect(t *testing.T, name string, p *packages.Package) {
+	for path := range p.Imports {
+		for door, owner := range doors {
+			may := slices.ContainsFunc(ajar[name], func(part string) bool { return strings.HasPrefix(path, part) })
+			if strings.HasPrefix(path, door) && name != owner && !strings.HasPrefix(name, owner+"/") && !may {
+				t.Errorf("%s imports %s: only %s may", name, path, owner)
+			}
+		}
+	}
+	wall, ok := walls[name]
+	if !ok {
+		return
+	}
+	for path := range p.Imports {
+		if !strings.HasPrefix(path, module) {
+			continue
+		}
+		if ours := strings.TrimPrefix(path, module); !slices.Contains(wall.may, ours) {
+			t.Errorf("%s imports %s, which its wall forbids (%s)", name, ours, wall.why)
+		}
+	}
+}
+
+func checkTransitive(t *testing.T, name string, p *packages.Package) {
+	if !slices.Contains(noVendors, name) {
+		return
+	}
+	for _, path := range reach(p) {
+		for door := range doors {
+			// apply, view and planfile reach HCL's types through plan's
+			// Config; schema keeps them out of Config itself.
+			throughSchema := doors[door] == "schema"
+			if strings.HasPrefix(path, door) && !throughSchema {
+				t.Errorf("%s reaches %s: it must know no vendor, however indirectly", name, path)
+			}
+		}
+	}
+}
+
+// reach gives every package that p imports, directly or not, sorted.
+func reach(p *packages.Package) []string {
+	found := map[string]bool{}
+	var walk func(*packages.Package)
+	walk = func(p *packages.Package) {
+		for path, next := range p.Imports {
+			if !found[path] {
+				found[path] = true
+				walk(next)
+			}
+		}
+	}
+	walk(p)
+	paths := make([]string, 0, len(found))
+	for path := range found {
+		paths = append(paths, path)
+	}
+	sort.Strings(paths)
+	return paths
+}
+
+// TestContributingHasTheWalls keeps the table in CONTRIBUTING.md the one that
+// holds.
+func TestContributingHasTheWalls(t *testing.T) {
+	const file, begin, end = "../../CONTRIBUTING.md", "<!-- walls: begin -->\n", "<!-- walls: end -->"
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	before, rest, ok := strings.Cut(string(data), begin)
+	_, after, ok2 := strings.Cut(rest, end)
+	if !ok || !ok2 {
+		t.Fatalf("%s has no place for the walls", file)
+	}
+	var b strings.Builder
+	b.WriteString("\n| package | imports of ours | why |\n|---|---|---|\n")
+	for _, name := range slices.Sorted(maps.Keys(walls)) {
+		may := "none"
+		if list := walls[name].may; len(list) > 0 {
+			may = "`" + strings.Join(slices.Sorted(slices.Values(list)), "`, `") + "`"
+		}
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, may, walls[name].why)
+	}
+	b.WriteString("\n| vendor | only in |\n|---|---|\n")
+	for _, vendor := range slices.Sorted(maps.Keys(doors)) {
+		fmt.Fprintf(&b, "| `%s` | `%s` |\n", vendor, doors[vendor])
+	}
+	for _, name := range slices.Sorted(maps.Keys(ajar)) {
+		for _, part := range ajar[name] {
+			fmt.Fprintf(&b, "| `%s` | also `%s` |\n", strings.TrimSuffix(part, "/"), name)
+		}
+	}
+	b.WriteString("\n")
+	golden(t, file, before+begin+b.String()+end+after)
+}
