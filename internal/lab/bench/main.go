@@ -83,8 +83,8 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	var broken []string
 	keep := func(s Section) error {
-		fmt.Println()
-		s.table(os.Stdout)
+		fmt.Print("\n" + tableHead)
+		s.writeRows(os.Stdout)
 		fmt.Println()
 		broken = append(broken, s.broken()...)
 		if b.quick {

@@ -39,6 +39,7 @@ type Section struct {
 	Machine Machine  `json:"machine"`
 	Engine  string   `json:"engine,omitempty"` // version of the lab's engines, if there was a lab
 	Notes   []string `json:"notes,omitempty"`
+	Details []string `json:"details,omitempty"` // of single rounds; not on the page
 	Rows    []Row    `json:"rows"`
 }
 

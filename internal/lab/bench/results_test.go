@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math"
 	"os"
@@ -10,12 +11,14 @@ import (
 	"time"
 )
 
+var update = flag.Bool("update", false, "write docs/performance.md from the stored results")
+
 func TestSpread(t *testing.T) {
 	s := spreadOf([]float64{4, 1, 3, 2})
-	if s != (Spread{N: 4, Median: 2.5, Q1: 1.75, Q3: 3.25, Min: 1, Max: 4}) {
+	if s != (Spread{N: 4, Median: 2.5, Min: 1, Max: 4}) {
 		t.Errorf("spread of 1 to 4: %+v", s)
 	}
-	if one := spreadOf([]float64{7}); one.Median != 7 || one.Q1 != 7 || one.Max != 7 {
+	if one := spreadOf([]float64{7}); one.Median != 7 || one.Min != 7 || one.Max != 7 {
 		t.Errorf("spread of one value: %+v", one)
 	}
 	if none := spreadOf(nil); none.N != 0 || !math.IsNaN(none.Median) {
@@ -54,6 +57,17 @@ func TestBound(t *testing.T) {
 		if have := c.section.broken(); len(have) != c.broken {
 			t.Errorf("of %v broken: %q", c.section.Rows[0].Ours.Values, have)
 		}
+	}
+}
+
+func TestMissedAimIsShown(t *testing.T) {
+	restore := func(value float64) string {
+		r := Results{Sections: []Section{{Name: sectionDatabase,
+			Rows: []Row{{What: "restore", Ours: Series{"a", "s", []float64{value}}, Other: Series{"b", "s", []float64{1}}}}}}}
+		return r.text()
+	}
+	if !strings.Contains(restore(0.6), "not reached") || strings.Contains(restore(0.4), "not reached") {
+		t.Errorf("the page misjudges the aim of 0.5:\n%s\n%s", restore(0.6), restore(0.4))
 	}
 }
 
@@ -108,9 +122,15 @@ func TestResultsAreWhole(t *testing.T) {
 			t.Errorf("there are no results of %s", name)
 		}
 	}
-	page, err := os.ReadFile("../../../docs/performance.md")
+	const file = "../../../docs/performance.md"
+	if *update {
+		if err := os.WriteFile(file, []byte(r.text()), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	page, err := os.ReadFile(file)
 	if err != nil || string(page) != r.text() {
-		t.Errorf("docs/performance.md is not what %s holds: run make bench (%v)", jsonFile, err)
+		t.Errorf("docs/performance.md is not what %s holds: go test ./internal/lab/bench -run TestResultsAreWhole -update (%v)", jsonFile, err)
 	}
 	if again, err := json.Marshal(r); err != nil || strings.Contains(string(again), "null") {
 		t.Errorf("results that are not whole: %s %v", again, err)

@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// Spread sums values up: half of them lie between Q1 and Q3.
+// Spread is the number, median and range of values.
 type Spread struct {
-	N                        int
-	Median, Q1, Q3, Min, Max float64
+	N                int
+	Median, Min, Max float64
 }
 
 // spreadOf is the spread of values; of none it is all NaN.
 func spreadOf(values []float64) Spread {
 	v := slices.Sorted(slices.Values(values))
-	s := Spread{N: len(v), Median: quantile(v, 0.5), Q1: quantile(v, 0.25), Q3: quantile(v, 0.75), Min: math.NaN(), Max: math.NaN()}
+	s := Spread{N: len(v), Median: quantile(v, 0.5), Min: math.NaN(), Max: math.NaN()}
 	if len(v) > 0 {
 		s.Min, s.Max = v[0], v[len(v)-1]
 	}
