@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -181,9 +182,9 @@ func drillCommands(cfg *schema.Config, b state.Backup) (list []apply.DrillComman
 const hereName = "this machine"
 
 // drillTarget is the host on which a backup is booted.
-func drillTarget(cfg *schema.Config, on string) (host.Target, error) {
+func drillTarget(cfg *schema.Config, on string) (ssh.Target, error) {
 	if on == "" {
-		t := host.Target{Name: hereName, Local: true}
+		t := ssh.Target{Name: hereName, Local: true}
 		if os.Geteuid() != 0 {
 			t.Become = "sudo"
 		}
@@ -194,18 +195,18 @@ func drillTarget(cfg *schema.Config, on string) (host.Target, error) {
 			return t, nil
 		}
 	}
-	return host.Target{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no reachable node %q", on),
+	return ssh.Target{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no reachable node %q", on),
 		Detail: "requeen contacted nothing.", Remedy: "use a node from the configuration in -on"}
 }
 
 // boots boots a backup on one host. Another is contacted only for a database whose image that one lacks.
-func (a *app) boots(ctx context.Context, cfg *schema.Config, f *drillFlags, target host.Target, repo string, b state.Backup) (state.Drill, error) {
+func (a *app) boots(ctx context.Context, cfg *schema.Config, f *drillFlags, target ssh.Target, repo string, b state.Backup) (state.Drill, error) {
 	s, err := a.connect(cfg, &f.configFlags)
 	if err != nil {
 		return state.Drill{}, err
 	}
 	defer s.close()
-	others := slices.DeleteFunc(observe.Targets(cfg), func(t host.Target) bool { return t.Name == target.Name })
+	others := slices.DeleteFunc(observe.Targets(cfg), func(t ssh.Target) bool { return t.Name == target.Name })
 	pool, err := host.NewPool(append(others, target), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
 	if err != nil {
 		return state.Drill{}, err

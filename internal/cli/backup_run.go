@@ -16,7 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -267,7 +267,7 @@ func (s *session) leftBehind(backup string) error {
 		len(c.Index.ByPlace[cluster.Canonical(n.Declared.Address)]) > 0 { // it has lost its state, and is listed still
 		return nil
 	}
-	name := host.ScheduleName(s.cfg.Cluster.Name, backup)
+	name := systemd.ScheduleName(s.cfg.Cluster.Name, backup)
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.scheduledOn, Summary: "This machine is no longer in the swarm, but still has a schedule",
 		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.scheduledOn, n.Declared.Address),
 		Remedy: fmt.Sprintf("If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: systemctl disable --now requeen-schedule-%[1]s.timer && rm -r /etc/systemd/system/requeen-schedule-%[1]s.* /var/lib/requeen/schedules/%[1]s", name)}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // hearTimeout is how long a node may take to tell whom it hears: a connection that
@@ -25,7 +25,7 @@ func (w *World) Answering(ctx context.Context, ops []ports.Operation) []ports.He
 		answers, err := h.DialAll(ctx, op.Unfenced)
 		var open []string
 		for _, addr := range op.Unfenced {
-			if answers[addr] == host.TCPOpen {
+			if answers[addr] == ssh.TCPOpen {
 				open = append(open, addr)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -46,7 +47,7 @@ type copyError struct {
 
 func (e *copyError) Error() string {
 	cause := e.err.Error()
-	var refusal *host.Error
+	var refusal *ssh.Error
 	if errors.Is(e.err, host.ErrGuard) && errors.As(e.err, &refusal) { // its title and remedy are for an outdated plan
 		cause = refusal.Diagnostic.Detail
 	}

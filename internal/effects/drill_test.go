@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -40,7 +41,7 @@ func TestAnEngineThatNobodyCouldAskSaysNothingOfTheBackup(t *testing.T) {
 	if err := os.WriteFile(helper, []byte("of another system"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	pool, err := host.NewPool([]host.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{Helper: helper})
+	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{Helper: helper})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +126,7 @@ func TestAHostThatHangsKeepsNoBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	pool, err := host.NewPool([]host.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{})
+	pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -146,7 +147,7 @@ func unread(ctx context.Context, out *state.DrillData, err error) (damaged bool)
 // judged notes what came of the data on the host. What that lacks says nothing of them.
 func judged(out *state.DrillData, done host.DataDrilled, refused error) {
 	out.Unpacked, out.Said = done.Unpacked, done.Said
-	var exit *host.ExitError
+	var exit *ssh.ExitError
 	switch {
 	case errors.As(refused, &exit): // its words may name files
 		out.Untried, out.Said = "it could not be unpacked there", exit.Error()

@@ -17,6 +17,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -63,7 +64,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 				}
 			}
 			t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-			pool, err := host.NewPool([]host.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{})
+			pool, err := host.NewPool([]ssh.Target{{Name: "w1", Local: true, Become: "sudo"}}, host.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -37,7 +38,7 @@ func (w *World) JoinSwarm(ctx context.Context, op ports.Operation) error {
 		}
 	}
 	answer, err := h.DialTCP(ctx, op.Address)
-	if err != nil || answer != host.TCPOpen {
+	if err != nil || answer != ssh.TCPOpen {
 		return errors.Join(fmt.Errorf("%s can't connect to the manager at %s (%s), and a join that fails would erase what the host holds", op.Node, op.Address, answer), err)
 	}
 	if err := w.readmit(ctx, op); err != nil {
@@ -210,7 +211,7 @@ func (w *World) joinToken(ctx context.Context, source, role string) (string, err
 // unsealOnHost opens the node key of a manager of an auto-locked swarm: sealed, the
 // join fails and the engine erases the swarm directory. The swarm seals it again.
 func (w *World) unsealOnHost(ctx context.Context, h *host.Host, op ports.Operation) error {
-	nodeKey, err := h.Output(ctx, host.Command{Script: `cat "$1"`, Args: []string{surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
+	nodeKey, err := h.Output(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -26,7 +26,7 @@ func (w *World) unlockKey(ctx context.Context, run ports.Run) (key []byte, nodeK
 	if err != nil {
 		return nil, "", err
 	}
-	nodeKey, err := h.Output(ctx, host.Command{Script: `cat "$1"`, Args: []string{run.Host.SwarmDir.Path + "/certificates/swarm-node.key"}, Root: true})
+	nodeKey, err := h.Output(ctx, ssh.Command{Script: `cat "$1"`, Args: []string{run.Host.SwarmDir.Path + "/certificates/swarm-node.key"}, Root: true})
 	if err != nil {
 		return nil, "", err
 	}

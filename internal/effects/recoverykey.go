@@ -6,6 +6,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 )
 
@@ -34,7 +35,7 @@ func (w *World) keyBeforeStop(ctx context.Context, h *host.Host, op ports.Operat
 
 // nodeKeyOn is the node key as it lies on the host's disk, empty where there is none.
 func nodeKeyOn(ctx context.Context, h *host.Host, op ports.Operation) ([]byte, error) {
-	text, err := h.Output(ctx, host.Command{Script: `cat "$1" 2>/dev/null || true`, Args: []string{surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
+	text, err := h.Output(ctx, ssh.Command{Script: `cat "$1" 2>/dev/null || true`, Args: []string{surgery(op).SwarmDir + "/certificates/swarm-node.key"}, Root: true})
 	return []byte(text), err
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/systemd"
 )
 
 var _ ports.Scheduler = (*World)(nil)
@@ -63,9 +64,9 @@ func (w *World) scheduled(s ports.ScheduleAt, with Schedule) host.Schedule {
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
 		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys,
-		Units: host.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
+		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
 			Paths: written,
-			Flags: host.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
+			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},
 	}
 }
 
@@ -80,8 +81,8 @@ func (w *World) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
 
 // openTo tells what of the host is open to a run: where it writes, since a repository or
 // the metrics lie there, and what it reads.
-func openTo(with Schedule, written []string) host.ScheduleOpen {
-	return host.ScheduleOpen{
+func openTo(with Schedule, written []string) systemd.ScheduleOpen {
+	return systemd.ScheduleOpen{
 		Home:     anyWithin(written, "/home", "/root", "/run/user"),
 		System:   anyWithin(written, "/usr", "/etc", "/boot", "/efi"),
 		Tmp:      anyWithin(append(written, with.Directories...), "/tmp", "/var/tmp"),

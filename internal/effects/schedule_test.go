@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/repository"
 )
 
@@ -19,15 +19,15 @@ func TestWhatIsOpenToASchedule(t *testing.T) {
 	for name, tt := range map[string]struct {
 		with     Schedule
 		textfile string
-		want     host.ScheduleOpen
+		want     systemd.ScheduleOpen
 		waits    []string // for the disks of these paths
 	}{
-		"nothing":             {Schedule{Repositories: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", host.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
-		"the first":           {Schedule{Repositories: []string{"home"}}, "", host.ScheduleOpen{Home: true}, []string{"/home/backups"}},
-		"a copy":              {Schedule{Repositories: []string{"bucket", "home", "tmp"}}, "", host.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
-		"the metrics":         {Schedule{Repositories: []string{"bucket"}}, "/etc/metrics/r.prom", host.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
-		"what it reads":       {Schedule{Repositories: []string{"bucket"}, Directories: []string{"/etc/traefik", "/tmp/dumps"}}, "", host.ScheduleOpen{Tmp: true}, nil},
-		"commands of its own": {Schedule{Repositories: []string{"bucket"}, Commands: true}, "", host.ScheduleOpen{Commands: true}, nil},
+		"nothing":             {Schedule{Repositories: []string{"bucket", "srv", "like"}}, "/var/lib/node-exporter/r.prom", systemd.ScheduleOpen{}, []string{"/var/lib/node-exporter/r.prom", "/srv/backups", "/homes/x"}},
+		"the first":           {Schedule{Repositories: []string{"home"}}, "", systemd.ScheduleOpen{Home: true}, []string{"/home/backups"}},
+		"a copy":              {Schedule{Repositories: []string{"bucket", "home", "tmp"}}, "", systemd.ScheduleOpen{Home: true, Tmp: true}, []string{"/home/backups", "/var/tmp/backups"}},
+		"the metrics":         {Schedule{Repositories: []string{"bucket"}}, "/etc/metrics/r.prom", systemd.ScheduleOpen{System: true}, []string{"/etc/metrics/r.prom"}},
+		"what it reads":       {Schedule{Repositories: []string{"bucket"}, Directories: []string{"/etc/traefik", "/tmp/dumps"}}, "", systemd.ScheduleOpen{Tmp: true}, nil},
+		"commands of its own": {Schedule{Repositories: []string{"bucket"}, Commands: true}, "", systemd.ScheduleOpen{Commands: true}, nil},
 	} {
 		if got := w.scheduled(ports.ScheduleAt{Textfile: tt.textfile}, tt.with).Units; got.Open != tt.want || !slices.Equal(got.Paths, tt.waits) {
 			t.Errorf("%s: %+v, and waits for %q", name, got.Open, got.Paths)

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -80,7 +81,7 @@ func eachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 // one did not. Nothing of what is asked for here does harm when it is asked twice.
 func elsewhere(err error) bool {
 	for _, kind := range []error{engine.ErrNoLeader, engine.ErrNotManager, engine.ErrNotInSwarm, engine.ErrLocked, engine.ErrUnreachable,
-		engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrNameInUse, host.ErrUnreachable, host.ErrSlow} {
+		engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrNameInUse, ssh.ErrUnreachable, ssh.ErrSlow} {
 		if errors.Is(err, kind) {
 			return true
 		}
@@ -90,7 +91,7 @@ func elsewhere(err error) bool {
 
 // closedHost are the reasons for which nothing can be begun on a manager's host, though its
 // swarm may answer elsewhere.
-var closedHost = []error{host.ErrAuth, host.ErrSudo, host.ErrHostKeyUnknown, host.ErrHostKeyChanged, host.ErrNoRoom, host.ErrIncomplete, host.ErrNothingRan}
+var closedHost = []error{ssh.ErrAuth, ssh.ErrSudo, ssh.ErrHostKeyUnknown, ssh.ErrHostKeyChanged, host.ErrNoRoom, host.ErrIncomplete, ssh.ErrNothingRan}
 
 // account is what the engine of the change's own host says of itself.
 func (w *World) account(ctx context.Context, s ports.Shape) (info state.Engine, err error) {

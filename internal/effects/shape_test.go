@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -25,17 +26,17 @@ func TestEachManager(t *testing.T) {
 	}{
 		{[]error{nil}, 1, nil, nil},
 		{[]error{engine.ErrNoLeader, fmt.Errorf("m2: %w", engine.ErrNotManager), nil}, 3, nil, nil},
-		{[]error{host.ErrUnreachable, nil}, 2, nil, nil},
+		{[]error{ssh.ErrUnreachable, nil}, 2, nil, nil},
 		{[]error{engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrLocked}, 3, ports.ErrNoManager, nil},
 		{[]error{engine.ErrNameInUse, nil}, 2, nil, nil},
 		{[]error{refused}, 1, refused, ports.ErrNoManager},
 		{[]error{engine.ErrQuorumAtRisk}, 1, engine.ErrQuorumAtRisk, ports.ErrNoManager},
 		{[]error{host.ErrToken}, 1, host.ErrToken, ports.ErrNoManager},
 		{[]error{host.ErrGuard}, 1, host.ErrGuard, ports.ErrNoManager},
-		{[]error{host.ErrSlow, host.ErrAuth, host.ErrHostKeyChanged, host.ErrSudo, host.ErrNoRoom, host.ErrIncomplete, host.ErrNothingRan, nil}, 8, nil, nil},
-		{[]error{host.ErrSlow}, 1, ports.ErrNoManager, nil},
-		{[]error{host.ErrSudo, host.ErrAuth}, 2, host.ErrSudo, ports.ErrNoManager}, // it says what mends that
-		{[]error{host.ErrSudo, engine.ErrNoLeader}, 2, ports.ErrNoManager, nil},
+		{[]error{ssh.ErrSlow, ssh.ErrAuth, ssh.ErrHostKeyChanged, ssh.ErrSudo, host.ErrNoRoom, host.ErrIncomplete, ssh.ErrNothingRan, nil}, 8, nil, nil},
+		{[]error{ssh.ErrSlow}, 1, ports.ErrNoManager, nil},
+		{[]error{ssh.ErrSudo, ssh.ErrAuth}, 2, ssh.ErrSudo, ports.ErrNoManager}, // it says what mends that
+		{[]error{ssh.ErrSudo, engine.ErrNoLeader}, 2, ports.ErrNoManager, nil},
 	} {
 		asked := 0
 		s := ports.Shape{Through: make([]ports.Manager, len(c.say))}

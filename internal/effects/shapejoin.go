@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -99,7 +100,7 @@ func reachedFrom(ctx context.Context, h *host.Host, s ports.Shape) (ports.Manage
 			return m, err
 		case err != nil:
 			tried = append(tried, err.Error())
-		case answer == host.TCPOpen:
+		case answer == ssh.TCPOpen:
 			return m, nil
 		default:
 			tried = append(tried, fmt.Sprintf("%s at %s: %s", m.Name, m.Address, answer))
@@ -120,7 +121,7 @@ done`
 
 // stateOn gives what of a swarm lies in the host's swarm directory.
 func stateOn(ctx context.Context, h *host.Host, s ports.Shape) ([]string, error) {
-	out, err := h.Output(ctx, host.Command{Script: holdsScript, Args: []string{swarmDir(s.Host)}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: holdsScript, Args: []string{swarmDir(s.Host)}, Root: true})
 	if err != nil {
 		return nil, err
 	}

@@ -8,7 +8,7 @@ import (
 	"net"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -29,7 +29,7 @@ func (w *World) CheckPort(ctx context.Context, s ports.Shape) error {
 		dir = state.SwarmDir{ListenAddr: w.o.ListenAddr}
 	}
 	address, port := s.Host.Address, dir.Port()
-	var answer host.TCPAnswer
+	var answer ssh.TCPAnswer
 	var undialled error
 	dial := func() { answer, undialled = from.DialTCP(ctx, net.JoinHostPort(address, port)) }
 	node, unheard := w.host(s.Node)
@@ -40,9 +40,9 @@ func (w *World) CheckPort(ctx context.Context, s ports.Shape) error {
 		dial()
 	}
 	switch {
-	case answer == host.TCPOpen:
+	case answer == ssh.TCPOpen:
 		return nil
-	case answer == host.TCPSilent, answer == host.TCPRefused && unheard == nil:
+	case answer == ssh.TCPSilent, answer == ssh.TCPRefused && unheard == nil:
 		return &ports.PortClosedError{From: s.Through[0].Name, Node: s.Node, Address: address, Port: port}
 	}
 	return fmt.Errorf("port %s of %s could not be checked: %w", port, s.Node, cmp.Or(undialled, unheard, errors.ErrUnsupported))

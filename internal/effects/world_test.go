@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // TestAHangingLoginHasTheTimeOfACall: managers are asked one after the other whether another one is back,
@@ -21,7 +22,7 @@ func TestAHangingLoginHasTheTimeOfACall(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	pool, err := host.NewPool([]host.Target{{Name: "m1", Host: "m1.example.com", Patience: 30 * time.Second}}, host.Options{})
+	pool, err := host.NewPool([]ssh.Target{{Name: "m1", Host: "m1.example.com", Patience: 30 * time.Second}}, host.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func withProxy(f *fakeHost) {
 	} {
 		write(f.t, f.path(name), text, 0o644)
 	}
-	f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "pause=0.01")
+	f.host.Env = append(f.host.Env, "pause=0.01")
 }
 
 // proxyUp asserts that what was up is up again, and nothing else.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -111,7 +112,7 @@ func TestLiveCopyThatFails(t *testing.T) {
 // to be good, and so it has to be there.
 func TestALiveCopyOutlivesItsUnit(t *testing.T) {
 	f := liveHost(t)
-	write(t, f.path("bin/date"), "#!/bin/sh\ncase $(tail -n 1 "+quote(f.runDir()+"/status")+") in copied*) kill \"$PPID\" ;; esac\nPATH=$REAL_PATH exec date \"$@\"\n", 0o755)
+	write(t, f.path("bin/date"), "#!/bin/sh\ncase $(tail -n 1 "+scripts.Quote(f.runDir()+"/status")+") in copied*) kill \"$PPID\" ;; esac\nPATH=$REAL_PATH exec date \"$@\"\n", 0o755)
 	f.begin()
 	f.idle()
 	f.up()

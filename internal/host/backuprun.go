@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -13,6 +14,10 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // BackupRun is one detached backup: what it is for, what the host must be like,
@@ -168,7 +173,7 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 	if err := b.validate(); err != nil {
 		return err
 	}
-	b.EngineSocket = orWord(b.EngineSocket, h.knownSocket())
+	b.EngineSocket = cmp.Or(b.EngineSocket, h.knownSocket())
 	helper := ""
 	if b.Autolocked {
 		var err error
@@ -181,9 +186,9 @@ func (h *Host) BeginBackup(ctx context.Context, b BackupRun) error {
 		sealed = base64.StdEncoding.EncodeToString(b.SealedKey) + "\n"
 	}
 	ready := newConfirmation(ctx, b.Confirm)
-	return ready.end(h.refused(h.Run(ctx, Command{
-		Script: guardScript + beginScript,
-		Args:   []string{h.pool.stateDir(), h.pool.runDir(), b.ID, b.meta(helper), unitScript},
+	return ready.end(h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.Begin,
+		Args:   []string{h.pool.stateDir(), h.pool.runDir(), b.ID, b.meta(helper), scripts.BackupUnit},
 		Stdin:  io.MultiReader(strings.NewReader(sealed), ready, bytes.NewReader(bytes.TrimSpace(b.UnlockKey))),
 		Stdout: ready.asked, Root: true,
 	})))
@@ -196,8 +201,8 @@ func (h *Host) RemoveRun(ctx context.Context, id string, token uint64) error {
 	if err := errors.Join(checkName("backup ID", id), checkToken(token)); err != nil {
 		return err
 	}
-	return h.refused(h.Run(ctx, Command{
-		Script: guardScript + removeScript,
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.Remove,
 		Args:   []string{h.pool.stateDir(), h.pool.runDir(), id, strconv.FormatUint(token, 10)},
 		Root:   true,
 	}))
@@ -209,7 +214,7 @@ func (h *Host) NoteDisk(ctx context.Context, swarmDir string) error {
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return err
 	}
-	return h.refused(h.Run(ctx, Command{Script: guardScript + mountsScript + noteDiskScript, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.NoteDisk, Args: []string{h.pool.stateDir(), swarmDir}, Root: true}))
 }
 
 // StartEngine starts an engine that is stopped, by a cut run or whatever else,
@@ -222,8 +227,8 @@ func (h *Host) StartEngine(ctx context.Context, e EngineStart) error {
 	if err != nil {
 		return err
 	}
-	c := Command{
-		Script: h.asksEngine() + guardScript + mountsScript + surgeryScript + startScript,
+	c := ssh.Command{
+		Script: h.asksEngine() + scripts.Start,
 		Args: []string{h.pool.stateDir(), e.MachineID, e.Cluster, strconv.FormatUint(e.Token, 10),
 			e.Service, e.Socket, e.CertificateSHA256, e.SwarmDir, "", e.SetAside},
 		Root: true,
@@ -243,7 +248,7 @@ func (h *Host) OpenCopy(ctx context.Context, id string) (io.ReadCloser, error) {
 	if err := checkName("backup ID", id); err != nil {
 		return nil, err
 	}
-	return h.openStream(ctx, Command{Script: openScript, Args: []string{h.pool.stateDir() + "/runs/" + id}, Root: true})
+	return h.openStream(ctx, ssh.Command{Script: openScript, Args: []string{h.pool.stateDir() + "/runs/" + id}, Root: true})
 }
 
 const openScript = `cd "$1/copy" && [ -d swarm ] || { echo "requeen: $1 holds no copy" >&2; exit 101; }
@@ -257,19 +262,19 @@ func (h *Host) ReadToken(ctx context.Context, cluster string) (uint64, error) {
 	if err := checkName("cluster", cluster); err != nil {
 		return 0, err
 	}
-	out, err := h.Output(ctx, Command{
+	out, err := h.Output(ctx, ssh.Command{
 		Script: `[ ! -e "$1" ] || cat "$1"`, Args: []string{h.pool.stateDir() + "/tokens/" + cluster}, Root: true,
 	})
 	if err != nil {
 		return 0, err
 	}
-	text := lastLine(out)
+	text := words.LastLine(out)
 	if text == "" {
 		return 0, nil
 	}
 	token, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%s: the run token of cluster %s is unreadable: %q", h.target.Name, cluster, text)
+		return 0, fmt.Errorf("%s: the run token of cluster %s is unreadable: %q", h.Target().Name, cluster, text)
 	}
 	return token, nil
 }

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -176,9 +178,9 @@ func TestNoKeyNoStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	// As when the operator's connection ends before the key is through.
-	err = f.host.Run(context.Background(), Command{
-		Script: guardScript + beginScript, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
-		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), unitScript},
+	err = f.host.Run(context.Background(), ssh.Command{
+		Script: scripts.Begin, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
+		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnit},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -319,7 +321,7 @@ func TestRescueWhenTheUnitIsDead(t *testing.T) {
 func (f *fakeHost) kill() {
 	f.t.Helper()
 	pid := strings.TrimSpace(read(f.t, f.path("units/"+f.unit()+".pid")))
-	if err := f.host.Run(context.Background(), Command{Script: `kill -9 "$1"`, Args: []string{pid}}); err != nil {
+	if err := f.host.Run(context.Background(), ssh.Command{Script: `kill -9 "$1"`, Args: []string{pid}}); err != nil {
 		f.t.Fatal(err)
 	}
 	w, err := os.OpenFile(f.path("cp-waits"), os.O_WRONLY, 0) // lets the copy go
@@ -381,7 +383,7 @@ esac
 exec "$FAKE/bin/usual-systemctl" "$@"
 `, 0o755)
 	pid := strings.TrimSpace(read(t, f.path("units/"+f.unit()+".pid")))
-	if err := f.host.Run(t.Context(), Command{Script: `kill "$1"`, Args: []string{pid}}); err != nil {
+	if err := f.host.Run(t.Context(), ssh.Command{Script: `kill "$1"`, Args: []string{pid}}); err != nil {
 		t.Fatal(err)
 	}
 	f.idle() // which waits 20 s

@@ -2,14 +2,13 @@ package host
 
 import (
 	"context"
-	_ "embed" // the script
 	"fmt"
 	"path"
 	"strings"
-)
 
-//go:embed beside.sh
-var besideScript string
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+)
 
 // Beside gives directories the names by which they can be compared with a place as text:
 // one that is the place, lies in it or holds it, by its device and inode, is called so,
@@ -21,14 +20,14 @@ func (h *Host) Beside(ctx context.Context, machineID, place string, dirs []strin
 			return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", p)
 		}
 	}
-	out, err := h.Output(ctx, Command{Script: guardScript + besideScript, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Beside, Args: []string{machineID}, Stdin: strings.NewReader(strings.Join(all, "\n") + "\n"), Root: true})
 	if err != nil {
 		return nil, h.refused(err)
 	}
 	chains := parseChains(out)
 	for _, p := range all {
 		if len(chains[p]) == 0 {
-			return nil, fmt.Errorf("%s: nothing is told of where %s leads", h.target.Name, p)
+			return nil, fmt.Errorf("%s: nothing is told of where %s leads", h.Target().Name, p)
 		}
 	}
 	names := map[string]string{}

@@ -52,7 +52,7 @@ func TestBesideADeadShare(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, f.path("bin/readlink"), "#!/bin/sh\ncase $3 in "+share+"/*) echo asked >>"+f.path("asked")+"; "+f.stuck()+" ;; esac\nexec "+real+" \"$@\"\n", 0o700)
-	f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "mount_table="+f.path("mounts"), "beside_seconds=3")
+	f.host.Env = append(f.host.Env, "mount_table="+f.path("mounts"), "beside_seconds=3")
 	if err := os.Symlink(place, f.path("link")); err != nil {
 		t.Fatal(err)
 	}

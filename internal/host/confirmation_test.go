@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -43,7 +45,7 @@ func TestALateOrderStopsNothing(t *testing.T) {
 	})
 	t.Run("the answer comes late", func(t *testing.T) {
 		f := newFakeHost(t)
-		f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "confirm_seconds=0.1")
+		f.host.Env = append(f.host.Env, "confirm_seconds=0.1")
 		f.run.Confirm = func(ctx context.Context) error {
 			<-ctx.Done() // a machine that sleeps; the host has ended meanwhile
 			return nil
@@ -82,7 +84,7 @@ func TestALateHoldStopsNothing(t *testing.T) {
 // That is no word of another run: the host refused, and why is its own text.
 func TestASlowAnswerIsNoLostLock(t *testing.T) {
 	f := newFakeHost(t)
-	f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "confirm_seconds=0.1")
+	f.host.Env = append(f.host.Env, "confirm_seconds=0.1")
 	lost := errors.New("another run has the lock")
 	f.run.Confirm = func(ctx context.Context) error {
 		<-ctx.Done()
@@ -105,12 +107,12 @@ func TestAKeyThatDidNotArriveIsGivenAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cut, whole := strings.CutSuffix(beginScript, "\nhand_over_key\n")
+	cut, whole := strings.CutSuffix(scripts.Begin, "\nhand_over_key\n")
 	if !whole {
 		t.Fatal("begin.sh does not end with the key")
 	}
-	err = f.host.Run(t.Context(), Command{Script: guardScript + cut, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
-		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), unitScript}})
+	err = f.host.Run(t.Context(), ssh.Command{Script: cut, Stdin: strings.NewReader("-\nbegin\n"), Root: true,
+		Args: []string{f.host.pool.stateDir(), f.host.pool.runDir(), f.run.ID, f.run.meta(helper), scripts.BackupUnit}})
 	if err != nil {
 		t.Fatal(err)
 	}

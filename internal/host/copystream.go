@@ -3,22 +3,24 @@ package host
 import (
 	"context"
 	"io"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // openStream starts a command and gives its standard output, to the end of which
 // its failure is put: a reader must not take a cut stream for whole.
-func (h *Host) openStream(ctx context.Context, c Command) (io.ReadCloser, error) {
+func (h *Host) openStream(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	c.Stdout = w
-	s, err := h.start(ctx, h.slots, c)
+	s, err := h.Start(ctx, c)
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	stream := &copyStream{PipeReader: r, cancel: cancel, done: make(chan struct{})}
 	go func() {
-		stream.err = h.refused(s.wait())
+		stream.err = h.refused(s.Wait())
 		if stream.err != nil {
 			_ = w.CloseWithError(stream.err)
 		} else {

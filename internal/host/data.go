@@ -1,8 +1,8 @@
 package host
 
 import (
+	"cmp"
 	"context"
-	_ "embed" // the scripts
 	"errors"
 	"fmt"
 	"io"
@@ -11,15 +11,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-var (
-	//go:embed data.sh
-	dataScript string
-	//go:embed tar_options.sh
-	tarOptionsScript string
-	//go:embed data_command.sh
-	dataCommandScript string
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // DataStream is a directory or a single file as a tar archive. Close says whether it came whole.
@@ -92,16 +86,16 @@ func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSour
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	args := append([]string{machineID, source.Path, source.Witness, renameOption(source.Path)}, excludeOptions(source.Exclude)...)
-	s, err := h.start(ctx, h.slots, Command{Script: guardScript + mountsScript + tarOptionsScript + dataScript, Args: args, Stdout: w, Root: true})
+	s, err := h.Start(ctx, ssh.Command{Script: scripts.Data, Args: args, Stdout: w, Root: true})
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	stream := &DataStream{copyStream: copyStream{PipeReader: r, cancel: cancel, done: make(chan struct{})}}
 	go func() {
-		err := s.wait()
-		said := stream.told(s.said())
-		var exit *ExitError
+		err := s.Wait()
+		said := stream.told(s.Stderr())
+		var exit *ssh.ExitError
 		if errors.As(err, &exit) && exit.Status == 1 {
 			stream.changed, err = said, nil
 		}
@@ -125,8 +119,8 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 	inside, leave := context.WithCancel(ctx)
 	defer leave()
 	done, failed := &word{is: "requeen-done", heard: make(chan struct{})}, &word{is: "requeen-failed", heard: make(chan struct{})}
-	s, err := h.start(inside, h.slots, Command{
-		Script: guardScript + dataCommandScript,
+	s, err := h.Start(inside, ssh.Command{
+		Script: scripts.DataCommand,
 		Args: append([]string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,
 			strconv.Itoa(seconds)}, args...),
 		Stdout: io.MultiWriter(done, failed), Root: true,
@@ -138,21 +132,21 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 		select {
 		case <-done.heard:
 		case <-failed.heard:
-		case <-s.ended:
+		case <-s.Ended():
 		}
 		select {
-		case <-s.ended:
-		case <-time.After(heldFor):
+		case <-s.Ended():
+		case <-time.After(ssh.HeldFor):
 			leave()
 		}
 	}()
-	err = s.wait()
+	err = s.Wait()
 	select {
 	case <-done.heard:
 		return nil
 	case <-failed.heard:
-		text := strings.Join(strings.Fields(s.said()), " ")
-		return fmt.Errorf("it failed on %s: %s", h.target.Name, orWord(text, "it said nothing"))
+		text := strings.Join(strings.Fields(s.Stderr()), " ")
+		return fmt.Errorf("it failed on %s: %s", h.Target().Name, cmp.Or(text, "it said nothing"))
 	default:
 		return h.refused(err)
 	}

@@ -7,17 +7,19 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // TestACommandMayLeaveSomethingRunning: a database that the command after the data has started
 // holds its output for as long as it lives, and writes on. sshd does not end the session before.
 func TestACommandMayLeaveSomethingRunning(t *testing.T) {
-	ssh := newFakeSSH(t)
+	f := newFakeSSH(t)
 	machine := t.TempDir() + "/machine-id"
 	write(t, machine, "machine1\n", 0o644)
-	write(t, ssh.path("rc"), "export machine_file="+machine+"\n"+
+	write(t, f.Path("rc"), "export machine_file="+machine+"\n"+
 		`{ sh -c "$1" 2>&1 1>&3 | cat >&2; } 3>&1; exit`+"\n", 0o644)
-	for name, h := range map[string]*Host{"here": newFakeHost(t).host, "by ssh": ssh.host(t, Target{}, Options{})} {
+	for name, h := range map[string]*Host{"here": newFakeHost(t).host, "by ssh": f.host(t, ssh.Target{}, Options{})} {
 		pid := t.TempDir() + "/pid"
 		t.Cleanup(func() {
 			text, _ := os.ReadFile(pid)

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	_ "embed" // the scripts
 	"errors"
 	"io"
 	"path"
@@ -11,14 +10,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
-)
-
-var (
-	//go:embed databases.sh
-	databasesScript string
-	//go:embed data_paused.sh
-	dataPausedScript string
 )
 
 // Databases are the databases of a host, and those in one of its directories.
@@ -34,7 +28,7 @@ type Databases struct {
 // Databases finds the servers by their processes and their files. directory may be "".
 func (h *Host) Databases(ctx context.Context, directory string) (Databases, error) {
 	var out strings.Builder
-	if err := h.Run(ctx, Command{Script: guardScript + databasesScript, Args: []string{directory}, Stdout: &out, Root: true}); err != nil {
+	if err := h.Run(ctx, ssh.Command{Script: scripts.Databases, Args: []string{directory}, Stdout: &out, Root: true}); err != nil {
 		return Databases{}, h.refused(err)
 	}
 	return parseDatabases(out.String())
@@ -118,10 +112,10 @@ type PausedCopy struct {
 func (h *Host) OpenPaused(ctx context.Context, machineID string, c PausedCopy) (io.ReadCloser, error) {
 	args := []string{machineID, h.pool.stateDir(), c.Directory, h.knownSocket(), strconv.Itoa(int(c.Limit.Seconds())), strconv.FormatInt(c.MostBytes, 10),
 		strings.Join(c.Containers, " "), strings.Join(c.Paths, "\n")}
-	return h.openStream(ctx, Command{Script: guardScript + tarOptionsScript + dataPausedScript, Args: append(args, excludeOptions(c.Exclude)...), Root: true})
+	return h.openStream(ctx, ssh.Command{Script: scripts.DataPaused, Args: append(args, excludeOptions(c.Exclude)...), Root: true})
 }
 
 // HasRoom is an error where a directory's disk has not so many bytes free.
 func (h *Host) HasRoom(ctx context.Context, dir string, bytes int64) error {
-	return h.refused(h.Run(ctx, Command{Script: guardScript + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.Guard + `need_room "$1" "$2" 1`, Args: []string{dir, strconv.FormatInt(bytes, 10)}, Root: true}))
 }

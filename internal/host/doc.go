@@ -1,12 +1,7 @@
-// Package host reaches a machine, by the system's OpenSSH client or locally,
-// and does there what must be done on the machine itself: run a script, stream,
-// dial the engine's socket, look (Probe), and run a backup detached from the
-// operator's connection (BeginBackup and what follows it).
-//
-// One multiplexed ssh connection serves a host. Its master is a child of this
-// process whose remote command reads a pipe that this process holds: when the
-// process ends in whatever way, the pipe closes and the connection goes, and
-// nothing is left to expire.
+// Package host does what must be done on a machine itself: it observes it (Probe), reads and
+// restores data, dials the engine's socket, and runs a backup detached from the operator's
+// connection (BeginBackup and what follows it). Package ssh reaches the machine, scripts has what
+// runs there, and systemd the texts of units.
 //
 // A backup's stop, copy, start and unlock run as one transient systemd unit on
 // the host (backup_unit.sh), beside a rescue timer, so that neither the end of
@@ -24,6 +19,5 @@
 //
 // It must not decide anything, print, or keep a secret in an argument, an
 // environment, a log or on a disk: secrets travel on standard input, and the
-// unlock key rests in a FIFO on the host only. It must never accept a host key
-// that ssh has not on record. It knows no plan and no engine.
+// unlock key rests in a FIFO on the host only. It knows no plan and no engine.
 package host

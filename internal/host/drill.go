@@ -3,7 +3,6 @@ package host
 import (
 	"cmp"
 	"context"
-	_ "embed" // the scripts
 	"errors"
 	"fmt"
 	"io"
@@ -15,15 +14,10 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
-)
-
-var (
-	//go:embed drill.sh
-	drillScript string
-	//go:embed drill_apart.sh
-	drillApart string
-	//go:embed drill_unit.sh
-	drillUnit string
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/host/systemd"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // drillSocket is where a drill's engine listens.
@@ -53,8 +47,8 @@ func (h *Host) BeginDrill(ctx context.Context, service string, size int64, archi
 	up := &signal{word: "up\n", said: make(chan struct{})}
 	go func() {
 		defer close(d.ended)
-		d.err = h.drillRefused(h.Run(life, Command{
-			Script: guardScript + drillScript, Args: []string{service, strconv.FormatInt(size, 10), commandWord(drillApart + drillUnit)},
+		d.err = h.drillRefused(h.Run(life, ssh.Command{
+			Script: scripts.Drill, Args: []string{service, strconv.FormatInt(size, 10), systemd.CommandWord(scripts.DrillUnit)},
 			Stdin: io.MultiReader(archive, held), Stdout: up, Root: true,
 		}))
 		_ = held.Close()
@@ -72,11 +66,11 @@ var noBus = regexp.MustCompile(`(?m)^Failed to (connect to .*bus|create bus conn
 
 // drillRefused is refused for the script that starts a drill's unit.
 func (h *Host) drillRefused(err error) error {
-	var exit *ExitError
+	var exit *ssh.ExitError
 	if !errors.As(err, &exit) || !noBus.MatchString(exit.Stderr) {
 		return h.refused(err)
 	}
-	return h.fail(ErrIncomplete, diag.HostIncomplete, "a drill needs the system bus, and either it does not run or SELinux lets no pipe through it ("+lastLine(exit.Stderr)+")",
+	return h.Fail(ErrIncomplete, diag.HostIncomplete, "a drill needs the system bus, and either it does not run or SELinux lets no pipe through it ("+words.LastLine(exit.Stderr)+")",
 		"Install and start dbus there, or name another node. To see whether SELinux refused: ausearch -m avc -ts recent")
 }
 
@@ -99,9 +93,6 @@ func attend(ctx context.Context, unit io.Writer) error {
 	}
 }
 
-// commandWord makes of text a word of a unit's command: there systemd takes $$ for $, and ${NAME} for a variable.
-func commandWord(text string) string { return strings.ReplaceAll(text, "$", "$$") }
-
 // ErrDrillEnded tells that a drill's engine has given up by itself, not that somebody ended it.
 var ErrDrillEnded = errors.New("the second engine has ended")
 
@@ -117,14 +108,14 @@ func (d *Drill) Close() error {
 	defer d.stop()
 	_ = d.hold.Close()
 	<-d.ended
-	var exit *ExitError
+	var exit *ssh.ExitError
 	switch {
 	case !errors.As(d.err, &exit):
 		return d.err
 	case exit.Status == statusGaveUp:
 		return fmt.Errorf("%w: %s", ErrDrillEnded, guardText(exit.Stderr))
 	}
-	return fmt.Errorf("%s: the drill was cut: %s", d.h.target.Name, cmp.Or(guardText(exit.Stderr), "its unit, requeen-drill.service, was stopped"))
+	return fmt.Errorf("%s: the drill was cut: %s", d.h.Target().Name, cmp.Or(guardText(exit.Stderr), "its unit, requeen-drill.service, was stopped"))
 }
 
 // signal closes said once word was written to it.

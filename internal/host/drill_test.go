@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/host/scripts"
 )
 
 // asSystemd is a word of a service's command as systemd hands it over: replace_env in its env-util.c.
@@ -34,7 +36,7 @@ exec cat >/dev/null
 	if err := d.Close(); err != nil {
 		t.Error(err)
 	}
-	if runs := asSystemd(read(t, f.path("unit"))); runs != drillApart+drillUnit {
+	if runs := asSystemd(read(t, f.path("unit"))); runs != scripts.DrillUnit {
 		t.Errorf("the unit runs\n%s", runs)
 	}
 }

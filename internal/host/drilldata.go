@@ -3,19 +3,15 @@ package host
 import (
 	"bytes"
 	"context"
-	_ "embed" // the scripts
 	"errors"
 	"fmt"
 	"io"
 	"strconv"
 	"strings"
-)
 
-var (
-	//go:embed drill_data.sh
-	drillDataScript string
-	//go:embed drill_data_unit.sh
-	drillDataUnit string
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/host/systemd"
 )
 
 // DataDrill is the data of an application that are to be unpacked on a host, and judged there.
@@ -58,13 +54,13 @@ func (h *Host) DrillData(ctx context.Context, d DataDrill, archive io.Reader) (D
 		}
 		sent <- err
 	}()
-	args := []string{commandWord(drillApart + unpackScript + drillDataUnit), d.Backup, d.Source,
+	args := []string{systemd.CommandWord(scripts.DrillDataUnit), d.Backup, d.Source,
 		strconv.FormatInt(d.Bytes, 10), strconv.FormatInt(d.Files, 10), strconv.Itoa(d.Seconds)}
 	for _, word := range d.Command {
-		args = append(args, commandWord(word))
+		args = append(args, systemd.CommandWord(word))
 	}
 	var out bytes.Buffer
-	err := h.drillRefused(h.Run(ctx, Command{Script: guardScript + drillDataScript, Args: args, Stdin: stdin, Stdout: &out, Root: true}))
+	err := h.drillRefused(h.Run(ctx, ssh.Command{Script: scripts.DrillData, Args: args, Stdin: stdin, Stdout: &out, Root: true}))
 	ended()
 	_ = stdin.CloseWithError(errUploadEnded)
 	if unread := <-sent; unread != nil && !errors.Is(unread, errUploadEnded) {

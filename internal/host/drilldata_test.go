@@ -30,8 +30,7 @@ exec "$@"
 	write(t, f.path("bin/unshare"), "#!/bin/sh\nwhile [ \"${1#-}\" != \"$1\" ]; do shift; done\nexec \"$@\"\n", 0o755)
 	write(t, f.path("bin/setpriv"), "#!/bin/sh\nwhile [ \"${1#-}\" != \"$1\" ]; do shift; done\nexec \"$@\"\n", 0o755)
 	write(t, f.path("scratch/.keep"), "", 0o644)
-	o := &f.host.pool.o
-	o.testOnlyEnv = append(o.testOnlyEnv, "drill_scratch="+f.path("scratch"), "drill_host_files="+f.path("none"))
+	f.host.Env = append(f.host.Env, "drill_scratch="+f.path("scratch"), "drill_host_files="+f.path("none"))
 	write(t, f.path("from/app.db"), "rows", 0o640)
 	archive, err := exec.Command("tar", "-C", f.path("from"), "-cf", "-", ".").Output()
 	if err != nil {
@@ -64,7 +63,7 @@ func TestDataAreJudgedOnAHost(t *testing.T) {
 			write(f.t, f.path("bin/systemctl"), "#!/bin/sh\n", 0o755)
 		}},
 		"nothing is set apart": {command: []string{"true"}, kind: ErrIncomplete, spoil: func(f *fakeHost) {
-			f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "drill_host_files="+f.dir)
+			f.host.Env = append(f.host.Env, "drill_host_files="+f.dir)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

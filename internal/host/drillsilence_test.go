@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/scripts"
 )
 
 // TestADrillEndsWithoutWhoeverWantedIt: the line to its host is lost, which the host's sshd may not notice for hours.
@@ -31,11 +33,11 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 		sent []byte
 		says string // before the line is lost
 	}{
-		"an engine runs":          {drillUnit, []string{f.path("bin/dockerd"), size}, archive, "up"},
-		"an engine's state comes": {drillUnit, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
-		"data are judged":         {unpackScript + drillDataUnit, []string{size, "100", "sleep", "90"}, append(archive[:len(archive):len(archive)], "whole\n"...), "unpacked"},
-		"data come":               {unpackScript + drillDataUnit, []string{size, "100", "sleep", "90"}, archive[:700], ""},
-		"data were not whole yet": {unpackScript + drillDataUnit, []string{size, "100", "sleep", "90"}, archive, ""},
+		"an engine runs":          {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive, "up"},
+		"an engine's state comes": {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
+		"data are judged":         {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, append(archive[:len(archive):len(archive)], "whole\n"...), "unpacked"},
+		"data come":               {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, archive[:700], ""},
+		"data were not whole yet": {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, archive, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -49,8 +51,8 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer listener.Close()
-			cmd := exec.Command("/bin/sh", append([]string{"-c", drillApart + c.unit, "requeen"}, c.args...)...)
-			cmd.Env = append(append(cmd.Environ(), f.host.pool.o.testOnlyEnv...), "drill_run="+at, "drill_scratch="+at, "drill_silence=5", "drill_stall=5")
+			cmd := exec.Command("/bin/sh", append([]string{"-c", c.unit, "requeen"}, c.args...)...)
+			cmd.Env = append(append(cmd.Environ(), f.host.Env...), "drill_run="+at, "drill_scratch="+at, "drill_silence=5", "drill_stall=5")
 			cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 			stdin, err := cmd.StdinPipe() // which stays open
 			if err != nil {
@@ -91,8 +93,8 @@ func TestADrillReadsItsArchiveInAnyLanguage(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, f.path("bin/dd"), "#!/bin/sh\n[ \"$LC_ALL\" != C ] || exec "+dd+" \"$@\"\n"+dd+" \"$@\" 2>/dev/null\necho '输入了 1+0 块记录' >&2\n", 0o755)
-	cmd := exec.Command("/bin/sh", "-c", drillApart+`arriving 70000`)
-	cmd.Env = append(append(cmd.Environ(), f.host.pool.o.testOnlyEnv...), "LC_ALL=", "LANG=zh_CN.UTF-8")
+	cmd := exec.Command("/bin/sh", "-c", scripts.Join("drill_apart")+`arriving 70000`)
+	cmd.Env = append(append(cmd.Environ(), f.host.Env...), "LC_ALL=", "LANG=zh_CN.UTF-8")
 	archive := strings.Repeat("entries", 10000)
 	cmd.Stdin = strings.NewReader(archive)
 	if came, err := cmd.Output(); err != nil || string(came) != archive {

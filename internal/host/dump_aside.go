@@ -2,17 +2,15 @@ package host
 
 import (
 	"context"
-	_ "embed" // the script
 	"errors"
 	"io"
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
-
-//go:embed dump_aside.sh
-var dumpAsideScript string
 
 // DumpRecord is what a host keeps of the restore of a dump.
 type DumpRecord struct {
@@ -68,7 +66,7 @@ func (r DumpRecord) run(ctx context.Context, stdin io.Reader, act ...string) (Du
 	}
 	var out strings.Builder
 	args := []string{r.Host.pool.stateDir(), r.ID, r.Guard.Cluster, strconv.FormatUint(r.Guard.Token, 10), r.Guard.MachineID, r.Name}
-	if err := r.Host.Run(ctx, Command{Script: guardScript + dumpAsideScript, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}); err != nil {
+	if err := r.Host.Run(ctx, ssh.Command{Script: scripts.DumpAside, Args: append(args, act...), Stdin: stdin, Stdout: &out, Root: true}); err != nil {
 		return DumpProgress{}, r.Host.refused(err)
 	}
 	phase, asides := parseRestored(out.String())

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/host/systemd"
 )
 
 const (
@@ -184,16 +186,16 @@ func (s startedBy) command() (words []string, why string) {
 	commands := 0
 	env := map[string]string{}
 	for _, v := range strings.Split(s.manager, "\n") {
-		readAssignments(strings.Replace(v, "=$'", "='", 1), env)
+		systemd.ReadAssignments(strings.Replace(v, "=$'", "='", 1), env)
 	}
 	for _, shown := range strings.Split(s.shown, "\n") {
 		key, value, _ := strings.Cut(shown, "=")
 		switch key {
 		case "ExecStart":
 			commands++
-			program, line = execStart(value)
+			program, line = systemd.ExecStart(value)
 		case "Environment":
-			readAssignments(value, env)
+			systemd.ReadAssignments(value, env)
 		case "UnsetEnvironment":
 			unset = value
 		}
@@ -218,29 +220,19 @@ func (s startedBy) command() (words []string, why string) {
 		case !f.found && f.needed:
 			return nil, fmt.Sprintf("%s takes words from %s, which is not there", s.unit, f.path)
 		}
-		readEnvironmentFile(f.text, s.systemd, env)
+		systemd.ReadEnvironmentFile(f.text, s.systemd, env)
 	}
-	for _, word := range splitQuoted(unset) {
+	for _, word := range systemd.SplitQuoted(unset) {
 		name, value, both := strings.Cut(word, "=")
 		if !both || env[name] == value {
 			delete(env, name)
 		}
 	}
-	words, open := expand(words, env)
+	words, open := systemd.Expand(words, env)
 	if open != "" {
 		return nil, fmt.Sprintf("%s calls its engine with $%s, which systemd sets when it starts it", s.unit, open)
 	}
 	return words, ""
-}
-
-// execStart reads "{ path=PROGRAM ; argv[]=WORDS ; ignore_errors=no ; … }".
-func execStart(text string) (program, words string) {
-	head, rest, _ := strings.Cut(text, " ; argv[]=")
-	_, program, _ = strings.Cut(head, "path=")
-	if end := strings.LastIndex(rest, " ; ignore_errors="); end > 0 {
-		words = rest[:end]
-	}
-	return program, words
 }
 
 // isEngine tells whether a program with its words is the engine: dockerd, as some

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -43,7 +44,7 @@ func (h *Host) EngineSocket(ctx context.Context, service string) (string, error)
 	}
 	s := h.socket.Load()
 	if s.problem != nil {
-		return "", h.fail(ErrIncomplete, s.problem.Code, s.problem.Text, s.problem.Remedy)
+		return "", h.Fail(ErrIncomplete, s.problem.Code, s.problem.Text, s.problem.Remedy)
 	}
 	return s.path, nil
 }
@@ -57,7 +58,7 @@ func (h *Host) knownSocket() string {
 }
 
 // asksEngine begins a script that along.sh is a part of: it tells where the engine listens.
-func (h *Host) asksEngine() string { return "engine=" + quote(h.knownSocket()) + "\n" }
+func (h *Host) asksEngine() string { return "engine=" + scripts.Quote(h.knownSocket()) + "\n" }
 
 // socket is where the engine's API listens: by its words, its configuration and its socket
 // unit. Where these don't tell, it is the usual place.

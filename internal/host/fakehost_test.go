@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/hosttest"
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -198,7 +201,7 @@ func newFakeHost(t *testing.T) *fakeHost {
 	write(t, f.path("bin/docker"), fakeDocker, 0o755)
 	write(t, f.path("bin/restorecon"), fakeRestorecon, 0o755)
 	write(t, f.path("bin/sync"), "#!/bin/sh\n[ -e \"$1\" ]\n", 0o755) // a busy disk takes seconds
-	fakeID(t, f.path("bin"))
+	hosttest.FakeID(t, f.path("bin"))
 	write(t, f.path("machine-id"), "machine1\n", 0o644)
 	for _, u := range []string{"docker.service", "docker.socket"} {
 		write(t, f.path("units/"+u), "active\n", 0o644)
@@ -209,13 +212,8 @@ func newFakeHost(t *testing.T) *fakeHost {
 	write(t, f.path("docker/swarm/certificates/swarm-node.crt"), crt, 0o644)
 	write(t, f.path("docker/swarm/raft/wal-v3-encrypted/0-0.wal"), strings.Repeat("\x00", 1<<20)+"log", 0o600)
 	sum := sha256.Sum256([]byte(crt))
-	p, err := NewPool([]Target{{Name: "m1", Local: true}}, Options{
+	p, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{
 		testOnlyDir: f.path("state"), testOnlyRun: f.path("run"),
-		testOnlyEnv: []string{
-			"FAKE=" + f.dir, "REAL_PATH=" + os.Getenv("PATH"), "PATH=" + f.path("bin") + ":" + os.Getenv("PATH"),
-			"machine_file=" + f.path("machine-id"), "units_dir=" + f.path("etc"), "stamps_dir=" + f.path("stamps"),
-			"usual_roots=" + f.path("usual"), "daemon_json=" + f.path("daemon.json"), "engine_programs=" + f.path("dockerd"), "users_run=" + f.path("users"),
-		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -223,6 +221,11 @@ func newFakeHost(t *testing.T) *fakeHost {
 	t.Cleanup(func() { p.Close() })
 	p.helper = &itself
 	f.host, _ = p.Host("m1")
+	f.host.Env = []string{
+		"FAKE=" + f.dir, "REAL_PATH=" + os.Getenv("PATH"), "PATH=" + f.path("bin") + ":" + os.Getenv("PATH"),
+		"machine_file=" + f.path("machine-id"), "units_dir=" + f.path("etc"), "stamps_dir=" + f.path("stamps"),
+		"usual_roots=" + f.path("usual"), "daemon_json=" + f.path("daemon.json"), "engine_programs=" + f.path("dockerd"), "users_run=" + f.path("users"),
+	}
 	f.run = BackupRun{
 		ID: "20260102T030405Z-abcdef", Cluster: "prod", Backup: "state", Repository: "offsite",
 		SwarmID: "swarm1", NodeID: "node1", MachineID: "machine1", CertificateSHA256: hex.EncodeToString(sum[:]),
@@ -246,7 +249,7 @@ func (f *fakeHost) stuck() string {
 			}
 		}
 	})
-	return `setsid sh -c 'echo $$ >>"$0"; exec sleep 1000' ` + quote(f.path("stuck"))
+	return `setsid sh -c 'echo $$ >>"$0"; exec sleep 1000' ` + scripts.Quote(f.path("stuck"))
 }
 
 func (f *fakeHost) runDir() string { return f.path("state/runs/" + f.run.ID) }
@@ -283,7 +286,7 @@ func (f *fakeHost) status() state.HostRun {
 func (f *fakeHost) rescue() {
 	f.t.Helper()
 	cmd := exec.Command("/bin/sh", f.runDir()+"/unit.sh", "rescue")
-	cmd.Env = append(os.Environ(), f.host.pool.o.testOnlyEnv...)
+	cmd.Env = append(os.Environ(), f.host.Env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		f.t.Fatalf("rescue: %v: %s", err, out)
 	}

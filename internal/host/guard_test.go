@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -124,7 +126,7 @@ echo $((n + 1)) >"$dir/counter"`
 	var wg sync.WaitGroup
 	for range 5 {
 		wg.Go(func() {
-			err := f.host.Run(context.Background(), Command{Script: guardScript + script, Args: []string{f.path("state")}})
+			err := f.host.Run(context.Background(), ssh.Command{Script: scripts.Guard + script, Args: []string{f.path("state")}})
 			if err != nil {
 				t.Error(err)
 			}

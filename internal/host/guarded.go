@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // Guard is what a host must be like while its engine's API is told to change
@@ -59,8 +62,8 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 	said := &word{is: "requeen-guarded", heard: make(chan struct{})}
 	ended := make(chan error, 1)
 	go func() {
-		err := h.refused(h.Run(ctx, Command{
-			Script: guardScript + surgeryScript + guardedScript,
+		err := h.refused(h.Run(ctx, ssh.Command{
+			Script: scripts.Guarded,
 			Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,
 				g.Recovery, g.CertificateSHA256, g.SwarmDir},
 			Stdin: hold, Stdout: said, Root: true,
@@ -72,7 +75,7 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 	case <-said.heard:
 	case err := <-ended:
 		if err == nil {
-			err = fmt.Errorf("%s: the guard ended without a word", h.target.Name)
+			err = fmt.Errorf("%s: the guard ended without a word", h.Target().Name)
 		}
 		return err
 	}

@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 func (o *operation) guard() Guard {
@@ -72,7 +75,7 @@ func TestGuardedHoldsTheHost(t *testing.T) {
 
 func (o *operation) lockIsHeld() string {
 	o.t.Helper()
-	out, err := o.host.Output(context.Background(), Command{Args: []string{o.path("state")}, Script: guardScript + `
+	out, err := o.host.Output(context.Background(), ssh.Command{Args: []string{o.path("state")}, Script: scripts.Guard + `
 dir=$1 boot=$(cat /proc/sys/kernel/random/boot_id)
 lock_highest
 if lock_held "$top"; then echo yes; else echo no; fi`})
@@ -84,7 +87,7 @@ if lock_held "$top"; then echo yes; else echo no; fi`})
 // its context, and is not taken for done.
 func TestGuardedEndsWithItsLock(t *testing.T) {
 	o := newOperation(t)
-	o.host.pool.o.testOnlyEnv = append(o.host.pool.o.testOnlyEnv, "guard_seconds=0.1")
+	o.host.Env = append(o.host.Env, "guard_seconds=0.1")
 	err := o.host.Guarded(t.Context(), o.guard(), func(ctx context.Context) error {
 		select {
 		case <-ctx.Done():

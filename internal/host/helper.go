@@ -15,6 +15,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // helperFile is the binary that is put on hosts; its digest is taken once.
@@ -117,7 +120,6 @@ func (f *helperFile) runsOn(uname string) bool {
 
 // The exit statuses of the scripts that put the helper in place.
 const (
-	statusHelperThere  = 0
 	statusHelperWanted = 114
 	statusHelperBroken = 115
 )
@@ -154,54 +156,48 @@ done`
 // and gives its path. It fails with *HelperError when the binary is for another
 // system, before anything is sent.
 func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
-	release, err := acquire(ctx, h.putting)
+	release, err := ssh.Acquire(ctx, h.putting)
 	if err != nil {
 		return "", err
 	}
 	defer release()
-	h.mu.Lock()
-	path := h.helper
-	h.mu.Unlock()
-	if path != "" {
-		return path, nil
+	if h.helper != "" {
+		return h.helper, nil
 	}
 	f := h.pool.helper
 	if err := f.load(); err != nil {
-		return "", &HelperError{Node: h.target.Name, Helper: f.path, Err: err}
+		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	dir := h.pool.stateDir()
-	uname, err := h.Output(ctx, Command{Script: helperLook, Args: []string{dir, f.sum}, Root: true})
-	var exit *ExitError
+	uname, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum}, Root: true})
+	var exit *ssh.ExitError
 	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
 	if err != nil && !missing {
 		return "", err
 	}
-	uname = lastLine(uname) // after what a login shell may have printed
+	uname = words.LastLine(uname) // after what a login shell may have printed
 	if !f.runsOn(uname) {
-		return "", &HelperError{Node: h.target.Name, Helper: f.path, Have: f.have, Want: uname}
+		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Have: f.have, Want: uname}
 	}
 	if missing {
 		if err := h.putHelper(ctx, dir); err != nil {
 			return "", err
 		}
 	}
-	path = fmt.Sprintf("%s/helper-%s", dir, f.sum[:12])
-	h.mu.Lock()
-	h.helper = path
-	h.mu.Unlock()
-	return path, nil
+	h.helper = fmt.Sprintf("%s/helper-%s", dir, f.sum[:12])
+	return h.helper, nil
 }
 
 func (h *Host) putHelper(ctx context.Context, dir string) error {
 	f := h.pool.helper
 	packed, err := f.packed()
 	if err != nil {
-		return &HelperError{Node: h.target.Name, Helper: f.path, Err: err}
+		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
-	err = h.Run(ctx, Command{Script: helperPut, Args: []string{dir, f.sum}, Stdin: taken{bytes.NewReader(packed), h}, Root: true})
-	var exit *ExitError
+	err = h.Run(ctx, ssh.Command{Script: helperPut, Args: []string{dir, f.sum}, Stdin: taken{bytes.NewReader(packed), h}, Root: true})
+	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
-		return &HelperError{Node: h.target.Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", lastLine(exit.Stderr))}
+		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}
 	}
 	return err
 }
@@ -225,9 +221,3 @@ func (h *Host) Took() time.Time {
 	}
 	return time.Time{}
 }
-
-// stateDir is where requeen keeps what it has on a host.
-func (p *Pool) stateDir() string { return orWord(p.o.testOnlyDir, "/var/lib/requeen") }
-
-// runDir is where FIFOs are: a tmpfs, gone after a reboot.
-func (p *Pool) runDir() string { return orWord(p.o.testOnlyRun, "/run/requeen") }

@@ -7,13 +7,15 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // TestHelperThatNeedsLibraries: what go install makes beside a C compiler does not start on a host with an
 // older C library. Here it is one whose loader is not there at all.
 func TestHelperThatNeedsLibraries(t *testing.T) {
 	f := newFakeSSH(t)
-	write(t, f.path("bin/uname"), "#!/bin/sh\necho Linux x86_64\n", 0o755)
+	write(t, f.Path("bin/uname"), "#!/bin/sh\necho Linux x86_64\n", 0o755)
 	const loader = "/no-such-loader\x00"
 	var program bytes.Buffer
 	if err := errors.Join(
@@ -26,8 +28,8 @@ func TestHelperThatNeedsLibraries(t *testing.T) {
 	); err != nil {
 		t.Fatal(err)
 	}
-	write(t, f.path("linked"), program.String()+loader, 0o755)
-	_, err := f.host(t, Target{}, Options{Helper: f.path("linked")}).EnsureHelper(t.Context())
+	write(t, f.Path("linked"), program.String()+loader, 0o755)
+	_, err := f.host(t, ssh.Target{}, Options{Helper: f.Path("linked")}).EnsureHelper(t.Context())
 	if err == nil || !strings.Contains(err.Error(), "does not run there") || !strings.Contains(err.Error(), "CGO_ENABLED=0") {
 		t.Errorf("got %v", err)
 	}

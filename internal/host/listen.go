@@ -8,6 +8,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // listenScript accepts connections at a port until its input ends, and for 30 s at most: the engine
@@ -28,7 +30,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 	output, written := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		ended <- h.Run(ctx, Command{Script: listenScript, Args: []string{port}, Stdin: input, Stdout: written})
+		ended <- h.Run(ctx, ssh.Command{Script: listenScript, Args: []string{port}, Stdin: input, Stdout: written})
 		_ = written.Close()
 	}()
 	late := time.AfterFunc(listenWait, func() { _ = endInput.Close() })
@@ -47,7 +49,7 @@ func (h *Host) WhileListening(ctx context.Context, port string, f func()) error 
 	if err == nil {
 		err = errNoListener
 	}
-	return fmt.Errorf("nothing could listen at port %s of %s: %w", port, h.target.Name, err)
+	return fmt.Errorf("nothing could listen at port %s of %s: %w", port, h.Target().Name, err)
 }
 
 var errNoListener = errors.New("systemd-socket-activate did not start")

@@ -3,16 +3,18 @@ package host
 import (
 	"net"
 	"testing"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 func TestWhileListening(t *testing.T) {
 	taken, free := ports(t)
-	h := newFakeSSH(t).host(t, Target{User: "root"}, Options{})
-	for address, afterwards := range map[string]TCPAnswer{taken: TCPOpen, free: TCPRefused} {
+	h := newFakeSSH(t).host(t, ssh.Target{User: "root"}, Options{})
+	for address, afterwards := range map[string]ssh.TCPAnswer{taken: ssh.TCPOpen, free: ssh.TCPRefused} {
 		_, port, _ := net.SplitHostPort(address)
-		var meanwhile TCPAnswer
+		var meanwhile ssh.TCPAnswer
 		err := h.WhileListening(t.Context(), port, func() { meanwhile, _ = h.DialTCP(t.Context(), address) })
-		if now, _ := h.DialTCP(t.Context(), address); err != nil || meanwhile != TCPOpen || now != afterwards {
+		if now, _ := h.DialTCP(t.Context(), address); err != nil || meanwhile != ssh.TCPOpen || now != afterwards {
 			t.Errorf("%s is %s and then %s, want open and then %s: %v", address, meanwhile, now, afterwards, err)
 		}
 	}

@@ -2,9 +2,10 @@ package host
 
 import (
 	"os"
-	"path/filepath"
 	"testing"
-	"time"
+
+	"github.com/requeen/requeen/internal/host/hosttest"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // TestMain lets the test binary be the helper that it puts on "hosts".
@@ -15,44 +16,38 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// eventually waits for a condition that another process brings about.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if ok() {
-			return
-		}
-	}
-	t.Fatalf("not within 20 s: %s", what)
-}
+var (
+	eventually = hosttest.Eventually
+	write      = hosttest.Write
+	read       = hosttest.Read
+	exists     = hosttest.Exists
+)
 
-func write(t *testing.T, path, text string, mode os.FileMode) {
-	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), mode); err != nil {
-		t.Fatal(err)
-	}
-}
+type fakeSSH struct{ *hosttest.SSH }
 
-func read(t *testing.T, path string) string {
+func newFakeSSH(t *testing.T) *fakeSSH { return &fakeSSH{hosttest.NewSSH(t)} }
+
+// host makes a pool of one host that is reached by the fake.
+func (f *fakeSSH) host(t *testing.T, target ssh.Target, o Options) *Host {
 	t.Helper()
-	b, err := os.ReadFile(path)
+	target.Name = "m1"
+	if target.Host == "" {
+		target.Host = "m1.example.com"
+	}
+	o.testOnlySSH = f.Path("ssh")
+	o.testOnlyDir = f.Path("state")
+	p, err := NewPool([]ssh.Target{target}, o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(b)
-}
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
-
-// fakeID puts an `id` before the real one that says root, so that scripts for
-// root run in tests without it.
-func fakeID(t *testing.T, bin string) {
-	t.Helper()
-	write(t, filepath.Join(bin, "id"), "#!/bin/sh\necho 0\n", 0o755)
+	t.Cleanup(func() {
+		if err := p.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	if o.Helper == "" {
+		p.helper = &itself
+	}
+	h, _ := p.Host("m1")
+	return h
 }

@@ -6,10 +6,12 @@ import (
 	"compress/gzip"
 	"context"
 	"io"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // openPacked is openStream of a command whose output the host has packed, see guard.sh.
-func (h *Host) openPacked(ctx context.Context, c Command) (io.ReadCloser, error) {
+func (h *Host) openPacked(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
 	if h.pool.o.Zstd != nil {
 		c.Script = "reads_zstd=1\n" + c.Script
 	}

@@ -2,18 +2,16 @@ package host
 
 import (
 	"context"
-	_ "embed" // the script
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
-
-//go:embed paths.sh
-var pathsScript string
 
 // Paths reports what lies at each of the paths, in their order. One for which the host gives no answer
 // before ctx ends has no Kind.
@@ -28,7 +26,7 @@ func (h *Host) Paths(ctx context.Context, paths []string) []state.LocalPath {
 		}
 	}
 	var mounts []mountEntry
-	for _, line := range h.linesUntil(ctx, Command{Script: pathsScript, Stdin: strings.NewReader(input.String()), Root: true}) {
+	for _, line := range h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: strings.NewReader(input.String()), Root: true}) {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
 			mounts = append(mounts, parseMount(rest))
@@ -46,7 +44,7 @@ func (h *Host) Sizes(ctx context.Context, paths []string, limit time.Duration) m
 	const script = `timeout -s KILL "$1" du --summarize --bytes --count-links --dereference-args --files0-from=- 2>/dev/null; true`
 	sizes := map[string]int64{}
 	seconds := strconv.FormatFloat(limit.Seconds(), 'f', 3, 64)
-	for _, line := range h.linesUntil(ctx, Command{Script: script, Args: []string{seconds}, Stdin: strings.NewReader(strings.Join(paths, "\x00")), Root: true}) {
+	for _, line := range h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{seconds}, Stdin: strings.NewReader(strings.Join(paths, "\x00")), Root: true}) {
 		number, path, _ := strings.Cut(line, "\t")
 		if size, err := strconv.ParseInt(number, 10, 64); err == nil {
 			sizes[path] = size
@@ -61,7 +59,7 @@ func (h *Host) DiskUsage(ctx context.Context, path string, limit time.Duration) 
 	const script = `timeout -s KILL "$1" du --summarize --block-size=1 --one-file-system --dereference-args -- "$2" 2>/dev/null; true`
 	ctx, cancel := context.WithTimeout(ctx, limit+5*time.Second) // a share whose server is gone lets nothing be killed
 	defer cancel()
-	lines := h.linesUntil(ctx, Command{Script: script, Args: []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), path}, Root: true})
+	lines := h.linesUntil(ctx, ssh.Command{Script: script, Args: []string{strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), path}, Root: true})
 	number, _, _ := strings.Cut(strings.Join(lines, ""), "\t")
 	size, _ := strconv.ParseInt(number, 10, 64)
 	return size
@@ -69,7 +67,7 @@ func (h *Host) DiskUsage(ctx context.Context, path string, limit time.Duration) 
 
 // linesUntil returns the whole lines that a command has printed when it ends or ctx does. What it has
 // not printed is unknown to the caller, whatever the reason.
-func (h *Host) linesUntil(ctx context.Context, c Command) []string {
+func (h *Host) linesUntil(ctx context.Context, c ssh.Command) []string {
 	out := &lockedText{}
 	c.Stdout = out
 	_ = h.Run(ctx, c)

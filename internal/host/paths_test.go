@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -19,7 +20,7 @@ func TestPathsScriptSaysWhatIsThere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	script := exec.Command("sh", "-c", pathsScript)
+	script := exec.Command("sh", "-c", scripts.Paths)
 	script.Env = append(os.Environ(), "mount_table="+dir+"/a*")
 	script.Stdin = strings.NewReader(strings.ReplaceAll("D\nD/new disk\nD/link\nD/broken\nD/pipe\n", "D", dir))
 	out, err := script.Output()

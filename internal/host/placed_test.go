@@ -290,7 +290,7 @@ func (f *fakeHost) mounts(points ...string) {
 		table += "21 1 0:30 / " + at + " rw - zfs pool rw\n"
 	}
 	write(f.t, f.path("mounts"), table, 0o644)
-	f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "mount_table="+f.path("mounts"))
+	f.host.Env = append(f.host.Env, "mount_table="+f.path("mounts"))
 }
 
 func (f *fakeHost) noteDisk() {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -98,7 +100,7 @@ func (h *Host) configReader(ctx context.Context) readConfig {
 	var once sync.Once
 	return func(name string) (string, bool) {
 		once.Do(func() {
-			text, err = h.Output(ctx, Command{Script: `head -c 65537 "$1"`, Args: []string{name}, Root: true})
+			text, err = h.Output(ctx, ssh.Command{Script: `head -c 65537 "$1"`, Args: []string{name}, Root: true})
 		})
 		return text, err == nil
 	}
@@ -107,8 +109,8 @@ func (h *Host) configReader(ctx context.Context) readConfig {
 // look is one remote command. Without a root it looks at the default one.
 func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, error) {
 	before := time.Now()
-	text, err := h.Output(ctx, Command{
-		Script: firstLineScript + mountsScript + listScript + schedulesScript + hostKeysScript + lastWordsScript + failureScript + probeScript,
+	text, err := h.Output(ctx, ssh.Command{
+		Script: scripts.Probe,
 		Args:   []string{h.pool.stateDir(), o.Service, strings.TrimRight(cmp.Or(root, defaultRoot), "/"), o.Cluster, strings.Join(o.Zones, " ")},
 		Root:   true,
 	})
@@ -118,15 +120,15 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 	}
 	f, missing, err := parseProbe(text, o.Cluster, before, after)
 	if err != nil {
-		return Facts{}, fmt.Errorf("%s: %w", h.target.Name, err)
+		return Facts{}, fmt.Errorf("%s: %w", h.Target().Name, err)
 	}
 	f.Host.HostKey = h.HostKey()
 	if len(missing) > 0 {
-		return f, h.fail(ErrIncomplete, diag.HostIncomplete,
-			fmt.Sprintf("%s has no %s", h.target, strings.Join(missing, ", ")), "")
+		return f, h.Fail(ErrIncomplete, diag.HostIncomplete,
+			fmt.Sprintf("%s has no %s", h.Target(), strings.Join(missing, ", ")), "")
 	}
 	if v := f.started.systemd; v > 0 && v < neededSystemd {
-		return f, h.fail(ErrIncomplete, diag.HostIncomplete, fmt.Sprintf("%s has systemd %d, which lacks options that requeen uses", h.target, v),
+		return f, h.Fail(ErrIncomplete, diag.HostIncomplete, fmt.Sprintf("%s has systemd %d, which lacks options that requeen uses", h.Target(), v),
 			"Give that host a system with systemd 236 or newer.")
 	}
 	return f, nil
@@ -178,7 +180,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		return Facts{}, nil, errCutShort
 	}
 	f.DataRoot, f.KEKVersion, f.RootGone = v["data_root"], v["kek_version"], v["data_root_gone"] == "1"
-	f.started, f.realRoot, f.OtherRoots = readStartedBy(v, environment, listens), orWord(v["data_root_real"], f.DataRoot), decodeAll(others)
+	f.started, f.realRoot, f.OtherRoots = readStartedBy(v, environment, listens), cmp.Or(v["data_root_real"], f.DataRoot), decodeAll(others)
 	if f.CertificatePEM, err = base64.StdEncoding.DecodeString(v["certificate"]); err != nil {
 		return Facts{}, nil, fmt.Errorf("the node certificate: %w", err)
 	}
@@ -199,7 +201,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),
 	}
-	f.Host.HostKeys, f.Host.LacksZones = keyFingerprints(hostKeys), lackedZones
+	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores = parseDataRestores(dataRestores)
@@ -260,7 +262,7 @@ func said(line string) string {
 }
 
 func swarmDir(v map[string]string) state.SwarmDir {
-	d := state.SwarmDir{Path: orWord(v["swarm_real"], v["swarm_dir"])}
+	d := state.SwarmDir{Path: cmp.Or(v["swarm_real"], v["swarm_dir"])}
 	number := func(key string) int64 {
 		n, _ := strconv.ParseInt(v[key], 10, 64)
 		return n

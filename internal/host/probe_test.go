@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -166,7 +168,7 @@ func TestProbeReadsTheDisk(t *testing.T) {
 	if d := probe(f.path("empty/x")); d.Presence != state.Unknown {
 		t.Errorf("a file for a data root: %+v", d)
 	}
-	if err := f.host.Run(context.Background(), Command{Script: `mkdir "$1" && ln -s /nonexistent "$1/swarm"`, Args: []string{f.path("dangling")}}); err != nil {
+	if err := f.host.Run(context.Background(), ssh.Command{Script: `mkdir "$1" && ln -s /nonexistent "$1/swarm"`, Args: []string{f.path("dangling")}}); err != nil {
 		t.Fatal(err)
 	}
 	if d := probe(f.path("dangling")); d.Presence != state.Unknown {
@@ -308,8 +310,8 @@ func TestProbeSeesAMaskedUnit(t *testing.T) {
 func TestProbeNamesMissingTools(t *testing.T) {
 	f := newFakeHost(t)
 	write(t, f.path("few/sh"), "#!/bin/sh\n", 0o755)
-	script := strings.Replace(probeScript, "command -v $t", "[ $t != systemd-run ] && command -v $t", 1)
-	text, err := f.host.Output(context.Background(), Command{Script: firstLineScript + mountsScript + listScript + script, Args: []string{f.path("state"), "", "", ""}, Root: true})
+	script := strings.Replace(scripts.Join("probe"), "command -v $t", "[ $t != systemd-run ] && command -v $t", 1)
+	text, err := f.host.Output(context.Background(), ssh.Command{Script: scripts.Join("first_line", "mounts", "list") + script, Args: []string{f.path("state"), "", "", ""}, Root: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,7 +319,7 @@ func TestProbeNamesMissingTools(t *testing.T) {
 	if err != nil || len(missing) != 1 || missing[0] != "systemd-run" {
 		t.Errorf("missing %v, %v", missing, err)
 	}
-	if !errors.Is(f.host.refused(&ExitError{Status: 105}), ErrIncomplete) {
+	if !errors.Is(f.host.refused(&ssh.ExitError{Status: 105}), ErrIncomplete) {
 		t.Error("status 105 is not ErrIncomplete")
 	}
 }
@@ -332,7 +334,7 @@ func TestProbeNamesAnOldSystemd(t *testing.T) {
 
 func TestProbeMissesATimeZone(t *testing.T) {
 	f := newFakeHost(t)
-	f.host.pool.o.testOnlyEnv = append(f.host.pool.o.testOnlyEnv, "zone_dir="+f.path("zones")+" "+f.path("etc/zoneinfo"))
+	f.host.Env = append(f.host.Env, "zone_dir="+f.path("zones")+" "+f.path("etc/zoneinfo"))
 	write(t, f.path("zones/America/New_York"), "", 0o644)
 	write(t, f.path("etc/zoneinfo/Europe/Berlin"), "", 0o644)
 	facts, err := f.host.Probe(t.Context(), ProbeOptions{Cluster: "prod", Zones: []string{"America/New_York", "US/Eastern", "Europe/Berlin"}})

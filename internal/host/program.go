@@ -6,6 +6,8 @@ import (
 	"path"
 	"strings"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -21,7 +23,7 @@ done`
 // Program returns the files that one of the host's programs, such as sleep, is made of. With them it runs
 // in a container of any image.
 func (h *Host) Program(ctx context.Context, name string) (state.Program, error) {
-	out, err := h.Output(ctx, Command{Script: guardScript + programScript, Args: []string{name}, Root: true})
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + programScript, Args: []string{name}, Root: true})
 	if err != nil {
 		return state.Program{}, h.refused(err)
 	}
@@ -40,7 +42,7 @@ func (h *Host) Program(ctx context.Context, name string) (state.Program, error) 
 		}
 	}
 	if program.Files[name] == "" {
-		return program, fmt.Errorf("%s: the program %s was not found", h.target.Name, name)
+		return program, fmt.Errorf("%s: the program %s was not found", h.Target().Name, name)
 	}
 	return program, nil
 }

@@ -14,7 +14,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // DataRestore is one restore of an application's data on one host. It can be
@@ -195,7 +198,7 @@ func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, op
 	closed := archive.Close()
 	switch {
 	case why != nil && !errors.Is(why, errUploadEnded):
-		return fmt.Errorf("%s: the data can't be sent: %w", h.target.Name, why)
+		return fmt.Errorf("%s: the data can't be sent: %w", h.Target().Name, why)
 	case unpacked != nil:
 		return unpacked
 	}
@@ -235,9 +238,9 @@ func (h *Host) RestoredVolume(ctx context.Context, restore string) (string, erro
 	if err := checkName("restore ID", restore); err != nil {
 		return "", err
 	}
-	out, err := h.Output(ctx, Command{Script: guardScript + `printf '\nvolume=%s\n' "$([ -f "$1/meta" ] && meta "$1" volume)"`,
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Guard + `printf '\nvolume=%s\n' "$([ -f "$1/meta" ] && meta "$1" volume)"`,
 		Args: []string{h.pool.stateDir() + "/restores/" + restore}, Root: true})
-	return strings.TrimPrefix(lastLine(out), "volume="), err
+	return strings.TrimPrefix(words.LastLine(out), "volume="), err
 }
 
 // RemoveMountedAside is RemoveDataAside for what may lie in the volume that RestoredVolume names.
@@ -250,8 +253,8 @@ func (h *Host) RemoveMountedAside(ctx context.Context, g Guard, restore, dir str
 	if !path.IsAbs(dir) || path.Clean(dir) != dir || !strings.Contains(path.Base(dir), ".requeen-"+restore) {
 		return fmt.Errorf("host: %q is not a directory that a restore set aside", dir)
 	}
-	return h.refused(h.Run(ctx, Command{
-		Script: guardScript + mountsScript + removeDataAsideScript,
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.RemoveDataAside,
 		Args:   []string{h.pool.stateDir(), cluster, strconv.FormatUint(token, 10), machineID, restore, dir, in.Witness},
 		Root:   true,
 	}))
@@ -268,8 +271,8 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 	if r.File {
 		file = "1"
 	}
-	err = h.Run(ctx, Command{
-		Script: guardScript + mountsScript + unpackScript + restoreInsideScript + restoreDataScript,
+	err = h.Run(ctx, ssh.Command{
+		Script: scripts.RestoreData,
 		Args: append([]string{file, r.Mounted.Name, r.Mounted.Witness, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
 			r.Place, act}, more...),
 		Stdin: stdin, Stdout: io.MultiWriter(&out, also), Root: true,

@@ -117,7 +117,7 @@ func TestADeadShareKeepsNoHostFromBeingLookedAt(t *testing.T) {
 		t.Fatal(err)
 	}
 	write(t, d.path("bin/stat"), "#!/bin/sh\ncase $* in *.requeen-*) "+d.stuck()+" ;; esac\nexec "+real+" \"$@\"\n", 0o755)
-	d.host.pool.o.testOnlyEnv = append(d.host.pool.o.testOnlyEnv, "look_seconds=0.2")
+	d.host.Env = append(d.host.Env, "look_seconds=0.2")
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	f, err := d.host.Probe(ctx, ProbeOptions{DataRoot: d.path("docker")})

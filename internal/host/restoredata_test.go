@@ -31,8 +31,7 @@ func newDataHost(t *testing.T) *dataHost {
 	f := newFakeHost(t)
 	write(t, f.path("mounts"), "", 0o644)
 	write(t, f.path("bin/sync"), "#!/bin/sh\nfor last; do :; done\n[ -e \"$last\" ]\n", 0o755) // a busy disk takes seconds
-	o := &f.host.pool.o
-	o.testOnlyEnv = append(o.testOnlyEnv, "mount_table="+f.path("mounts"))
+	f.host.Env = append(f.host.Env, "mount_table="+f.path("mounts"))
 	place := f.path("docker/volumes/pg data/_data")
 	write(t, place+"/old", "old", 0o600)
 	from := f.path("from")

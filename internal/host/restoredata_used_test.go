@@ -46,8 +46,7 @@ func TestRestoreDataAsksBeforeItMoves(t *testing.T) {
 // TestRestoreDataWithoutAnAnswer: a host that hears nothing moves nothing.
 func TestRestoreDataWithoutAnAnswer(t *testing.T) {
 	d := newDataHost(t)
-	o := &d.host.pool.o
-	o.testOnlyEnv = append(o.testOnlyEnv, "guard_seconds=0.1")
+	d.host.Env = append(d.host.Env, "guard_seconds=0.1")
 	d.r.Unused = func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 	if _, err := d.restore(d.whole()); !errors.Is(err, ErrGuard) || !strings.Contains(err.Error(), "nothing of it was moved") {
 		t.Errorf("got %v", err)

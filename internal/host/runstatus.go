@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -35,8 +38,8 @@ func (h *Host) BackupStatus(ctx context.Context, id string) (run state.HostRun, 
 }
 
 func (h *Host) listRuns(ctx context.Context, what string, args ...string) ([]state.HostRun, error) {
-	text, err := h.Output(ctx, Command{
-		Script: "dir=$1\n" + firstLineScript + listScript + what, Args: append([]string{h.pool.stateDir()}, args...), Root: true,
+	text, err := h.Output(ctx, ssh.Command{
+		Script: "dir=$1\n" + scripts.List + what, Args: append([]string{h.pool.stateDir()}, args...), Root: true,
 	})
 	if err != nil {
 		return nil, err
@@ -150,7 +153,7 @@ func (b *runBuilder) status(line string) {
 		advance(state.PhaseUnlocked)
 	case "failed":
 		r.Phase = state.PhaseFailed
-		r.Failure = orWord(strings.TrimSpace(text), "failed without a reason")
+		r.Failure = cmp.Or(strings.TrimSpace(text), "failed without a reason")
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
-	_ "embed" // the scripts
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,18 +19,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/state"
-)
-
-var (
-	//go:embed schedules.sh
-	schedulesScript string
-	//go:embed textfile.sh
-	textfileScript string
-	//go:embed schedule_put.sh
-	schedulePutScript string
-	//go:embed schedule_take.sh
-	scheduleTakeScript string
 )
 
 // Schedule is what makes a backup on a host by itself. What of it is secret goes to
@@ -45,25 +37,12 @@ type Schedule struct {
 	Values          map[string][]byte // by the name of the variable or flag
 	Keep            []string          // names of values that stay as they are there
 	SignKeys        map[string][]byte // by the repository's label
-	Units           ScheduleUnits
-}
-
-// ScheduleFlags are the flags of `requeen backup run` by which a run finds what was put
-// beside it.
-type ScheduleFlags struct {
-	Node         string // that the host is
-	FreshSeconds int64
-	Exported     []string
-	Textfile     string
+	Units           systemd.ScheduleUnits
 }
 
 var scheduleLabel = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 
-// ScheduleName is what the directory and the units of a schedule are called by. A colon
-// is in no label.
-func ScheduleName(cluster, backup string) string { return cluster + ":" + backup }
-
-func (s Schedule) name() string { return ScheduleName(s.Cluster, s.Backup) }
+func (s Schedule) name() string { return systemd.ScheduleName(s.Cluster, s.Backup) }
 
 func (s Schedule) validate() error {
 	for _, label := range append(slices.Collect(maps.Keys(s.SignKeys)), s.Cluster, s.Backup, s.Units.Flags.Node) {
@@ -114,8 +93,8 @@ func SignKeyValue(repository string) string { return "sign_key." + repository }
 
 // archive is the tar stream of what is put there; its last file tells that it is whole.
 func (s Schedule) archive(dir string) ([]byte, error) {
-	files := map[string][]byte{"unit.service": []byte(s.Units.service(s, dir)), "unit.timer": []byte(s.Units.timer(s)), "unit.target": []byte(s.Units.disks(s, dir)),
-		"meta": fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile)}
+	files := s.Units.Files(systemd.Job{Cluster: s.Cluster, Backup: s.Backup, Dir: dir})
+	files["meta"] = fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile)
 	for name, text := range s.Config {
 		files["config/"+name] = text
 	}
@@ -185,14 +164,14 @@ func (h *Host) PutSchedule(ctx context.Context, s Schedule) error {
 		if err != nil {
 			return err
 		}
-		s.Units.PassedOver = passedOver(s.Units.At, zone, time.Now())
+		s.Units.PassedOver = systemd.PassedOver(s.Units.At, zone, time.Now())
 	}
 	archive, err := s.archive(h.pool.stateDir() + "/schedules/" + s.name())
 	if err != nil {
 		return err
 	}
 	args := []string{h.pool.stateDir(), s.name(), s.Cluster, strconv.FormatUint(s.Token, 10), s.MachineID, helper}
-	return h.refused(h.Run(ctx, Command{Script: guardScript + textfileScript + schedulePutScript, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.SchedulePut, Args: append(args, s.Keep...), Stdin: bytes.NewReader(archive), Root: true}))
 }
 
 // TakeSchedule takes a schedule away. A run that is under way is asked to end, which
@@ -201,8 +180,8 @@ func (h *Host) TakeSchedule(ctx context.Context, cluster, backup, machineID stri
 	if !scheduleLabel.MatchString(cluster) || !scheduleLabel.MatchString(backup) {
 		return errors.New("host: a schedule without the labels of its blocks")
 	}
-	args := []string{h.pool.stateDir(), ScheduleName(cluster, backup), cluster, strconv.FormatUint(token, 10), machineID}
-	return h.refused(h.Run(ctx, Command{Script: guardScript + textfileScript + scheduleTakeScript, Args: args, Root: true}))
+	args := []string{h.pool.stateDir(), systemd.ScheduleName(cluster, backup), cluster, strconv.FormatUint(token, 10), machineID}
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.ScheduleTake, Args: args, Root: true}))
 }
 
 // parseSchedules reads the lines of list_schedules.
@@ -243,7 +222,32 @@ func parseSchedules(lines []string) []state.HostSchedule {
 		}
 	}
 	slices.SortFunc(list, func(a, b state.HostSchedule) int {
-		return strings.Compare(ScheduleName(a.Cluster, a.Backup), ScheduleName(b.Cluster, b.Backup))
+		return strings.Compare(systemd.ScheduleName(a.Cluster, a.Backup), systemd.ScheduleName(b.Cluster, b.Backup))
 	})
 	return list
+}
+
+// zone is the time zone of a schedule: its own, or the host's.
+func (h *Host) zone(ctx context.Context, name string) (*time.Location, error) {
+	if name != "" {
+		return time.LoadLocation(name)
+	}
+	data, err := h.Output(ctx, ssh.Command{Script: "[ ! -e /etc/localtime ] || cat /etc/localtime"})
+	if err != nil || data == "" {
+		return time.UTC, err
+	}
+	zone, err := time.LoadLocationFromTZData("host", []byte(data))
+	if err != nil {
+		return nil, fmt.Errorf("the host's time zone can't be read from /etc/localtime: %w", err)
+	}
+	return zone, nil
+}
+
+// scheduledRun reads what a run left of itself; nil where that can't be read.
+func scheduledRun(text string) *state.ScheduledRun {
+	run := new(state.ScheduledRun)
+	if json.Unmarshal([]byte(text), run) != nil {
+		return nil
+	}
+	return run
 }

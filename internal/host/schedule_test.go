@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,7 +17,7 @@ func theSchedule() Schedule {
 		Config:   map[string][]byte{"prod.rq.hcl": []byte("cluster \"prod\" {}\n"), "more files/labels.json": []byte("{}")},
 		Values:   map[string][]byte{"UNLOCK_KEY": []byte("hush"), "var.dc": []byte("ams")},
 		SignKeys: map[string][]byte{"offsite": []byte("ED25519-SECRET-KEY:x"), "nas": []byte("ED25519-SECRET-KEY:y")},
-		Units: ScheduleUnits{At: "03:10", TimeZone: "Europe/Amsterdam", Flags: ScheduleFlags{Node: "m1", FreshSeconds: 3600,
+		Units: systemd.ScheduleUnits{At: "03:10", TimeZone: "Europe/Amsterdam", Flags: systemd.ScheduleFlags{Node: "m1", FreshSeconds: 3600,
 			Exported: []string{"AWS_SECRET_ACCESS_KEY"}, Textfile: "/var/lib/100% of it/requeen.prom"}}}
 }
 
@@ -212,69 +213,5 @@ func TestScheduleUnderWayKeepsItsToken(t *testing.T) {
 	}
 	if token := read(t, f.path("state/tokens/prod")); token != "9\n" {
 		t.Errorf("afterwards it is %q", token)
-	}
-}
-
-// TestAPowerCutIsMadeUpFor: while a run is at work its timer seems not to have run for more than a week, so
-// that systemd begins it again once the host is back, also a weekly one that was days late. One that runs
-// every so often does so by itself.
-func TestAPowerCutIsMadeUpFor(t *testing.T) {
-	s := theSchedule()
-	const stamp = " /var/lib/systemd/timers/stamp-requeen-schedule-prod:state.timer\n"
-	text := s.Units.service(s, "/var/lib/requeen/schedules/prod:state")
-	for _, want := range []string{"\nExecStartPre=-/bin/touch -d \"8 days ago\"" + stamp, "\nExecStopPost=-/bin/touch" + stamp, "\nExecStart=/bin/sh "} {
-		if !strings.Contains(text, want) {
-			t.Errorf("it lacks %q:\n%s", want, text)
-		}
-	}
-	s.Units.At, s.Units.EverySeconds = "", 3600
-	if text := s.Units.service(s, "/var/lib/requeen/schedules/prod:state"); strings.Contains(text, "touch") || !strings.Contains(text, "\nExecStart=/bin/sh ") {
-		t.Errorf("it changes when its timer ran:\n%s", text)
-	}
-}
-
-// TestWhatACommandLeavesRunningOutlivesTheRun: with a service systemd kills all that it has started,
-// and a database that the command after the data has started would be down until somebody sees it.
-func TestWhatACommandLeavesRunningOutlivesTheRun(t *testing.T) {
-	for commands, want := range map[bool]string{false: "\nKillMode=mixed\n", true: "\nKillMode=process\n"} {
-		s := theSchedule()
-		s.Units.Open.Commands = commands
-		if text := s.Units.service(s, "/var/lib/requeen/schedules/prod:state"); !strings.Contains(text, want) {
-			t.Errorf("with commands %v it lacks %q:\n%s", commands, want, text)
-		}
-	}
-}
-
-// TestScheduleWithCommandsIsNotConfined: what a command finds by hand it finds in a run.
-func TestScheduleWithCommandsIsNotConfined(t *testing.T) {
-	s := theSchedule()
-	s.Units.Open.Commands, s.Units.DataSeconds = true, 60
-	text := s.Units.service(s, "/var/lib/requeen/schedules/prod:state")
-	for _, word := range []string{"Protect", "PrivateTmp", "NoNewPrivileges", "Restrict", "SystemCall"} {
-		if strings.Contains(text, word) {
-			t.Errorf("it has %s:\n%s", word, text)
-		}
-	}
-	if !strings.Contains(text, "\nTimeoutStartSec=43260\n") || !strings.Contains(text, "\nTimeoutStopSec=270\n# ") || !strings.HasSuffix(text, "by hand.\n") {
-		t.Errorf("it is cut:\n%s", text)
-	}
-}
-
-// TestARunThatDiesIsSeenTo: its process was killed, or found no manager, and its host lives on. systemd
-// begins what gives services their scale back, with how the process ended.
-func TestARunThatDiesIsSeenTo(t *testing.T) {
-	s := theSchedule()
-	for _, every := range []int64{0, 3600} {
-		if every > 0 {
-			s.Units.At, s.Units.EverySeconds = "", every
-		}
-		text := s.Units.service(s, "/var/lib/requeen/schedules/prod:state")
-		_, after, _ := strings.Cut(text, "\nExecStopPost=-/bin/sh -c 'case $$SERVICE_RESULT:$$EXIT_CODE in ")
-		after, _, _ = strings.Cut(after, "\n")
-		for _, want := range []string{"exec systemd-run ", "--property=Restart=on-abnormal", `"-after=$$EXIT_CODE"' requeen-after-prod:state /bin/sh `, " backup run state "} {
-			if !strings.Contains(after, want) {
-				t.Errorf("every %d: it lacks %q:\n%s", every, want, text)
-			}
-		}
 	}
 }

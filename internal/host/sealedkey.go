@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/base64"
 	"strings"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // SealedKey gives the encrypted unlock key that BeginBackup kept with a run
@@ -13,7 +15,7 @@ func (h *Host) SealedKey(ctx context.Context, id string) ([]byte, error) {
 	if err := checkName("backup ID", id); err != nil {
 		return nil, err
 	}
-	text, err := h.Output(ctx, Command{
+	text, err := h.Output(ctx, ssh.Command{
 		Script: `[ ! -f "$1" ] || base64 "$1"`, Args: []string{h.pool.stateDir() + "/runs/" + id + "/unlock-key.age"}, Root: true,
 	})
 	if err != nil {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // TestASlowReaderGetsTheWholeStream: a repository takes a part of what it stores only every
@@ -18,7 +20,7 @@ func TestASlowReaderGetsTheWholeStream(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(2 * heldFor) // the repository is at work on what came before
+	time.Sleep(2 * ssh.HeldFor) // the repository is at work on what came before
 	members := tar.NewReader(stream)
 	for {
 		_, err := members.Next()

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"archive/tar"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 func mkfifo(path string) error { return syscall.Mkfifo(path, 0o600) }
@@ -56,14 +59,14 @@ func get(ctx context.Context, h *Host, path string) (string, error) {
 func TestDialSocket(t *testing.T) {
 	big := strings.Repeat("pong", 100_000)
 	path := listen(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, big) }))
-	for name, target := range map[string]Target{
+	for name, target := range map[string]ssh.Target{
 		"local": {Local: true}, "forwarded": {User: "root"}, "helper": {User: "ops", Become: "sudo"},
 		"local helper": {Local: true, Become: "sudo"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFakeSSH(t)
-			write(t, f.path("bin/sudo"), "#!/bin/sh\nshift 2\nexec \"$@\"\n", 0o755)
-			t.Setenv("PATH", f.path("bin")+":"+os.Getenv("PATH"))
+			write(t, f.Path("bin/sudo"), "#!/bin/sh\nshift 2\nexec \"$@\"\n", 0o755)
+			t.Setenv("PATH", f.Path("bin")+":"+os.Getenv("PATH"))
 			h := f.host(t, target, Options{})
 			var wg sync.WaitGroup
 			for range 9 {
@@ -77,8 +80,8 @@ func TestDialSocket(t *testing.T) {
 			if _, err := get(context.Background(), h, path+"not"); err == nil {
 				t.Error("a socket that is not there answers")
 			}
-			if name == "forwarded" && strings.Count(read(t, f.path("forwards")), "\n") != 2 {
-				t.Errorf("forwards: %s", read(t, f.path("forwards")))
+			if name == "forwarded" && strings.Count(read(t, f.Path("forwards")), "\n") != 2 {
+				t.Errorf("forwards: %s", read(t, f.Path("forwards")))
 			}
 		})
 	}
@@ -88,13 +91,13 @@ func TestDialSocket(t *testing.T) {
 // a forward and closes it. The engine answers all the same.
 func TestDialSocketWithoutForwarding(t *testing.T) {
 	f := newFakeSSH(t)
-	f.masterSays(t, "")
+	f.MasterSays(t, "")
 	path := listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodHead { // which only the forward is asked with
 			_, _ = io.WriteString(w, "OK")
 			return
 		}
-		write(t, f.path("log"), "channel 3: open failed: connect failed: open failed\n", 0o644)
+		write(t, f.Path("log"), "channel 3: open failed: connect failed: open failed\n", 0o644)
 		conn, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {
 			t.Error(err)
@@ -102,7 +105,7 @@ func TestDialSocketWithoutForwarding(t *testing.T) {
 		}
 		_ = conn.Close()
 	}))
-	h := f.host(t, Target{User: "root"}, Options{})
+	h := f.host(t, ssh.Target{User: "root"}, Options{})
 	for range 2 {
 		if got, err := get(t.Context(), h, path); err != nil || got != "OK" {
 			t.Errorf("%q, %v", got, err)
@@ -115,7 +118,7 @@ func TestDialSocketWithoutForwarding(t *testing.T) {
 	if err := h.Ready(t.Context()); err != nil || h.helper == "" {
 		t.Errorf("the helper is not made ready: %v", err)
 	}
-	write(t, f.path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
+	write(t, f.Path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
 	h.helper = ""
 	var e *HelperError
 	if _, err := get(t.Context(), h, path); !errors.As(err, &e) || !strings.Contains(err.Error(), "AllowTcpForwarding") {
@@ -125,18 +128,18 @@ func TestDialSocketWithoutForwarding(t *testing.T) {
 
 func TestHelperForAnotherSystem(t *testing.T) {
 	f := newFakeSSH(t)
-	write(t, f.path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
-	h := f.host(t, Target{}, Options{})
+	write(t, f.Path("bin/uname"), "#!/bin/sh\necho Linux sparc64\n", 0o755)
+	h := f.host(t, ssh.Target{}, Options{})
 	_, err := h.EnsureHelper(context.Background())
 	var e *HelperError
 	if !errors.As(err, &e) || e.Want != "Linux sparc64" || !strings.HasPrefix(e.Have, "linux/") {
 		t.Fatalf("got %v", err)
 	}
-	if exists(f.path("state")) {
+	if exists(f.Path("state")) {
 		t.Error("something was put on the host all the same")
 	}
-	write(t, f.path("script"), "#!/bin/sh\n", 0o755)
-	h = f.host(t, Target{}, Options{Helper: f.path("script")})
+	write(t, f.Path("script"), "#!/bin/sh\n", 0o755)
+	h = f.host(t, ssh.Target{}, Options{Helper: f.Path("script")})
 	if _, err = h.EnsureHelper(context.Background()); !errors.As(err, &e) {
 		t.Errorf("a helper that is no Linux binary: %v", err)
 	}
@@ -144,7 +147,7 @@ func TestHelperForAnotherSystem(t *testing.T) {
 
 func TestEnsureHelperRepairs(t *testing.T) {
 	f := newFakeSSH(t)
-	h := f.host(t, Target{}, Options{})
+	h := f.host(t, ssh.Target{}, Options{})
 	path, err := h.EnsureHelper(context.Background())
 	if err != nil {
 		t.Fatal(err)
@@ -209,5 +212,32 @@ func TestRunHelperRefusesNonsense(t *testing.T) {
 		if got := RunHelper(args, strings.NewReader(""), io.Discard); got != helperFailed {
 			t.Errorf("%q: status %d", args, got)
 		}
+	}
+}
+
+// TestWhatALoginShellPrintsIsLeftOut: bash reads its rc files for ssh's commands, too, and what
+// they print stands before an archive, an engine's answer, or the reason of a failure.
+func TestWhatALoginShellPrintsIsLeftOut(t *testing.T) {
+	f := newFakeSSH(t)
+	write(t, f.Path("rc"), `echo Welcome; printf '\033]0;m1\007'; echo 'mesg: ttyname failed' >&2`, 0o644)
+	write(t, f.Path("state/runs/b1/copy/swarm/docker-state.json"), "{}", 0o600)
+	h := f.host(t, ssh.Target{User: "ops"}, Options{})
+	stream, err := h.OpenCopy(t.Context(), "b1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := tar.NewReader(stream).Next()
+	if err != nil || first.Name != "swarm/" {
+		t.Errorf("the archive begins with %+v, %v", first, err)
+	}
+	if err := stream.Close(); err != nil {
+		t.Error(err)
+	}
+	if out, err := h.Output(t.Context(), ssh.Command{Script: "echo plain"}); err != nil || out != "plain\n" {
+		t.Errorf("%q, %v", out, err)
+	}
+	write(t, f.Path("bin/id"), "#!/bin/sh\n[ $1 = -u ] && echo 1000 || echo ops\n", 0o755)
+	if err := h.Run(t.Context(), ssh.Command{Script: "true", Root: true}); !errors.Is(err, ssh.ErrSudo) {
+		t.Errorf("without root: %v", err)
 	}
 }

@@ -12,6 +12,8 @@ import (
 	"path"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/host/scripts"
 )
 
 // Stage unpacks a prepared swarm directory, a tar archive of files and
@@ -28,14 +30,14 @@ func (h *Host) Stage(ctx context.Context, s Surgery, size int64, archive io.Read
 	attempt := make([]byte, 8)
 	_, _ = rand.Read(attempt)
 	name := hex.EncodeToString(attempt)
-	swapped, err := h.operate(ctx, s, "swapped", stageScript, nil, "begin", name, strconv.FormatInt(size, 10))
+	swapped, err := h.operate(ctx, s, "swapped", scripts.Stage, nil, "begin", name, strconv.FormatInt(size, 10))
 	if err != nil || swapped != "" {
 		return err
 	}
 	if err := h.upload(ctx, s, name, archive); err != nil {
 		return err
 	}
-	_, err = h.operate(ctx, s, "", stageScript, nil, "finish", name, "0")
+	_, err = h.operate(ctx, s, "", scripts.Stage, nil, "finish", name, "0")
 	return err
 }
 
@@ -49,12 +51,12 @@ func (h *Host) upload(ctx context.Context, s Surgery, attempt string, archive io
 		_ = w.CloseWithError(err)
 		sealed <- err
 	}()
-	_, err := h.operate(ctx, s, "", stageScript, r, "unpack", attempt, "0")
+	_, err := h.operate(ctx, s, "", scripts.Stage, r, "unpack", attempt, "0")
 	_ = r.CloseWithError(errUploadEnded)
 	select {
 	case why := <-sealed:
 		if why != nil && !errors.Is(why, errUploadEnded) {
-			return fmt.Errorf("%s: the prepared directory can't be sent: %w", h.target.Name, why)
+			return fmt.Errorf("%s: the prepared directory can't be sent: %w", h.Target().Name, why)
 		}
 	case <-ctx.Done():
 	}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 func TestStage(t *testing.T) {
@@ -135,13 +137,13 @@ func TestSealTarKeepsSparseFilesSparse(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Close()
-	p, err := NewPool([]Target{{Name: "m1", Local: true}}, Options{})
+	p, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer p.Close()
 	h, _ := p.Host("m1")
-	out, err := h.Output(context.Background(), Command{Script: `tar --sparse -cf - -C "$1" swarm`, Args: []string{dir}})
+	out, err := h.Output(context.Background(), ssh.Command{Script: `tar --sparse -cf - -C "$1" swarm`, Args: []string{dir}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,9 @@ import (
 	"path"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // Surgery is one recovery on one host: what it is called, and what the host must
@@ -62,9 +65,9 @@ func checkSwarmDir(dir string) error {
 }
 
 // command is a script with all that it shares with the others.
-func (h *Host) surgeryCommand(s Surgery, script string, more ...string) Command {
-	return Command{
-		Script: h.asksEngine() + guardScript + mountsScript + surgeryScript + script,
+func (h *Host) surgeryCommand(s Surgery, script string, more ...string) ssh.Command {
+	return ssh.Command{
+		Script: h.asksEngine() + scripts.Surgery + script,
 		Args: append([]string{h.pool.stateDir(), s.ID, s.Cluster, strconv.FormatUint(s.Token, 10),
 			s.MachineID, s.CertificateSHA256, s.Service, s.Socket, path.Clean(s.SwarmDir)}, more...),
 		Root: true,
@@ -100,7 +103,7 @@ func (h *Host) operate(ctx context.Context, s Surgery, key, script string, stdin
 // The rescue timer of a backup run that died is disarmed. A recovery that was
 // lifted on the host is over there and can't hold it again: ErrGuard.
 func (h *Host) Hold(ctx context.Context, s Surgery) error {
-	_, err := h.stops(ctx, s, "", holdScript)
+	_, err := h.stops(ctx, s, "", scripts.Hold)
 	return err
 }
 
@@ -115,7 +118,7 @@ func (h *Host) stops(ctx context.Context, s Surgery, key, script string) (string
 // directory, with a copy of the certificates, which also stay in their place.
 // aside is its path, empty when the host held nothing.
 func (h *Host) Fence(ctx context.Context, s Surgery) (aside string, err error) {
-	return h.asideOf(h.stops(ctx, s, "aside", fenceScript))
+	return h.asideOf(h.stops(ctx, s, "aside", scripts.Fence))
 }
 
 // Swap puts what was staged into the place of the swarm directory, and that into
@@ -123,7 +126,7 @@ func (h *Host) Fence(ctx context.Context, s Surgery) (aside string, err error) {
 // directory whole. aside is empty when the host held nothing. After a nil error
 // there is no docker-state.json in its place: the engine will start inactive.
 func (h *Host) Swap(ctx context.Context, s Surgery) (aside string, err error) {
-	return h.asideOf(h.operate(ctx, s, "aside", swapScript, nil))
+	return h.asideOf(h.operate(ctx, s, "aside", scripts.Swap, nil))
 }
 
 func (h *Host) asideOf(value string, err error) (string, error) {
@@ -132,7 +135,7 @@ func (h *Host) asideOf(value string, err error) (string, error) {
 	}
 	b, err := base64.StdEncoding.DecodeString(value)
 	if err != nil {
-		return "", fmt.Errorf("%s: the set-aside's path is unreadable: %w", h.target.Name, err)
+		return "", fmt.Errorf("%s: the set-aside's path is unreadable: %w", h.Target().Name, err)
 	}
 	return string(b), nil
 }
@@ -141,7 +144,7 @@ func (h *Host) asideOf(value string, err error) (string, error) {
 // between the halves of a Fence or Swap that was cut. A host that was lifted and
 // whose engine is active is left alone.
 func (h *Host) Lift(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", liftScript, nil)
+	_, err := h.operate(ctx, s, "", scripts.Lift, nil)
 	return err
 }
 
@@ -151,7 +154,7 @@ func (h *Host) Lift(ctx context.Context, s Surgery) error {
 // refused (ErrGuard). A recovery that is over on the host, or never was there, is left as
 // it is.
 func (h *Host) GiveUp(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", giveUpScript, nil)
+	_, err := h.operate(ctx, s, "", scripts.GiveUp, nil)
 	return err
 }
 
@@ -162,7 +165,7 @@ func (h *Host) ReplaceNodeKey(ctx context.Context, s Surgery, key []byte) error 
 	if len(key) == 0 || s.CertificateSHA256 == "" {
 		return errors.New("host: a node key needs its certificate, and can't be empty")
 	}
-	_, err := h.operate(ctx, s, "", nodeKeyScript, bytes.NewReader(key), strconv.Itoa(len(key)))
+	_, err := h.operate(ctx, s, "", scripts.NodeKey, bytes.NewReader(key), strconv.Itoa(len(key)))
 	return err
 }
 
@@ -171,7 +174,7 @@ func (h *Host) ReplaceNodeKey(ctx context.Context, s Surgery, key []byte) error 
 // another's now, or is in the swarm no longer (safety rules 3, 12). Where none are left it
 // does nothing, also on a host that was let go: a join that failed is asked for again.
 func (h *Host) SetCertificatesAside(ctx context.Context, s Surgery) error {
-	_, err := h.operate(ctx, s, "", certificatesAsideScript, nil)
+	_, err := h.operate(ctx, s, "", scripts.CertificatesAside, nil)
 	return err
 }
 
@@ -196,8 +199,8 @@ func (h *Host) RemoveAside(ctx context.Context, r AsideRemoval) error {
 	if !strings.Contains(path.Base(r.Path), ".requeen-") || path.Clean(r.Path) != r.Path {
 		return fmt.Errorf("host: %q is not a directory that a recovery set aside", r.Path)
 	}
-	return h.refused(h.Run(ctx, Command{
-		Script: guardScript + mountsScript + removeAsideScript,
+	return h.refused(h.Run(ctx, ssh.Command{
+		Script: scripts.RemoveAside,
 		Args: []string{h.pool.stateDir(), r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
 			path.Clean(r.SwarmDir), r.Path},
 		Root: true,
@@ -211,7 +214,7 @@ func (h *Host) OpenHeld(ctx context.Context, s Surgery) (io.ReadCloser, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
 	}
-	return h.openPacked(ctx, h.surgeryCommand(s, readHeldScript))
+	return h.openPacked(ctx, h.surgeryCommand(s, scripts.ReadHeld))
 }
 
 // OpenLive streams certificates, snapshots and raft log, in this order, of a
@@ -223,5 +226,5 @@ func (h *Host) OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, er
 	if err := checkSwarmDir(swarmDir); err != nil {
 		return nil, err
 	}
-	return h.openPacked(ctx, Command{Script: guardScript + readLiveScript, Args: []string{swarmDir}, Root: true})
+	return h.openPacked(ctx, ssh.Command{Script: scripts.ReadLive, Args: []string{swarmDir}, Root: true})
 }

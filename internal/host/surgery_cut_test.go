@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -49,7 +51,7 @@ func TestTheCutterEndsWithItsTest(t *testing.T) {
 	write(t, o.path("cut"), "1\n", 0o644)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	if err := o.host.Run(ctx, Command{Script: "mkdir " + quote(o.path("made"))}); ctx.Err() != nil || err == nil {
+	if err := o.host.Run(ctx, ssh.Command{Script: "mkdir " + scripts.Quote(o.path("made"))}); ctx.Err() != nil || err == nil {
 		t.Errorf("the tool ends with %v", err)
 	}
 }
@@ -169,14 +171,14 @@ func (o *operation) between(cut int, torn bool) {
 // snapshot keeps all that commands change, restore brings it back and lets the
 // call of that number be the last.
 func (o *operation) snapshot() {
-	o.must(o.host.Run(context.Background(), Command{Script: snapshotScript, Args: []string{o.dir, "keep"}}))
+	o.must(o.host.Run(context.Background(), ssh.Command{Script: snapshotScript, Args: []string{o.dir, "keep"}}))
 	o.cuttable(os.Getpid())
 }
 
 func (o *operation) restore(cut int) {
 	o.t.Helper()
 	write(o.t, o.path("cut"), "1000000\n", 0o644)
-	o.must(o.host.Run(context.Background(), Command{Script: snapshotScript, Args: []string{o.dir, "back"}}))
+	o.must(o.host.Run(context.Background(), ssh.Command{Script: snapshotScript, Args: []string{o.dir, "back"}}))
 	write(o.t, o.path("cut"), fmt.Sprintf("%d\n", cut), 0o644)
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -72,8 +73,7 @@ func newOperation(t *testing.T) *operation {
 	write(t, f.path("bin/systemctl"), holdingSystemctl, 0o755)
 	write(t, f.path("systemd/docker.service.d/10-other.conf"), "[Service]\n", 0o644)
 	write(t, f.path("mounts"), "", 0o644)
-	o := &f.host.pool.o
-	o.testOnlyEnv = append(o.testOnlyEnv, "units_dir="+f.path("systemd"), "mount_table="+f.path("mounts"))
+	f.host.Env = append(f.host.Env, "units_dir="+f.path("systemd"), "mount_table="+f.path("mounts"))
 	swarm := f.path("docker/swarm")
 	for name, text := range map[string]string{
 		"certificates/swarm-node.key": "old key\n", "certificates/swarm-root-ca.crt": "root\n", "docker-state.json": "{}",
@@ -224,7 +224,7 @@ func (o *operation) recovery() state.HostRecovery {
 // down asserts that the engine is down and does not start.
 func (o *operation) down() {
 	o.t.Helper()
-	err := o.host.Run(context.Background(), Command{Script: `systemctl start docker.socket docker.service`})
+	err := o.host.Run(context.Background(), ssh.Command{Script: `systemctl start docker.socket docker.service`})
 	if err != nil || o.is("docker.service") == "active" || o.is("docker.socket") == "active" {
 		o.t.Errorf("service %s, socket %s, %v", o.is("docker.service"), o.is("docker.socket"), err)
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -62,7 +64,7 @@ func TestLiftTriesAgain(t *testing.T) {
 func TestAnEngineThatIgnoresTermIsKilled(t *testing.T) {
 	o := newOperation(t)
 	write(t, o.path("deaf"), "", 0o644)
-	o.host.pool.o.testOnlyEnv = append(o.host.pool.o.testOnlyEnv, "stop_seconds=0.5")
+	o.host.Env = append(o.host.Env, "stop_seconds=0.5")
 	o.hold()
 	o.down()
 	o.order("systemctl stop docker.socket docker.service", "systemctl kill --kill-who=main -s KILL docker.service")
@@ -230,14 +232,14 @@ func TestReplaceNodeKey(t *testing.T) {
 			t.Errorf("the key is in %s", name)
 		}
 	}
-	err := o.host.refused(o.host.Run(context.Background(), withStdin(o.host.surgeryCommand(o.s, nodeKeyScript, "20"), "cut")))
+	err := o.host.refused(o.host.Run(context.Background(), withStdin(o.host.surgeryCommand(o.s, scripts.NodeKey, "20"), "cut")))
 	if !errors.Is(err, ErrGuard) || read(t, o.swarm+"/certificates/swarm-node.key") != string(key) {
 		t.Errorf("a cut key: %v", err)
 	}
 	o.want("the certificates", o.swarm+"/certificates", "swarm-node.crt", "swarm-node.key", "swarm-root-ca.crt")
 }
 
-func withStdin(c Command, text string) Command {
+func withStdin(c ssh.Command, text string) ssh.Command {
 	c.Stdin = strings.NewReader(text)
 	return c
 }

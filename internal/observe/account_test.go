@@ -9,7 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -43,7 +43,7 @@ func TestTheClustersLockByOurClock(t *testing.T) {
 func TestAFollowersAccountWillDo(t *testing.T) {
 	cfg := declare("m1", "m2", "m3")
 	w := healthyWorld(cfg)
-	w.machines["m1"].connect = fails(said(host.ErrUnreachable, diag.HostUnreachable))
+	w.machines["m1"].connect = fails(said(ssh.ErrUnreachable, diag.HostUnreachable))
 	if s := observe(t, cfg, w); s.Swarm == nil || s.Swarm.SeenFrom != "m3" { // the furthest
 		t.Errorf("swarm %+v", s.Swarm)
 	}
@@ -188,7 +188,7 @@ func TestADeposedLeader(t *testing.T) {
 	cfg := declare("m1", "m2", "m3")
 	w := healthyWorld(cfg)
 	w.machines["m2"].engine.swarm = swarmAs(cfg, "m3")
-	w.machines["m3"].connect = fails(said(host.ErrUnreachable, diag.HostUnreachable))
+	w.machines["m3"].connect = fails(said(ssh.ErrUnreachable, diag.HostUnreachable))
 	s := observe(t, cfg, w)
 	if n := s.Swarm.Nodes; !n[0].Leader || n[1].Leader || !n[2].Leader {
 		t.Errorf("%+v", n)
@@ -232,7 +232,7 @@ func TestNoAccountRepeatsNoHost(t *testing.T) {
 	cfg := declare("m1", "m2", "m3", "m4", "m5", "m6", "m7", "w1")
 	w := healthyWorld(cfg)
 	w.machines["m1"].engine.swarmErr = engine.ErrNoLeader
-	w.machines["m2"].connect = fails(said(host.ErrUnreachable, diag.HostUnreachable))
+	w.machines["m2"].connect = fails(said(ssh.ErrUnreachable, diag.HostUnreachable))
 	w.machines["m3"].facts.host.Service.ActiveState = "inactive"
 	w.machines["m4"].engine.info = state.Engine{LocalNodeState: "locked"}
 	w.machines["m5"].engine.info = state.Engine{LocalNodeState: "active"}

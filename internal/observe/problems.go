@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -56,21 +57,21 @@ var kinds = []struct {
 	code     string
 	answered bool
 }{
-	{host.ErrHostKeyChanged, codeKeyChanged, false},
-	{host.ErrHostKeyUnknown, codeKeyUnknown, false},
-	{host.ErrSudo, codeRoot, true},
+	{ssh.ErrHostKeyChanged, codeKeyChanged, false},
+	{ssh.ErrHostKeyUnknown, codeKeyUnknown, false},
+	{ssh.ErrSudo, codeRoot, true},
 	{host.ErrIncomplete, codeIncomplete, true},
-	{host.ErrNothingRan, codeIncomplete, false},
-	{host.ErrAuth, codeUnreachable, false},
-	{host.ErrSlow, codeUnreachable, false},
-	{host.ErrUnreachable, codeUnreachable, false},
+	{ssh.ErrNothingRan, codeIncomplete, false},
+	{ssh.ErrAuth, codeUnreachable, false},
+	{ssh.ErrSlow, codeUnreachable, false},
+	{ssh.ErrUnreachable, codeUnreachable, false},
 	{errUnfinished, codeDisk, true},
 	{context.DeadlineExceeded, codeUnreachable, false},
 }
 
 // alive tells whether a host has answered that let nobody in, or ran nothing.
 func alive(err error) bool {
-	return errors.Is(err, host.ErrSlow) || errors.Is(err, host.ErrAuth) || errors.Is(err, host.ErrNothingRan) || errors.Is(err, host.ErrHostKeyChanged) || errors.Is(err, host.ErrHostKeyUnknown)
+	return errors.Is(err, ssh.ErrSlow) || errors.Is(err, ssh.ErrAuth) || errors.Is(err, ssh.ErrNothingRan) || errors.Is(err, ssh.ErrHostKeyChanged) || errors.Is(err, ssh.ErrHostKeyUnknown)
 }
 
 // hostProblem is why a host could not be reached or looked at.
@@ -82,7 +83,7 @@ func hostProblem(h *state.Host, err error) *state.Problem {
 			break
 		}
 	}
-	var failed *host.ExitError
+	var failed *ssh.ExitError
 	if code == codeUnreachable && errors.As(err, &failed) {
 		code = codeIncomplete // it ran what it was given, and that failed
 	}
@@ -107,7 +108,7 @@ func answered(err error) bool {
 			return k.answered
 		}
 	}
-	var failed *host.ExitError
+	var failed *ssh.ExitError
 	return errors.As(err, &failed)
 }
 

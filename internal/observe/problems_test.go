@@ -10,13 +10,14 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
 
 // said is an error as the host package gives it.
 func said(kind error, code string) error {
-	return &host.Error{Kind: kind, HostKey: "SHA256:shown", Diagnostic: diag.Diagnostic{
+	return &ssh.Error{Kind: kind, HostKey: "SHA256:shown", Diagnostic: diag.Diagnostic{
 		Code: code, Summary: "A summary", Detail: "what was seen", Remedy: "Do this.",
 	}}
 }
@@ -30,14 +31,14 @@ func TestHostProblems(t *testing.T) {
 		code   string
 		looked state.Presence
 	}{
-		{said(host.ErrUnreachable, diag.HostUnreachable), diag.HostUnreachable, state.Absent},
-		{said(host.ErrAuth, diag.HostUnreachable), diag.HostUnreachable, state.Absent},
-		{said(host.ErrHostKeyUnknown, diag.HostKeyUnknown), diag.HostKeyUnknown, state.Absent},
-		{said(host.ErrHostKeyChanged, diag.HostKeyChanged), diag.HostKeyChanged, state.Absent},
-		{said(host.ErrSudo, diag.NotRoot), diag.NotRoot, state.Present},
+		{said(ssh.ErrUnreachable, diag.HostUnreachable), diag.HostUnreachable, state.Absent},
+		{said(ssh.ErrAuth, diag.HostUnreachable), diag.HostUnreachable, state.Absent},
+		{said(ssh.ErrHostKeyUnknown, diag.HostKeyUnknown), diag.HostKeyUnknown, state.Absent},
+		{said(ssh.ErrHostKeyChanged, diag.HostKeyChanged), diag.HostKeyChanged, state.Absent},
+		{said(ssh.ErrSudo, diag.NotRoot), diag.NotRoot, state.Present},
 		{said(host.ErrIncomplete, diag.HostIncomplete), diag.HostIncomplete, state.Present},
-		{said(host.ErrNothingRan, diag.HostIncomplete), diag.HostIncomplete, state.Absent},
-		{&host.ExitError{Host: "m1", Status: 2, Stderr: "sh: syntax error"}, diag.HostIncomplete, state.Present},
+		{said(ssh.ErrNothingRan, diag.HostIncomplete), diag.HostIncomplete, state.Absent},
+		{&ssh.ExitError{Host: "m1", Status: 2, Stderr: "sh: syntax error"}, diag.HostIncomplete, state.Present},
 		{errors.New("something else"), diag.HostUnreachable, state.Absent},
 	} {
 		for _, when := range []string{"connecting", "probing"} {
@@ -71,7 +72,7 @@ func TestHostProblems(t *testing.T) {
 func TestHostProblemBringsItsOwnWords(t *testing.T) {
 	cfg := declare("m1")
 	w := healthyWorld(cfg)
-	w.machines["m1"].connect = fails(said(host.ErrHostKeyChanged, diag.HostKeyChanged))
+	w.machines["m1"].connect = fails(said(ssh.ErrHostKeyChanged, diag.HostKeyChanged))
 	h := observe(t, cfg, w).Host("m1")
 	want := state.Problem{Code: diag.HostKeyChanged, Text: "A summary: what was seen", Remedy: "Do this."}
 	if *h.Problem != want || h.HostKey != "SHA256:shown" {
@@ -84,7 +85,7 @@ func TestAnUnreachableHostIsToldOnce(t *testing.T) {
 	cfg := declare("m1")
 	w := healthyWorld(cfg)
 	row, _ := diag.Lookup(diag.HostUnreachable)
-	w.machines["m1"].connect = fails(&host.Error{Kind: host.ErrUnreachable,
+	w.machines["m1"].connect = fails(&ssh.Error{Kind: ssh.ErrUnreachable,
 		Diagnostic: diag.Diagnostic{Code: row.ID, Summary: row.Title, Detail: "root@m1: no route"}})
 	if h := observe(t, cfg, w).Host("m1"); h.Problem == nil || h.Problem.Text != "root@m1: no route" {
 		t.Errorf("problem %+v", h.Problem)
@@ -109,9 +110,9 @@ func TestEngineProblems(t *testing.T) {
 	}{
 		{"refused", errors.New("connect: connection refused"), diag.EngineUnanswered, state.Absent},
 		{"deadline", context.DeadlineExceeded, diag.EngineUnanswered, state.Absent},
-		{"connection lost", said(host.ErrUnreachable, diag.HostUnreachable), diag.HostUnreachable, state.Unknown},
-		{"not root", said(host.ErrSudo, diag.NotRoot), diag.NotRoot, state.Unknown},
-		{"no shell", said(host.ErrNothingRan, diag.HostIncomplete), diag.HostIncomplete, state.Unknown},
+		{"connection lost", said(ssh.ErrUnreachable, diag.HostUnreachable), diag.HostUnreachable, state.Unknown},
+		{"not root", said(ssh.ErrSudo, diag.NotRoot), diag.NotRoot, state.Unknown},
+		{"no shell", said(ssh.ErrNothingRan, diag.HostIncomplete), diag.HostIncomplete, state.Unknown},
 		{"no permission", fs.ErrPermission, diag.NotRoot, state.Unknown},
 		{"no helper", &host.HelperError{Node: "m1", Helper: "/h", Have: "linux/amd64", Want: "Linux aarch64"}, diag.HelperMissing, state.Unknown},
 	} {
@@ -234,7 +235,7 @@ func TestDataRootElsewhere(t *testing.T) {
 		{"found there", at("/data", "/data/swarm", state.Present), nil, state.Present, false},
 		{"not there either", at("/data/", "/data/swarm", state.Absent), nil, state.Absent, false},
 		{"looked in the first place again", at("/var/lib/docker", "/var/lib/docker/swarm", state.Absent), nil, state.Unknown, true},
-		{"second look fails", facts{}, said(host.ErrUnreachable, diag.HostUnreachable), state.Unknown, true},
+		{"second look fails", facts{}, said(ssh.ErrUnreachable, diag.HostUnreachable), state.Unknown, true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			cfg := declare("m1")

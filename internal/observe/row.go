@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -168,7 +169,7 @@ func shownTarget(n schema.Node) string {
 
 // shownKey is the host key in an error, where the host showed one.
 func shownKey(err error) string {
-	var e *host.Error
+	var e *ssh.Error
 	if errors.As(err, &e) {
 		return e.HostKey
 	}

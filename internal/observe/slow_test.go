@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -46,7 +46,7 @@ func TestSlowIsNotGone(t *testing.T) {
 
 // TestWhoRefusesTheLoginIsAlive: no new cluster is made around such a host as if it were gone.
 func TestWhoRefusesTheLoginIsAlive(t *testing.T) {
-	for kind, alive := range map[error]bool{host.ErrAuth: true, host.ErrNothingRan: true, host.ErrSlow: true, host.ErrHostKeyChanged: true, host.ErrHostKeyUnknown: true, host.ErrUnreachable: false} {
+	for kind, alive := range map[error]bool{ssh.ErrAuth: true, ssh.ErrNothingRan: true, ssh.ErrSlow: true, ssh.ErrHostKeyChanged: true, ssh.ErrHostKeyUnknown: true, ssh.ErrUnreachable: false} {
 		cfg := declare("m1")
 		w := healthyWorld(cfg)
 		w.machines["m1"].connect = fails(said(kind, "RQ301"))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -206,11 +207,11 @@ func unanswered(node, socket string, err error) state.Engine {
 	case errors.As(err, &helper):
 		_, remedy := words(err)
 		return state.Engine{Answered: state.Unknown, Problem: problem(codeHelper, node, text, remedy)}
-	case errors.Is(err, host.ErrSudo), errors.Is(err, host.ErrAuth), errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, ssh.ErrSudo), errors.Is(err, ssh.ErrAuth), errors.Is(err, fs.ErrPermission):
 		return state.Engine{Answered: state.Unknown, Problem: problem(codeRoot, node, text, "")}
-	case errors.Is(err, host.ErrNothingRan):
+	case errors.Is(err, ssh.ErrNothingRan):
 		return state.Engine{Answered: state.Unknown, Problem: problem(codeIncomplete, node, text, "")}
-	case errors.Is(err, host.ErrUnreachable), errors.Is(err, host.ErrHostKeyChanged), errors.Is(err, host.ErrHostKeyUnknown):
+	case errors.Is(err, ssh.ErrUnreachable), errors.Is(err, ssh.ErrHostKeyChanged), errors.Is(err, ssh.ErrHostKeyUnknown):
 		return state.Engine{Answered: state.Unknown, Problem: problem(codeUnreachable, node, text, "")}
 	}
 	return state.Engine{Answered: state.Absent, Problem: problem(codeEngine, node, text, "")}

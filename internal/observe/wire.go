@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -15,14 +16,14 @@ import (
 
 // Targets says how each declared node's host is reached, for host.NewPool; a
 // node without a connection has none.
-func Targets(cfg *schema.Config) []host.Target {
-	var list []host.Target
+func Targets(cfg *schema.Config) []ssh.Target {
+	var list []ssh.Target
 	for _, n := range cfg.Nodes {
 		c := n.Connection
 		if c.None {
 			continue
 		}
-		t := host.Target{Name: n.Name, Become: c.Become, Local: c.Local, Patience: c.Timeout}
+		t := ssh.Target{Name: n.Name, Become: c.Become, Local: c.Local, Patience: c.Timeout}
 		if !c.Local {
 			t.User, t.Host, t.Port = c.SSH.User, c.SSH.Host, c.SSH.Port
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -20,7 +21,7 @@ func TestTargets(t *testing.T) {
 		{Name: "m2", Connection: schema.Connection{Local: true, Become: "sudo"}},
 		{Name: "w1", Connection: schema.Connection{None: true}},
 	}}
-	want := []host.Target{
+	want := []ssh.Target{
 		{Name: "m1", User: "ops", Host: "h", Port: 2222, Become: "sudo", Patience: time.Hour},
 		{Name: "m2", Local: true, Become: "sudo"},
 	}
@@ -43,7 +44,7 @@ func TestReadThroughTheRealPackages(t *testing.T) {
 			{Name: "good", URL: "file://" + filepath.Join(dir, "new"), Plaintext: true},
 		},
 	}
-	pool, err := host.NewPool(nil, host.Options{ControlDir: filepath.Join(dir, "ssh")})
+	pool, err := host.NewPool(nil, host.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +89,7 @@ func TestReadWithoutItsParts(t *testing.T) {
 // A host that a real pool can't reach goes through the whole way of its error.
 func TestRealPoolCancelled(t *testing.T) {
 	cfg := declare("m1")
-	pool, err := host.NewPool(Targets(cfg), host.Options{ControlDir: filepath.Join(t.TempDir(), "ssh")})
+	pool, err := host.NewPool(Targets(cfg), host.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lab"
 )
 
@@ -75,7 +76,7 @@ func TestSubvolumesComeAlong(t *testing.T) {
 	does(t, "mount", "-t", "tmpfs", "none", elsewhere)
 	write(t, filepath.Join(elsewhere, "else"), "not of it")
 
-	pool, err := host.NewPool([]host.Target{{Name: "here", Local: true}}, host.Options{})
+	pool, err := host.NewPool([]ssh.Target{{Name: "here", Local: true}}, host.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,105 @@
+// Package scripts holds the POSIX shell scripts that run on hosts, and says which files each is
+// made of. A file alone is a fragment: it uses the functions and variables of those before it.
+package scripts
+
+import (
+	"embed"
+	"strings"
+)
+
+//go:embed *.sh
+var files embed.FS
+
+var (
+	// What scripts begin with.
+	Guard   = Join("first_line", "unit_directory", "guard")
+	List    = Join("first_line", "list")
+	Surgery = Guard + Join("mounts") + surgery
+
+	// Observation.
+	Probe     = Join("first_line", "mounts", "list", "schedules", "host_keys", "last_words", "failure", "probe")
+	Paths     = Join("paths")
+	Beside    = Guard + Join("beside")
+	Databases = Guard + Join("databases")
+	ReadLive  = Guard + Join("read_live")
+
+	// The backup of a swarm.
+	Begin      = Guard + Join("begin")
+	BackupUnit = along + Join("backup_unit")
+	NoteDisk   = Guard + Join("mounts", "note_disk")
+	Remove     = Guard + Join("remove")
+	Start      = Surgery + Join("start")
+
+	// Recovery.
+	Guarded     = Guard + surgery + Join("guarded")
+	RemoveAside = Guard + Join("mounts", "remove_aside")
+
+	// The operations of a recovery. Each follows Surgery.
+	Hold              = Join("hold")
+	Fence             = Join("fence")
+	Stage             = Join("stage")
+	Swap              = Join("swap")
+	Lift              = Join("lift")
+	GiveUp            = Join("give_up")
+	CertificatesAside = Join("certificates_aside")
+	NodeKey           = Join("node_key")
+	ReadHeld          = Join("read_held")
+
+	// Application data.
+	Data            = Guard + Join("mounts", "tar_options", "data")
+	DataCommand     = Guard + Join("data_command")
+	DataPaused      = Guard + Join("tar_options", "data_paused")
+	DumpAside       = Guard + Join("dump_aside")
+	RestoreData     = Guard + Join("mounts", "unpack", "restore_inside", "restore_data")
+	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
+
+	// Drills, and the units that they start.
+	Drill         = Guard + Join("drill")
+	DrillUnit     = Join("drill_apart", "drill_unit")
+	DrillData     = Guard + Join("drill_data")
+	DrillDataUnit = Join("drill_apart", "unpack", "drill_data_unit")
+
+	// Schedules.
+	SchedulePut  = Guard + Join("textfile", "schedule_put")
+	ScheduleTake = Guard + Join("textfile", "schedule_take")
+
+	// along.sh writes the script of its unit itself, wherever it stands.
+	along   = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"
+	surgery = along + Join("last_words", "surgery")
+)
+
+// Join returns the text of the files with these names, given without ".sh". It panics if one is missing.
+func Join(names ...string) string {
+	var script strings.Builder
+	for _, name := range names {
+		text, err := files.ReadFile(name + ".sh")
+		if err != nil {
+			panic(err)
+		}
+		script.Write(text)
+	}
+	return script.String()
+}
+
+// Describe names a command in the log: by the last file of its script, or else by the script and
+// its arguments. The arguments of a file are left out, since they may be a command of the configuration.
+func Describe(script string, args []string) string {
+	name, end := "", 0
+	entries, _ := files.ReadDir(".")
+	for _, f := range entries {
+		text, _ := files.ReadFile(f.Name())
+		if at := strings.LastIndex(script, string(text)); at >= 0 && at+len(text) > end {
+			name, end = f.Name(), at+len(text)
+		}
+	}
+	own := strings.Join(strings.Fields(script[end:]), " ")
+	if name != "" {
+		return strings.TrimSpace(name + " " + own)
+	}
+	return strings.Join(append([]string{own}, args...), " ")
+}
+
+// Quote makes s one word of a POSIX shell.
+func Quote(s string) string {
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
