@@ -57,15 +57,17 @@ demo: build
 recording: build
 	$(GO) run ./internal/lab/record -out internal/lab/demo.svg -- internal/lab/demo.sh $(BIN)
 
-# Everything that can be drawn, and a cut, an error or an interrupt at every point: minutes of arithmetic. make
-# test does them beside the lab's tests, which mostly wait.
-POINTS := Every(Emergency|Shape|Actor|FaultWhile).*|.*Anywhere.*|PlannedShapes|RecoveryInterrupted|ReshapingInterrupted|LeftoverPlanCut|StartOverCut|NoRunWaitsForAny.*|NothingWaitsForTheHostOfData|NoRecoveryWaitsForWhatIsGone|TheSwarmComesFirst|NoBackupWaitsForTheRepositoryOfACutRun|ARestoreThatIsAskedFor|ManagersAreAlike|LoadTwiceIsTheSame|ThreeYears|SurveyTakesNoDamageForATear|SecretsDoNotFlow
-ENUMERATIONS := ^Test($(POINTS))$$
-# Every package that has one, but internal/host, whose tests are all done by make scripts.
-ENUMERATED := $$(grep -rlE '^func Test($(POINTS))\(' --include='*_test.go' . | grep -v '^./internal/host/' | xargs -n 1 dirname | sort -u)
-# What starts processes by the thousand: the scripts on hosts, run by a real sh, the command line as people
-# type it, the example pipelines, and builds.
-PROCESSES := ^Test(Scripts|BashCompletes|BuildsForMacOS|.*OnGit(Hub|Lab))$$
+# The tags of the tests: none for the quick suite, slow for what takes minutes, lab for real swarms, and
+# torture, with lab, for the scenarios that make test has no time for. A tag adds files and leaves out none.
+ALL_TAGS := slow,lab,torture
+
+# ONLY_SLOW runs the tests of the files with the tag, so that make test does not run the quick ones twice.
+SLOW_FILES = $(shell grep -rlx --include='*_test.go' '//go:build slow' .)
+SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
+ONLY_SLOW = -tags slow -count=1 -run "^($$(grep -ho '^func Test[^(]*' $(SLOW_FILES) | cut -c6- | paste -sd'|'))$$"
+# The slow tests of these packages start processes by the thousand, and run before the labs. Those of
+# the others only compute, and run beside the labs, which mostly wait.
+SCRIPTED := ./internal/host/% ./internal/cli/%
 
 test: unit scripts
 	@$(MAKE) --no-print-directory -k -j 4 enumerations lint-beside $(LAB_TESTS) || $(SAY_WHAT_FAILED)
@@ -78,23 +80,20 @@ MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts 
 # often (GOGC): that is a fifth less work for the tests of plans and of configurations. go's record of what
 # passed is not kept (-count=1): for it go looks up each file that a test opened, a third of the whole time.
 unit: vet
-	GOGC=400 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -vet=off -count=1 -p 4 -parallel 8 -timeout 30m -skip '$(ENUMERATIONS)|$(PROCESSES)' $$($(GO) list ./... | grep -v /internal/host$$)
+	GOGC=400 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -vet=off -count=1 -p 4 -parallel 8 -timeout 30m ./...
 
 scripts: go-version
-	$(GO) test -count=1 -parallel 8 -timeout 30m ./internal/host
-	$(GO) test -count=1 -timeout 30m -run '$(PROCESSES)' ./internal/cli
+	$(GO) test $(ONLY_SLOW) -p 1 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
 
-# The tag adds files and leaves out none, so this is everything.
 vet: go-version
-	$(GO) vet -tags lab ./...
+	$(GO) vet -tags $(ALL_TAGS) ./...
 
 # What is new since the commit in .golangci.yml, tests too. Its history has to be here.
 LINT := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --allow-parallel-runners
 lint: go-version
 	@since=$$(sed -n 's/.*new-from-rev: //p' .golangci.yml); git cat-file -e "$$since^{commit}" 2>/dev/null || git fetch --quiet --unshallow || \
 	  { echo "make lint compares with commit $$since, which this clone lacks. Fetch the whole history: git fetch --unshallow"; exit 1; }
-	$(LINT) ./...
-	$(LINT) --build-tags lab ./internal/lab/... ./internal/cli
+	$(LINT) --build-tags $(ALL_TAGS) ./...
 	@# The example calls a workflow of its own, which is looked for at the top of a repository.
 	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \
 	  $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml
@@ -105,7 +104,7 @@ lint-beside:
 
 enumerations: go-version
 	@mkdir -p bin
-	@GOGC=400 internal/lab/beside.sh bin/enumerations.log $(GO) test -timeout 85m -count=1 -v -run '$(ENUMERATIONS)' $(ENUMERATED)
+	@GOGC=400 internal/lab/beside.sh bin/enumerations.log $(GO) test $(ONLY_SLOW) -timeout 85m -v $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 	@grep -E 'states|worlds' bin/enumerations.log
 
 # Real swarms on this machine: needs root, installs the packages it lacks, and
@@ -114,8 +113,6 @@ enumerations: go-version
 # after the other (-p 1).
 LAB_TESTS := lab-recoveries lab-others
 RECOVERIES := ^Test(Recovery|Data|Kept)
-# Left out by their names, so that none passes that did not run.
-TORTURE_ONLY := ^Test(ApplicationsOn29|EngineFailures|DatabaseKinds|RecoveryOn20|RecoveryOn29|RecoveryRefusedOn28|AutolockedOn20|ShapePorts|ClosedPort|StalledSwarm|Rescue|Package|LabLife|KilledUp|TwoLabs|BreakAndReset|Google|Azure)$$
 SAY_WHAT_FAILED = { for log in $(LAB_TESTS:%=bin/%.log); do internal/lab/failures.sh $$log; done; exit 1; }
 
 lab-test: go-version
@@ -123,12 +120,12 @@ lab-test: go-version
 
 lab-recoveries: go-version
 	@mkdir -p bin
-	@set -o pipefail; $(GO) test -tags lab -count=1 -timeout 85m -v -run '$(RECOVERIES)' -skip '$(TORTURE_ONLY)' ./internal/lab/scenario 2>&1 | tee bin/$@.log
+	@set -o pipefail; $(GO) test -tags lab -count=1 -timeout 85m -v -run '$(RECOVERIES)' ./internal/lab/scenario 2>&1 | tee bin/$@.log
 
 # Shown when it has ended: the lines of two tests among each other tell nothing.
 lab-others: go-version
 	@mkdir -p bin
-	@$(GO) test -tags lab -p 1 -count=1 -timeout 85m -v -skip '$(RECOVERIES)|$(TORTURE_ONLY)' ./internal/lab/... >bin/$@.log 2>&1; status=$$?; cat bin/$@.log; exit $$status
+	@$(GO) test -tags lab -p 1 -count=1 -timeout 85m -v -skip '$(RECOVERIES)' ./internal/lab/... >bin/$@.log 2>&1; status=$$?; cat bin/$@.log; exit $$status
 
 # Every story and a share of the kill points, two labs side by side, since a lab mostly waits.
 # What passed stands in the report and is not tried again; remove the report to begin
@@ -138,7 +135,7 @@ torture: go-version
 	@$(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-databases; status=$$?; \
 	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
 
-TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab -count=1 -timeout 8h -v ./internal/lab/scenario
+TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab,torture -count=1 -timeout 8h -v ./internal/lab/scenario
 
 torture-kills:
 	RQ_LAB_SUFFIX=k $(TORTURE) -run 'TestRecoveryOn28$$/^killed_in'
@@ -149,14 +146,14 @@ torture-29:
 torture-20:
 	$(TORTURE) -run 'TestRecoveryOn20$$'
 torture-others:
-	RQ_TORTURE=1 $(GO) test -count=1 -timeout 1h -run 'CutAnywhere|TestForgetData' ./internal/host
-	RQ_TORTURE=1 GOGC=400 $(GO) test -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
-	RQ_TORTURE=1 $(GO) test -tags lab -count=1 -v ./internal/lab
+	RQ_TORTURE=1 $(GO) test -tags slow -count=1 -timeout 1h -run 'CutAnywhere|TestForgetData' ./internal/host
+	RQ_TORTURE=1 GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
+	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v ./internal/lab
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
-	RQ_TORTURE=1 $(GO) test -tags lab -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
+	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # Needs micromamba: MySQL, MongoDB and Valkey are conda-forge's.

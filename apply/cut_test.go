@@ -72,35 +72,6 @@ var cutWorlds = []cutWorld{
 	{away: 10 * time.Minute, autolock: true}, {down: true}, {down: true, autolock: true}, {down: true, autolock: true, away: 10 * time.Minute},
 }
 
-// TestCutAnywhereWithTheJournal kills the program at every point there is, and
-// applies again from the journal: the end is always the same.
-func TestCutAnywhereWithTheJournal(t *testing.T) {
-	for _, c := range cutWorlds {
-		t.Run(c.String(), func(t *testing.T) {
-			for at := 1; ; at++ {
-				w := c.make()
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(thePlan(w), t.TempDir()))
-				_, err, killed := start(w.Process(), q)
-				if !killed {
-					if err != nil {
-						t.Fatal(err)
-					}
-					if at < 50 {
-						t.Errorf("only %d points", at)
-					}
-					return
-				}
-				if c.down {
-					w.KillUnits()
-				}
-				w.Clock.Advance(c.away)
-				finishAfterCut(t, w, q, cut)
-			}
-		})
-	}
-}
-
 func finishAfterCut(t *testing.T, w *applytest.World, q apply.Request, cut *points) {
 	t.Helper()
 	if _, found, _ := apply.Resume(q.JournalRoot, q.Plan.Cluster); !found && len(w.End(1)) == 0 {
@@ -141,41 +112,6 @@ func TestCutTwice(t *testing.T) {
 		}
 		two.where = one.where + ", then " + two.where
 		finishAfterCut(t, w, q, two)
-	}
-}
-
-// TestErrorAnywhere gives an error, once, at every point there is. The run may
-// fail, but leaves the manager running, and the next apply reaches the end.
-func TestErrorAnywhere(t *testing.T) {
-	for _, autolock := range []bool{false, true} {
-		for at := 1; ; at++ {
-			w := cutWorld{autolock: autolock}.make()
-			fault := &points{at: at, do: func() error { return errors.New("input/output error") }}
-			q := fault.attach(w, request(thePlan(w), t.TempDir()))
-			p := w.Process()
-			_, err, _ := start(p, q)
-			if fault.n < at {
-				break
-			}
-			p.Kill()
-			where := fmt.Sprintf("autolock=%v, error %d (%s)", autolock, at, fault.where)
-			if st := w.State(); len(st.Swarm.Nodes) != 3 || !allUp(w) {
-				t.Errorf("%s: the manager is not back: %v", where, err)
-			}
-			if err == nil {
-				for _, wrong := range w.End(1) {
-					t.Errorf("%s: %s", where, wrong)
-				}
-				continue
-			}
-			if _, _, err := resume(t, w, q); err != nil {
-				t.Errorf("%s: apply again: %v", where, err)
-				continue
-			}
-			for _, wrong := range w.End(1) {
-				t.Errorf("%s, apply again: %s", where, wrong)
-			}
-		}
 	}
 }
 

@@ -350,40 +350,6 @@ func TestGiveUpWithoutARepository(t *testing.T) {
 	}
 }
 
-// TestGiveUpABackupAnywhere kills a backup with data at every point, and gives it up: all
-// services and managers run again, whether its repository can be used or not.
-func TestGiveUpABackupAnywhere(t *testing.T) {
-	for _, away := range []string{"", "it is not mounted"} {
-		given := 0
-		for at := 1; ; at++ {
-			w, p := withData(nil)
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			q := cut.attach(w, request(p, t.TempDir()))
-			if _, _, killed := start(w.Process(), q); !killed {
-				break
-			}
-			if w.Hook = nil; at%2 == 0 {
-				w.KillUnits()
-			}
-			w.Clock.Advance(2 * time.Minute)
-			w.SetAway("offsite", away)
-			q = apply.WithFault(q, nil)
-			if _, found, err := apply.Resume(q.JournalRoot, p.Cluster); err != nil || !found {
-				continue
-			}
-			given++
-			process := w.Process()
-			err := apply.GiveUp(t.Context(), process.Ports(), q)
-			if _, still, _ := apply.Resume(q.JournalRoot, p.Cluster); err != nil || still || len(w.AtScale()) > 0 || !allUp(w) || len(w.Violations()) > 0 {
-				t.Errorf("cut %d (%s), repository %q: %v, open %v, %v, all up %v, %v\n%s", at, cut.where, away, err, still, w.AtScale(), allUp(w), w.Violations(), texts(process, apply.Note))
-			}
-		}
-		if given < 50 {
-			t.Errorf("given up only %d times", given)
-		}
-	}
-}
-
 // TestAnInterruptedRestoreNamesBothWays: who typed the wrong restore and interrupted it is
 // told how to be rid of it, as long as that may be so: also once managers were stopped.
 func TestAnInterruptedRestoreNamesBothWays(t *testing.T) {

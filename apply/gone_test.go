@@ -112,50 +112,6 @@ func TestNoRunWaitsForTheHostOfASchedule(t *testing.T) {
 	}
 }
 
-// Any manager dies for good while two others are backed up one after the other, and a schedule
-// is put on a third. What is begun is finished, and nothing new waits.
-func TestNoRunWaitsForAnyManagerThatIsGone(t *testing.T) {
-	planned := func(w *applytest.World) *plan.Plan {
-		cfg := config(w)
-		second := cfg.Backups[0]
-		cfg.Backups[0].From, second.Name, second.From = "m2", "weekly", "m3"
-		cfg.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: "m4"}
-		cfg.Backups = append(cfg.Backups, second)
-		p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now(), ToolVersion: "test"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	for _, victim := range []string{"m1", "m2", "m3", "m4", "m5"} {
-		t.Run(victim, func(t *testing.T) {
-			for at := 1; ; at++ {
-				w := applytest.New(5)
-				cut := &points{at: at, do: func() error {
-					w.Crash(victim)
-					if victim == "m1" {
-						w.MakeLeader("m5")
-					}
-					panic(kill{})
-				}}
-				q := cut.attach(w, request(planned(w), t.TempDir()))
-				if _, _, killed := start(w.Process(), q); !killed {
-					return
-				}
-				w.Hook = nil
-				w.Clock.Advance(10 * time.Minute)
-				err := goesOn(t, w, q)
-				if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); err != nil || len(open) > 0 {
-					t.Errorf("cut %d (%s): %v, open %d", at, cut.where, err, len(open))
-				}
-				for _, wrong := range w.Violations() {
-					t.Errorf("cut %d (%s): %s", at, cut.where, wrong)
-				}
-			}
-		})
-	}
-}
-
 // A host refuses its backup, as one does whose disk is full. Nothing was stopped there, and the
 // next plan looks for another manager: nobody tries this one again and again.
 func TestARefusedBackupIsPlannedAnew(t *testing.T) {

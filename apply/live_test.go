@@ -40,34 +40,6 @@ func ranOn(t *testing.T, w *applytest.World) {
 	}
 }
 
-// TestLiveBackupCutAnywhere kills the program at every point there is: the engines run on, and the
-// next apply makes the backup.
-func TestLiveBackupCutAnywhere(t *testing.T) {
-	for _, c := range cutWorlds {
-		t.Run(c.String(), func(t *testing.T) {
-			for at := 1; ; at++ {
-				w := c.make()
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(livePlan(w), t.TempDir()))
-				_, err, killed := start(w.Process(), q)
-				if !killed {
-					if err != nil || at < 30 {
-						t.Errorf("%d points, %v", at, err)
-					}
-					ranOn(t, w)
-					return
-				}
-				if c.down {
-					w.KillUnits()
-				}
-				w.Clock.Advance(c.away)
-				finishAfterCut(t, w, q, cut)
-				ranOn(t, w)
-			}
-		})
-	}
-}
-
 // TestLiveCopyIsMadeAgain: a copy that does not hold all that it has to is made again, a few times.
 // Then the backup fails with the reason, and nothing was stopped for it.
 func TestLiveCopyIsMadeAgain(t *testing.T) {

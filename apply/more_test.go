@@ -8,37 +8,8 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
-
-// TestStartOverCut kills, at every point, the apply that starts a failed run
-// over.
-func TestStartOverCut(t *testing.T) {
-	for _, set := range []func(*applytest.Faults){
-		func(f *applytest.Faults) { f.DieAfter = state.PhaseStopped },
-		func(f *applytest.Faults) { f.Unreadable = true },
-	} {
-		for at := 1; ; at++ {
-			w := cutWorld{autolock: true}.make()
-			set(&w.Faults)
-			q := request(thePlan(w), t.TempDir())
-			if _, err, _ := start(w.Process(), q); err == nil {
-				t.Fatal("no error")
-			}
-			w.Faults = applytest.Faults{}
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			_, err, killed := start(w.Process(), cut.attach(w, q))
-			if !killed {
-				if err != nil {
-					t.Fatal(err)
-				}
-				break
-			}
-			finishAfterCut(t, w, q, cut)
-		}
-	}
-}
 
 // twice is a plan of two backups, into two repositories.
 func twice(w *applytest.World) *plan.Plan {

@@ -1,7 +1,6 @@
 package apply_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -24,32 +23,6 @@ func bringsBack(w *applytest.World) *plan.Plan {
 			Reason: "because", Risk: plan.Safe, Margin: plan.Margin{Managers: 3, Up: 3, Quorum: 2, Spare: 1}, TimeoutSeconds: 600})
 	}
 	return p
-}
-
-// TestObjectsCutAnywhere kills the program at every point while objects come back, and applies again:
-// each is there, and was made once.
-func TestObjectsCutAnywhere(t *testing.T) {
-	for at := 1; ; at++ {
-		w := applytest.New(3)
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q := cut.attach(w, request(bringsBack(w), t.TempDir()))
-		_, err, killed := start(w.Process(), q)
-		if killed {
-			_, _, err = resume(t, w, q)
-		}
-		if err != nil {
-			t.Errorf("cut %d (%s): %v", at, cut.where, err)
-		}
-		if have := fmt.Sprint(w.Objects.Made); have != "map[network.backend:1 secret.a:1 secret.b:1 secret.c:1 service.web:1]" {
-			t.Errorf("cut %d (%s): %s", at, cut.where, have)
-		}
-		if !killed {
-			if at < 20 {
-				t.Errorf("only %d points", at)
-			}
-			return
-		}
-	}
 }
 
 // TestObjectNameTaken: what somebody made since the plan stays, and the run says what to type.

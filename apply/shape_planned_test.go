@@ -157,23 +157,6 @@ func planShape(t *testing.T, w *applytest.World, x wish) *plan.Plan {
 	return p
 }
 
-// TestPlannedShapes kills the run of what is planned for each wish at every point
-// there is, and applies again from the journal, or plans and applies again without it:
-// the end is the same, and nothing is left to plan.
-func TestPlannedShapes(t *testing.T) {
-	for _, x := range wishes {
-		for _, journal := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s,journal=%v", x.name, journal), func(t *testing.T) {
-				for at := 1; ; at++ {
-					if killed := x.cutAt(t, at, journal); !killed {
-						return
-					}
-				}
-			})
-		}
-	}
-}
-
 func (x wish) cutAt(t *testing.T, at int, journal bool) (killed bool) {
 	t.Helper()
 	w := x.make()

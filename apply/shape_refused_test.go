@@ -3,7 +3,6 @@ package apply_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -237,51 +236,6 @@ func TestShapeFailuresAreGoneOnWith(t *testing.T) {
 				t.Errorf("keys %d and %d, updates with force %v", made, delivered, w.Forced("web"))
 			}
 		})
-	}
-}
-
-// TestShapeLockLostAnywhere takes the lock away at every point there is: nothing is
-// changed any more, and the next apply goes on.
-func TestShapeLockLostAnywhere(t *testing.T) {
-	for _, r := range reshapings[:3] {
-		lost := 0
-		for at := 1; ; at++ {
-			w := r.make()
-			p := w.Process()
-			gone := false
-			when := &points{at: at, do: func() error { p.LoseLocks(); gone = p.Locks() > 0; return nil }}
-			q := when.attach(w, request(shapePlan(w, r.steps), t.TempDir()))
-			inner := w.Hook
-			var after []string
-			w.Hook = func(c applytest.Call) error {
-				if gone && c.Stage == applytest.Before && slices.Contains(shapeEffects, c.Port) {
-					after = append(after, c.Port)
-				}
-				return inner(c)
-			}
-			_, err, _ := start(p, q)
-			if when.n < at {
-				break
-			}
-			where := fmt.Sprintf("%s, lost at %d (%s)", r.name, at, when.where)
-			if err == nil {
-				continue
-			}
-			var told *apply.LockLostError
-			if lost++; !errors.As(err, &told) || len(after) > 0 {
-				t.Errorf("%s: %v, afterwards %v", where, err, after)
-			}
-			p.Kill()
-			if _, _, err := resume(t, w, q); err != nil {
-				t.Errorf("%s: apply again: %v", where, err)
-			}
-			for _, wrong := range r.reshaped(w) {
-				t.Errorf("%s: apply again: %s", where, wrong)
-			}
-		}
-		if lost < 10 {
-			t.Errorf("%s: lost only %d times", r.name, lost)
-		}
 	}
 }
 

@@ -4,40 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/schema"
 )
-
-// TestARestoreThatIsAskedFor goes back in time, of swarms that are well and of such
-// that are not. Cut after any step, both the same request and a plan without it
-// bring a swarm back.
-func TestARestoreThatIsAskedFor(t *testing.T) {
-	var f failures
-	planned, cuts := 0, 0
-	all := terms{backup: "fresh", allow: allowances()[15]}
-	for managers := 1; managers <= 3; managers++ {
-		for _, workers := range [][]string{{}, {"up"}} {
-			w := &walk{f: &f, seen: map[string]*outcome{}}
-			for _, ms := range tuples(managerStates, managers) {
-				for _, dead := range []bool{false, true} {
-					on := all
-					on.dead = dead
-					for _, e := range emergencies(ms, workers, on) {
-						if n := w.asked(e); n > 0 {
-							planned, cuts = planned+1, cuts+n
-						}
-					}
-				}
-			}
-		}
-	}
-	t.Logf("%d plans, %d cuts", planned, cuts)
-	f.report(t)
-}
 
 // asked asks for the latest backup, and cuts what is planned after every step. It
 // gives how many cuts there were.
@@ -100,63 +71,6 @@ func (w *walk) askedCut(d *disaster, s plan.Step, again string) {
 	case strings.Contains(o.end, "is held"):
 		w.fail(where+"a host is left held", "after %s: %s, unmet %s", s.Node, o.end, unmetWords(o.last))
 	}
-}
-
-// TestEveryEmergencyWithoutTheLock: -lock=false changes nothing of how a swarm comes
-// back, but that nothing is written to a repository.
-func TestEveryEmergencyWithoutTheLock(t *testing.T) {
-	var f failures
-	for managers := 1; managers <= 3; managers++ {
-		for _, backup := range []string{"", "stale", "fresh"} {
-			for lock := range 3 {
-				for _, allow := range usual() {
-					w := &walk{f: &f, seen: map[string]*outcome{}, noLock: true}
-					g := group{managers: managers, workers: []string{"up"}, terms: terms{autolock: lock > 0, key: lock > 1, backup: backup}}
-					for _, e := range g.emergencies(allow) {
-						w.check(e)
-					}
-				}
-			}
-		}
-	}
-	f.report(t)
-}
-
-// TestManagersAreAlike: of every lot of up to three managers comes what comes of the
-// canonical one that it is a renaming of, so that of four and five the canonical ones
-// are enough.
-func TestManagersAreAlike(t *testing.T) {
-	different := 0
-	for managers := 2; managers <= 3; managers++ {
-		for _, backup := range []string{"", "fresh"} {
-			for lock := range 3 {
-				w := &walk{f: &failures{}, seen: map[string]*outcome{}}
-				on := terms{autolock: lock > 0, key: lock > 1, backup: backup, allow: []string{schema.AllowStart, schema.AllowUnlock, schema.AllowForceNewCluster, schema.AllowRestore}, dead: true}
-				for _, ms := range tuples(managerStates, managers) {
-					e := emergency{managers: ms, ahead: -1, terms: on}
-					if slices.Contains(ms, "locked") && !on.autolock {
-						continue
-					}
-					other := e
-					other.managers = slices.Clone(ms)
-					from := 0
-					if backup != "" {
-						from = 1
-					}
-					slices.SortFunc(other.managers[from:], func(a, b string) int { return slices.Index(managerStates, a) - slices.Index(managerStates, b) })
-					if slices.Equal(other.managers, ms) {
-						continue
-					}
-					different++
-					if have, want := e.told(w.check(e)), other.told(w.check(other)); have != want {
-						t.Errorf("%s: %s\n%s: %s", e, have, other, want)
-					}
-				}
-				w.f.report(t)
-			}
-		}
-	}
-	t.Logf("%d lots of managers that are renamings of another", different)
 }
 
 // told is what came of an emergency with the states of managers for their names.

@@ -48,51 +48,6 @@ func firstOn(p *plan.Plan, node string) *plan.Step {
 	return nil
 }
 
-// TestEveryEmergencyWithAFailingEngine: after a step has failed for a lasting cause, the next plan differs
-// or has no step for it. No state is replaced under an engine whose failure lies outside it.
-func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
-	var f failures
-	tried := 0
-	for _, g := range groups() {
-		if g.managers > 3 || len(g.workers) > 0 && !slices.Equal(g.workers, []string{"stopped"}) || g.backup == "stale" || g.autolock != g.key {
-			continue
-		}
-		for _, e := range g.emergencies(allowances()[15]) {
-			d := e.world()
-			first := d.plan(t)
-			for _, h := range d.st.Hosts {
-				if s := firstOn(first, h.Name); s == nil {
-					continue
-				}
-				for name, cause := range lastingCauses {
-					if name == "log" && !h.SwarmDir.HasRaft {
-						continue
-					}
-					tried++
-					st := d.observe()
-					cause.strikes(st.Host(h.Name))
-					next, err := plan.Build(plan.Input{Config: d.cfg, State: st, Now: d.now})
-					if err != nil {
-						f.add(name+": no plan: "+kindOf(err.Error()), e, h.Name)
-						continue
-					}
-					switch s := firstOn(next, h.Name); {
-					case s == nil && len(next.Steps)+len(next.Unmet) == 0:
-						f.add(name+": nothing is planned or said", e, h.Name)
-					case s == nil:
-					case s.Kind.StartsEngine() && s.SetAside[h.Name] == "":
-						f.add(name+": the step is repeated", e, h.Name+": "+next.Summary)
-					case cause.isOfHost && (s.Kind == plan.Restore || s.Kind == plan.Fence && next.Recovery.Rung == plan.RungGrow):
-						f.add(name+": state is replaced in vain", e, h.Name+": "+next.Summary)
-					}
-				}
-			}
-		}
-	}
-	t.Logf("%d failures of an engine", tried)
-	f.report(t)
-}
-
 // TestOnlyALossNeedsApproval, and a file that somebody has moved since is not set aside.
 func TestOnlyALossNeedsApproval(t *testing.T) {
 	for name, want := range map[string]string{"tasks": tasksFile, "networks": networkFile} {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -171,20 +170,6 @@ type tally struct {
 	failures
 	states, same, worlds, cuts int
 	by                         [6]int
-}
-
-// TestEveryEmergency plans and runs every cluster of one to five managers and up to
-// two workers, each in any state. A plan either reaches a swarm that answers or says
-// what it does not reach; no step breaks a rule; and cut after any step, any number
-// of times, what is planned anew from the hosts alone ends the same.
-func TestEveryEmergency(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are many, and short-lived
-	var all tally
-	began := time.Now()
-	each(groups(), func(g group) { g.through(&all) })
-	t.Logf("%d states (of 1 to 5 managers: %v; seed %d), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
-		all.states, all.by[1:], *seed, all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
-	all.report(t)
 }
 
 // through goes through a group. Of four and five managers it tries no smaller

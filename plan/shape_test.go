@@ -6,13 +6,8 @@ import (
 	"maps"
 	"math/rand"
 	"reflect"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"strings"
-	"sync"
-	"testing"
-	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
@@ -23,61 +18,6 @@ var (
 	everyCut  = flag.Bool("every-cut", false, "cut edits of swarms of more than four nodes after every step, not after one")
 	shapeSeed = flag.Int64("shape-seed", 0, "the seed that chooses where edits of the larger swarms are cut; 0 takes the time")
 )
-
-// TestEveryShape plans and runs every edit of every swarm of one to five managers and
-// up to two workers. After each step a quorum is up by the world's own count; cut
-// after any step, what is planned anew from the hosts alone ends the same; and at the
-// end nothing is left to do but what is said to be out of reach. Of swarms of
-// up to four nodes it is cut after every step. Of larger ones every second edit is tried, and cut
-// after one step: a printed seed chooses both.
-func TestEveryShape(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	seed := *shapeSeed
-	if seed == 0 {
-		seed = time.Now().UnixNano()
-	}
-	t.Logf("-shape-seed=%d", seed)
-	var all []edit
-	for managers := 1; managers <= 5; managers++ {
-		for workers := 0; workers <= 2; workers++ {
-			list := edits(managers, workers)
-			if managers+workers > 4 && !torture && !*everyCut { // every second one
-				n := 0
-				for i := int(uint64(seed) % 2); i < len(list); i += 2 {
-					list[n], n = list[i], n+1
-				}
-				list = list[:n]
-			}
-			all = append(all, list...)
-		}
-	}
-	var f failures
-	var lock sync.Mutex
-	var wait sync.WaitGroup
-	cuts, parts := 0, runtime.GOMAXPROCS(0)
-	for part := range parts {
-		wait.Add(1)
-		go func() {
-			defer wait.Done()
-			own, count := failures{}, 0
-			for i := part; i < len(all); i += parts {
-				e := all[i]
-				if len(e.managers)+len(e.workers) <= 4 || *everyCut {
-					count += e.check(&own, nil)
-				} else {
-					count += e.check(&own, rand.New(rand.NewSource(seed+int64(i))))
-				}
-			}
-			lock.Lock()
-			defer lock.Unlock()
-			cuts += count
-			f.merge(own)
-		}()
-	}
-	wait.Wait()
-	t.Logf("%d states, %d cuts", len(all), cuts)
-	f.report(t)
-}
 
 func (f *failures) merge(o failures) {
 	for kind, n := range o.count {

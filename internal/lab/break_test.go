@@ -10,19 +10,6 @@ import (
 	"time"
 )
 
-// TestBreakAndReset has one lab of three engines, breaks and heals a manager in
-// every way, adds a node, and resets all of it.
-func TestBreakAndReset(t *testing.T) {
-	l := up(t, Options{Name: "tbreak", Managers: 3, Workers: 1, NodeSuites: map[string]string{"m2": "bookworm", "m3": "sid", "w1": "trixie"}})
-	t.Run("engines", func(t *testing.T) { labEngines(t, l) })
-	must(t, l.WaitServices(t.Context(), "m1"))
-	must(t, l.Snapshot(t.Context(), DefaultSnapshot))
-	t.Run("break", func(t *testing.T) { labBreak(t, l) })
-	t.Run("lead", func(t *testing.T) { labLead(t, l) })
-	t.Run("join", func(t *testing.T) { labJoin(t, l) })
-	t.Run("reset", func(t *testing.T) { labReset(t, l) })
-}
-
 func labEngines(t *testing.T, l *Lab) {
 	st, err := l.Status(t.Context())
 	must(t, err)

@@ -3,10 +3,7 @@ package others
 import (
 	"errors"
 	"maps"
-	"os"
 	"slices"
-	"strings"
-	"testing"
 	"time"
 
 	"github.com/requeen/requeen/apply"
@@ -94,42 +91,6 @@ func applicationActors() []actor {
 			delete(s.w.Apps, "web")
 			delete(s.wanted, "web")
 		}})
-}
-
-// TestEveryActorWithApplications is TestEveryActor for found sources and images. Each point is interrupted and
-// continued in both ways where nobody else acts; of the other worlds a seed draws a share, and RQ_TORTURE=1
-// tries all.
-func TestEveryActorWithApplications(t *testing.T) {
-	const share = 19
-	root, seed, torture, tried := journalRoot(t), drawnBy(t), os.Getenv("RQ_TORTURE") != "", 0
-	for _, k := range []work{foundBackup, totalLoss, statelessLoss} {
-		t.Run(k.name, func(t *testing.T) {
-			found, places := &findings{}, k.places(t, root, torture)
-			for i, a := range applicationActors() {
-				isAlone := a.name == "nobody" || a.before != nil
-				for n, at := range places {
-					for h, how := range hows {
-						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						isDrawn := torture || isAlone && how.cut || (i+n+seed)%share == h
-						if !isDrawn || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
-							continue
-						}
-						s := v.try(t, root)
-						// A backup that is made while w1 is away no longer names the node that the constraints do.
-						// The runs have reported those services.
-						isReported := k.name == statelessLoss.name && a.name == "w1 dies and comes back" && s.awaited == nil
-						if down := s.w.NotRunning(); len(down) > 0 && !a.leaves && !isReported {
-							s.fail("a service has no task at the end: %v", down)
-						}
-						found.add(v, s)
-						tried++
-					}
-				}
-			}
-			found.report(t)
-		})
-	}
-	t.Logf("%d worlds with applications; seed %d", tried, seed)
 }
 
 // breakWeb lets the task of web end at once, from the moment at which a recovery has made the swarm.

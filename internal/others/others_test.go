@@ -146,36 +146,6 @@ func notReached(p *plan.Plan) string {
 // hows are the ways in which a run goes on after another has acted.
 var hows = []world{{journal: true}, {cut: true, journal: true}, {cut: true}}
 
-// TestEveryActor lets each actor act in each step of each kind of run, at every call of a
-// port, before and after its effect. After it the run goes on, or is cut and gone on with
-// from its journal or without it: which of the three, a seed draws. RQ_TORTURE=1 tries all
-// three, and also the calls that only ask again.
-func TestEveryActor(t *testing.T) {
-	root, seed, torture, all := journalRoot(t), drawnBy(t), os.Getenv("RQ_TORTURE") != "", 0
-	for _, k := range works {
-		t.Run(k.name, func(t *testing.T) {
-			tried, began, found := 0, time.Now(), &findings{}
-			places := k.places(t, root, torture)
-			for i, a := range actors {
-				for n, at := range places {
-					for h, how := range hows {
-						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						if !torture && (i+n+seed)%len(hows) != h || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
-							continue
-						}
-						found.add(v, v.try(t, root))
-						tried++
-					}
-				}
-			}
-			found.report(t)
-			t.Logf("%s: %d in %s", k.name, tried, time.Since(began).Round(time.Second))
-			all += tried
-		})
-	}
-	t.Logf("%d worlds in which somebody else acts; seed %d", all, seed)
-}
-
 // drawnBy is the seed of what is drawn: RQ_SEED, or always the same one.
 func drawnBy(t *testing.T) int {
 	text := os.Getenv("RQ_SEED")

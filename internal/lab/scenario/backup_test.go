@@ -148,13 +148,6 @@ func TestPlainOn20(t *testing.T) {
 	}
 }
 
-// TestAutolockedOn20 is for make torture: an engine of 28.x, auto-locked, is in make test.
-func TestAutolockedOn20(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "a20", Suite: "bookworm", Managers: 3, Workers: 1, Autolock: true})
-	s.autolockedStory(t)
-	s.killed(t, 0, 1)
-}
-
 func TestAutolockedOn28(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "a28", Suite: "sid", Managers: 3, Workers: 1, Autolock: true})
 	s.autolockedStory(t)

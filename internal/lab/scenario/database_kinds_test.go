@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"testing"
-
-	"github.com/requeen/requeen/internal/lab"
 )
 
 // databaseKind is one of the lab's databases. In its scripts for the node, $c is its container and $root the
@@ -80,48 +77,6 @@ func (k databaseKind) onNode(script string) string {
 // whileCopying returns a script for the node that goes on in the middle of the next copy.
 func (k databaseKind) whileCopying(script string) string {
 	return k.onNode("end=$(($(date +%s) + 120)); until " + k.isCopying + "; do [ $(date +%s) -lt $end ] || exit 1; sleep 0.02; done >/dev/null 2>&1\n" + script)
-}
-
-// TestDatabaseKinds backs up and restores every kind of database, also where something goes wrong.
-func TestDatabaseKinds(t *testing.T) {
-	reported(t, "all kinds", func(t *testing.T) {
-		s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "kinds", Suite: "sid", Managers: 1, Workers: 2}), manager: "m1", worker: "w1"}}
-		say := func(line string) { t.Log(line) }
-		_, err := s.lab.DeployDatabases(s.ctx, say)
-		must(t, err)
-		must(t, s.lab.DeployCondaDatabases(s.ctx, say))
-		s.answersAll()
-		s.initialises()
-		const everything = `applications { exclude = ["image.*"] }`
-		s.edit("applications {}", everything)
-		s.does("apply", "-auto-approve", "-backup")
-
-		step := func(name string, f func()) {
-			t.Run(name, func(sub *testing.T) {
-				s.t = sub
-				defer func() { s.t = t }()
-				f()
-			})
-		}
-		step("moved", func() {
-			s.movesTo("w2")
-			s.comesBackWhole()
-		})
-		for _, k := range databaseKinds {
-			step("interrupted "+k.service, func() {
-				alone := `applications { exclude = ["image.*"`
-				for _, other := range databaseKinds {
-					if other.service != k.service {
-						alone += `, "volume.data_` + other.service + `*"`
-					}
-				}
-				s.edit(everything, alone+"] }")
-				defer s.edit(alone+"] }", everything)
-				s.survivesInterruptions(k)
-			})
-		}
-		step("wrong passwords", s.meetsWrongPasswords)
-	})
 }
 
 func (s databases) answersAll() {

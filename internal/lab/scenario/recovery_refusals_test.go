@@ -8,22 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/raftdir"
 )
-
-// TestRecoveryRefusedOn28 is for make torture: make test finds a truncated archive and a
-// flipped bit refused where every disk is new.
-func TestRecoveryRefusedOn28(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "f28", Suite: "sid", Managers: 3, Workers: 1})
-	r.tell("what can't be opened is refused, and then opens", (*swarm).refusesThenRestores)
-	r.tell("auto-locked: another unlock key", (*swarm).refusesOtherKey)
-	r.tell("auto-locked: the key is rotated, and the restore cut", (*swarm).rotatedAndCut)
-	r.tell("the backup's node certificate has expired", (*swarm).expiredRestored)
-}
 
 // harm is one thing that makes a backup unusable, and how it is put right.
 type harm struct {

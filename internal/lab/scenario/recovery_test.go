@@ -53,22 +53,6 @@ func TestRecoveryOn28(t *testing.T) {
 	}
 }
 
-// TestRecoveryOn20 is for make torture; in make test TestDemo recovers a swarm of 20.10.
-func TestRecoveryOn20(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "r20", Suite: "bookworm", Managers: 3, Workers: 1})
-	r.inTurn("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
-	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
-	r.tell("auto-locked: the power fails, and the key is made anew", (*swarm).lockedRotates)
-	r.tell("every disk is new", (*swarm).allReplaced)
-	r.inTurn("a restore with running containers", (*swarm).runningContainers)
-	r.inTurn("a secret is created and the power fails", (*swarm).powerFails)
-	r.inTurn("the survivors' logs differ", (*swarm).logsDiffer)
-	r.inTurn("two managers are assumed dead, and return", (*swarm).deadReturn)
-	r.more()
-	r.killedOften("killed in a forced cluster", "m2", "m3")
-	r.killedOften("killed in a restore", "m1", "m2", "m3")
-}
-
 // more are the stories that only make torture tells.
 func (r *stories) more() {
 	r.inTurn("auto-locked: every engine is stopped", (*swarm).lockedAllStopped)

@@ -17,37 +17,12 @@ import (
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
-
-// TestShapePorts holds the ports that change a swarm's shape to real engines: to the
-// fake's contract, and by plans that are made by hand, step after step.
-func TestShapePorts(t *testing.T) {
-	for _, o := range []lab.Options{{Suite: "sid"}, {Suite: "bookworm"}, {Suite: "sid", Autolock: true}, {Suite: "moby"}} {
-		name := o.Suite
-		if o.Autolock {
-			name += ", auto-locked"
-		}
-		o.Name, o.Managers, o.Workers = "shp", 3, 2
-		t.Run(name, func(t *testing.T) {
-			s := newSwarm(t, o)
-			t.Run("the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheShapeContract(t) })
-			t.Run("a worker becomes a manager and back", func(t *testing.T) { s.fresh(t).changesRoles() })
-			t.Run("the leader is given up and joins again", func(t *testing.T) { s.fresh(t).movesTheLeader() })
-			t.Run("a run is cut every few seconds", func(t *testing.T) { s.fresh(t).cutWhileReshaped() })
-			if !o.Autolock {
-				t.Run("settings and auto-lock", func(t *testing.T) { s.fresh(t).setsTheSwarm() })
-			}
-			t.Run("services are spread again", func(t *testing.T) { s.fresh(t).spreads() })
-			t.Run("what would do harm is refused", func(t *testing.T) { s.fresh(t).refusesShapes() })
-		})
-	}
-}
 
 // real are the ports of the swarm's configuration.
 func (s *swarm) real() (apply.Ports, *schema.Config) {

@@ -12,29 +12,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"github.com/requeen/requeen/internal/lab"
 )
-
-// TestRecoveryOn29 backs up and recovers a swarm of Docker's own engine of today. It is
-// for make torture, since the engine is built from its source.
-func TestRecoveryOn29(t *testing.T) {
-	r := newStories(t, lab.Options{Name: "r29", Suite: "moby", Managers: 3, Workers: 1})
-	if version := r.s.on("m1", "docker version -f '{{.Server.Version}}'"); !strings.HasPrefix(version, "29.") {
-		t.Fatalf("the engine is of version %s", version)
-	}
-	r.tell("a backup", func(s *swarm) { s.backsUp() })
-	r.tell("an update keeps what this client does not know", (*swarm).keepsSwapSettings)
-	r.tell("a service comes back with what this client does not know", (*swarm).comesBackWithSwap)
-	r.tell("every engine is stopped", (*swarm).allStopped)
-	r.tell("a manager was rolled back, and its log is damaged", (*swarm).uselessStates)
-	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
-	r.tell("every disk is new", (*swarm).allReplaced)
-	r.tell("a restore with running containers", (*swarm).runningContainers)
-	r.tell("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
-	r.tell("an old majority returns", (*swarm).oldMajority)
-	r.tell("with the coreutils and the sudo of Ubuntu", (*swarm).rewrittenTools) // the last, since it alters the hosts
-}
 
 // keepsSwapSettings backs up a volume while the service that writes to it is at rest. What
 // the service has of swap is a setting that no engine before 29 knows, and no client of then.

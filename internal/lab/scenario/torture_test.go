@@ -1,0 +1,225 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// TestApplicationsOn29 moves the sample from the classic image store to containerd's, onto a worker of another name, and
+// then restores what was stored from containerd's. It is for make torture, since the engine is built from its source.
+func TestApplicationsOn29(t *testing.T) {
+	reported(t, "from 20.10 to 29, and from 29 to 29", func(t *testing.T) {
+		s := newShop(t, lab.Options{Name: "apps29", Suite: "bookworm", Managers: 1, Workers: 1})
+		s.backsUpALaterStack()
+		s.movesToNewHosts("moby")
+		s.edit(`node "w1" {`, "node \"w2\" {\n  replaces = [\"w1\"]")
+		for _, node := range []string{s.manager, s.worker} {
+			if engine := s.on(node, "docker info -f '{{.ServerVersion}} {{.DriverStatus}}'"); !strings.HasPrefix(engine, "29.") || !strings.Contains(engine, "io.containerd.snapshotter") {
+				t.Fatalf("%s has no engine 29 with the containerd image store: %s", node, engine)
+			}
+		}
+		s.recoversEverything()
+		s.restoresWhatIsMissing()
+		s.restoresAVolumeInUse()
+		s.emptiesHosts()
+		s.recoversEverything()
+		s.recoversWithoutAnImage()
+	})
+}
+
+// TestAutolockedOn20 is for make torture: an engine of 28.x, auto-locked, is in make test.
+func TestAutolockedOn20(t *testing.T) {
+	s := newSwarm(t, lab.Options{Name: "a20", Suite: "bookworm", Managers: 3, Workers: 1, Autolock: true})
+	s.autolockedStory(t)
+	s.killed(t, 0, 1)
+}
+
+// TestDatabaseKinds backs up and restores every kind of database, also where something goes wrong.
+func TestDatabaseKinds(t *testing.T) {
+	reported(t, "all kinds", func(t *testing.T) {
+		s := databases{&shop{swarm: newSwarm(t, lab.Options{Name: "kinds", Suite: "sid", Managers: 1, Workers: 2}), manager: "m1", worker: "w1"}}
+		say := func(line string) { t.Log(line) }
+		_, err := s.lab.DeployDatabases(s.ctx, say)
+		must(t, err)
+		must(t, s.lab.DeployCondaDatabases(s.ctx, say))
+		s.answersAll()
+		s.initialises()
+		const everything = `applications { exclude = ["image.*"] }`
+		s.edit("applications {}", everything)
+		s.does("apply", "-auto-approve", "-backup")
+
+		step := func(name string, f func()) {
+			t.Run(name, func(sub *testing.T) {
+				s.t = sub
+				defer func() { s.t = t }()
+				f()
+			})
+		}
+		step("moved", func() {
+			s.movesTo("w2")
+			s.comesBackWhole()
+		})
+		for _, k := range databaseKinds {
+			step("interrupted "+k.service, func() {
+				alone := `applications { exclude = ["image.*"`
+				for _, other := range databaseKinds {
+					if other.service != k.service {
+						alone += `, "volume.data_` + other.service + `*"`
+					}
+				}
+				s.edit(everything, alone+"] }")
+				defer s.edit(alone+"] }", everything)
+				s.survivesInterruptions(k)
+			})
+		}
+		step("wrong passwords", s.meetsWrongPasswords)
+	})
+}
+
+// TestClosedPort makes a manager of a node whose swarm port is closed.
+func TestClosedPort(t *testing.T) {
+	g := withEmptyHost(t, lab.Options{Name: "port", Suite: "sid", Managers: 1})
+	const reject = " INPUT -p tcp --dport 2377 -j REJECT"
+	// This rule lets the check through, which sends nothing, and refuses the leader's engine.
+	const rejectData = " INPUT -p tcp --dport 2377 --tcp-flags PSH PSH -j REJECT --reject-with tcp-reset"
+
+	g.on("m2", "iptables -I"+reject)
+	g.declares("m2", "manager")
+	g.fails("apply -auto-approve", "RQ228", "m1 can't connect to port 2377 of m2")
+	g.wants(roles, "m1 manager Ready")
+
+	g.on("m2", "iptables -D"+reject+" && iptables -I"+rejectData)
+	g.fails("apply -auto-approve", "m2 was put back: it is in no swarm")
+	g.wants(roles, "m1 manager Ready")
+
+	g.declares("m2", "worker")
+	g.applies()
+	g.on("m1", "docker node update --label-add kept=yes m2")
+	g.declares("m2", "manager")
+	g.fails("apply -auto-approve", "m2 was put back: it is a worker again")
+	g.wants(roles, "m1 manager Ready", "m2 worker Ready")
+	if label := g.on("m1", "docker node inspect m2 -f '{{.Spec.Labels.kept}}'"); label != "yes" {
+		t.Errorf("m2 has the label %q", label)
+	}
+
+	g.on("m2", "iptables -D"+rejectData+" && iptables -I"+reject)
+	g.fails("apply -auto-approve", "RQ228", "m1 can't connect to port 2377 of m2", "m2 was not changed")
+	g.wants(roles, "m1 manager Ready", "m2 worker Ready")
+
+	g.on("m1", "docker node promote m2")
+	g.eventually(time.Minute, "m2 to fail as a manager", func() (bool, error) {
+		return strings.Contains(g.on("m2", "docker info -f '{{.Swarm.Error}}' || true"), "could not connect"), nil
+	})
+	for _, role := range []string{"worker", "manager"} {
+		g.declares("m2", role)
+		for _, command := range []string{"status", "plan"} {
+			if said := g.fails(command, "Open TCP port 2377 on m2"); strings.Contains(said, "recovery") || strings.Contains(said, "raft log") {
+				t.Errorf("%s names a wrong cause", command)
+			}
+		}
+	}
+	g.on("m2", "iptables -D"+reject)
+	g.members = []string{"m1", "m2"}
+	g.allBack()
+	g.nothingToDo()
+}
+
+// TestStalledSwarm joins a second manager over a link that is too slow for the snapshot.
+func TestStalledSwarm(t *testing.T) {
+	g := withEmptyHost(t, lab.Options{Name: "stall", Suite: "bookworm", Managers: 1})
+	g.on("m1", `for i in $(seq 60); do head -c 490000 /dev/urandom | docker config create c$i - || exit; done
+docker swarm update --snapshot-interval 1 && docker swarm update --snapshot-interval 10000`)
+	// An engine that starts keeps no entries from before its snapshot.
+	g.on("m1", "systemctl restart docker && tc qdisc add dev host0 root tbf rate 80mbit burst 256k latency 100ms")
+	g.allBack()
+	g.cluster = "}\n\nrecovery {\n  allow = [\"force_new_cluster\"]\n"
+	g.declares("m2", "manager")
+	g.fails("apply -auto-approve", "RQ147")
+	g.wants(roles, "m1 manager Ready")
+	g.fails("apply -auto-approve -approve=RQ147", "requeen plan")
+	g.fails("status", "stalled", "commits no writes")
+	g.env = append(g.env, "RQ_TESTONLY_LOOKED_BEFORE=3m")
+	g.fails("apply -auto-approve", "stalled", "RQ120")
+	g.run("apply", "-auto-approve", "-approve=RQ120")
+	g.on("m1", "echo x | timeout 20 docker secret create after - && docker config inspect c60 >/dev/null")
+
+	g.on("m1", "tc qdisc del dev host0 root")
+	g.fails("apply -auto-approve", "RQ147")
+	g.applies()
+	g.wants(roles, "m1 manager Ready", "m2 manager Ready")
+}
+
+// TestRecoveryRefusedOn28 is for make torture: make test finds a truncated archive and a
+// flipped bit refused where every disk is new.
+func TestRecoveryRefusedOn28(t *testing.T) {
+	r := newStories(t, lab.Options{Name: "f28", Suite: "sid", Managers: 3, Workers: 1})
+	r.tell("what can't be opened is refused, and then opens", (*swarm).refusesThenRestores)
+	r.tell("auto-locked: another unlock key", (*swarm).refusesOtherKey)
+	r.tell("auto-locked: the key is rotated, and the restore cut", (*swarm).rotatedAndCut)
+	r.tell("the backup's node certificate has expired", (*swarm).expiredRestored)
+}
+
+// TestRecoveryOn20 is for make torture; in make test TestDemo recovers a swarm of 20.10.
+func TestRecoveryOn20(t *testing.T) {
+	r := newStories(t, lab.Options{Name: "r20", Suite: "bookworm", Managers: 3, Workers: 1})
+	r.inTurn("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
+	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
+	r.tell("auto-locked: the power fails, and the key is made anew", (*swarm).lockedRotates)
+	r.tell("every disk is new", (*swarm).allReplaced)
+	r.inTurn("a restore with running containers", (*swarm).runningContainers)
+	r.inTurn("a secret is created and the power fails", (*swarm).powerFails)
+	r.inTurn("the survivors' logs differ", (*swarm).logsDiffer)
+	r.inTurn("two managers are assumed dead, and return", (*swarm).deadReturn)
+	r.more()
+	r.killedOften("killed in a forced cluster", "m2", "m3")
+	r.killedOften("killed in a restore", "m1", "m2", "m3")
+}
+
+// TestShapePorts holds the ports that change a swarm's shape to real engines: to the
+// fake's contract, and by plans that are made by hand, step after step.
+func TestShapePorts(t *testing.T) {
+	for _, o := range []lab.Options{{Suite: "sid"}, {Suite: "bookworm"}, {Suite: "sid", Autolock: true}, {Suite: "moby"}} {
+		name := o.Suite
+		if o.Autolock {
+			name += ", auto-locked"
+		}
+		o.Name, o.Managers, o.Workers = "shp", 3, 2
+		t.Run(name, func(t *testing.T) {
+			s := newSwarm(t, o)
+			t.Run("the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheShapeContract(t) })
+			t.Run("a worker becomes a manager and back", func(t *testing.T) { s.fresh(t).changesRoles() })
+			t.Run("the leader is given up and joins again", func(t *testing.T) { s.fresh(t).movesTheLeader() })
+			t.Run("a run is cut every few seconds", func(t *testing.T) { s.fresh(t).cutWhileReshaped() })
+			if !o.Autolock {
+				t.Run("settings and auto-lock", func(t *testing.T) { s.fresh(t).setsTheSwarm() })
+			}
+			t.Run("services are spread again", func(t *testing.T) { s.fresh(t).spreads() })
+			t.Run("what would do harm is refused", func(t *testing.T) { s.fresh(t).refusesShapes() })
+		})
+	}
+}
+
+// TestRecoveryOn29 backs up and recovers a swarm of Docker's own engine of today. It is
+// for make torture, since the engine is built from its source.
+func TestRecoveryOn29(t *testing.T) {
+	r := newStories(t, lab.Options{Name: "r29", Suite: "moby", Managers: 3, Workers: 1})
+	if version := r.s.on("m1", "docker version -f '{{.Server.Version}}'"); !strings.HasPrefix(version, "29.") {
+		t.Fatalf("the engine is of version %s", version)
+	}
+	r.tell("a backup", func(s *swarm) { s.backsUp() })
+	r.tell("an update keeps what this client does not know", (*swarm).keepsSwapSettings)
+	r.tell("a service comes back with what this client does not know", (*swarm).comesBackWithSwap)
+	r.tell("every engine is stopped", (*swarm).allStopped)
+	r.tell("a manager was rolled back, and its log is damaged", (*swarm).uselessStates)
+	r.tell("two managers come back with new disks", (*swarm).twoReplaced)
+	r.tell("every disk is new", (*swarm).allReplaced)
+	r.tell("a restore with running containers", (*swarm).runningContainers)
+	r.tell("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)
+	r.tell("an old majority returns", (*swarm).oldMajority)
+	r.tell("with the coreutils and the sudo of Ubuntu", (*swarm).rewrittenTools) // the last, since it alters the hosts
+}

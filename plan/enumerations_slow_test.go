@@ -1,0 +1,214 @@
+//go:build slow
+
+package plan_test
+
+import (
+	"math/rand"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// TestARestoreThatIsAskedFor goes back in time, of swarms that are well and of such
+// that are not. Cut after any step, both the same request and a plan without it
+// bring a swarm back.
+func TestARestoreThatIsAskedFor(t *testing.T) {
+	var f failures
+	planned, cuts := 0, 0
+	all := terms{backup: "fresh", allow: allowances()[15]}
+	for managers := 1; managers <= 3; managers++ {
+		for _, workers := range [][]string{{}, {"up"}} {
+			w := &walk{f: &f, seen: map[string]*outcome{}}
+			for _, ms := range tuples(managerStates, managers) {
+				for _, dead := range []bool{false, true} {
+					on := all
+					on.dead = dead
+					for _, e := range emergencies(ms, workers, on) {
+						if n := w.asked(e); n > 0 {
+							planned, cuts = planned+1, cuts+n
+						}
+					}
+				}
+			}
+		}
+	}
+	t.Logf("%d plans, %d cuts", planned, cuts)
+	f.report(t)
+}
+
+// TestEveryEmergencyWithoutTheLock: -lock=false changes nothing of how a swarm comes
+// back, but that nothing is written to a repository.
+func TestEveryEmergencyWithoutTheLock(t *testing.T) {
+	var f failures
+	for managers := 1; managers <= 3; managers++ {
+		for _, backup := range []string{"", "stale", "fresh"} {
+			for lock := range 3 {
+				for _, allow := range usual() {
+					w := &walk{f: &f, seen: map[string]*outcome{}, noLock: true}
+					g := group{managers: managers, workers: []string{"up"}, terms: terms{autolock: lock > 0, key: lock > 1, backup: backup}}
+					for _, e := range g.emergencies(allow) {
+						w.check(e)
+					}
+				}
+			}
+		}
+	}
+	f.report(t)
+}
+
+// TestManagersAreAlike: of every lot of up to three managers comes what comes of the
+// canonical one that it is a renaming of, so that of four and five the canonical ones
+// are enough.
+func TestManagersAreAlike(t *testing.T) {
+	different := 0
+	for managers := 2; managers <= 3; managers++ {
+		for _, backup := range []string{"", "fresh"} {
+			for lock := range 3 {
+				w := &walk{f: &failures{}, seen: map[string]*outcome{}}
+				on := terms{autolock: lock > 0, key: lock > 1, backup: backup, allow: []string{schema.AllowStart, schema.AllowUnlock, schema.AllowForceNewCluster, schema.AllowRestore}, dead: true}
+				for _, ms := range tuples(managerStates, managers) {
+					e := emergency{managers: ms, ahead: -1, terms: on}
+					if slices.Contains(ms, "locked") && !on.autolock {
+						continue
+					}
+					other := e
+					other.managers = slices.Clone(ms)
+					from := 0
+					if backup != "" {
+						from = 1
+					}
+					slices.SortFunc(other.managers[from:], func(a, b string) int { return slices.Index(managerStates, a) - slices.Index(managerStates, b) })
+					if slices.Equal(other.managers, ms) {
+						continue
+					}
+					different++
+					if have, want := e.told(w.check(e)), other.told(w.check(other)); have != want {
+						t.Errorf("%s: %s\n%s: %s", e, have, other, want)
+					}
+				}
+				w.f.report(t)
+			}
+		}
+	}
+	t.Logf("%d lots of managers that are renamings of another", different)
+}
+
+// TestEveryEmergencyWithAFailingEngine: after a step has failed for a lasting cause, the next plan differs
+// or has no step for it. No state is replaced under an engine whose failure lies outside it.
+func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
+	var f failures
+	tried := 0
+	for _, g := range groups() {
+		if g.managers > 3 || len(g.workers) > 0 && !slices.Equal(g.workers, []string{"stopped"}) || g.backup == "stale" || g.autolock != g.key {
+			continue
+		}
+		for _, e := range g.emergencies(allowances()[15]) {
+			d := e.world()
+			first := d.plan(t)
+			for _, h := range d.st.Hosts {
+				if s := firstOn(first, h.Name); s == nil {
+					continue
+				}
+				for name, cause := range lastingCauses {
+					if name == "log" && !h.SwarmDir.HasRaft {
+						continue
+					}
+					tried++
+					st := d.observe()
+					cause.strikes(st.Host(h.Name))
+					next, err := plan.Build(plan.Input{Config: d.cfg, State: st, Now: d.now})
+					if err != nil {
+						f.add(name+": no plan: "+kindOf(err.Error()), e, h.Name)
+						continue
+					}
+					switch s := firstOn(next, h.Name); {
+					case s == nil && len(next.Steps)+len(next.Unmet) == 0:
+						f.add(name+": nothing is planned or said", e, h.Name)
+					case s == nil:
+					case s.Kind.StartsEngine() && s.SetAside[h.Name] == "":
+						f.add(name+": the step is repeated", e, h.Name+": "+next.Summary)
+					case cause.isOfHost && (s.Kind == plan.Restore || s.Kind == plan.Fence && next.Recovery.Rung == plan.RungGrow):
+						f.add(name+": state is replaced in vain", e, h.Name+": "+next.Summary)
+					}
+				}
+			}
+		}
+	}
+	t.Logf("%d failures of an engine", tried)
+	f.report(t)
+}
+
+// TestEveryEmergency plans and runs every cluster of one to five managers and up to
+// two workers, each in any state. A plan either reaches a swarm that answers or says
+// what it does not reach; no step breaks a rule; and cut after any step, any number
+// of times, what is planned anew from the hosts alone ends the same.
+func TestEveryEmergency(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are many, and short-lived
+	var all tally
+	began := time.Now()
+	each(groups(), func(g group) { g.through(&all) })
+	t.Logf("%d states (of 1 to 5 managers: %v; seed %d), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
+		all.states, all.by[1:], *seed, all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
+	all.report(t)
+}
+
+// TestEveryShape plans and runs every edit of every swarm of one to five managers and
+// up to two workers. After each step a quorum is up by the world's own count; cut
+// after any step, what is planned anew from the hosts alone ends the same; and at the
+// end nothing is left to do but what is said to be out of reach. Of swarms of
+// up to four nodes it is cut after every step. Of larger ones every second edit is tried, and cut
+// after one step: a printed seed chooses both.
+func TestEveryShape(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	seed := *shapeSeed
+	if seed == 0 {
+		seed = time.Now().UnixNano()
+	}
+	t.Logf("-shape-seed=%d", seed)
+	var all []edit
+	for managers := 1; managers <= 5; managers++ {
+		for workers := 0; workers <= 2; workers++ {
+			list := edits(managers, workers)
+			if managers+workers > 4 && !torture && !*everyCut { // every second one
+				n := 0
+				for i := int(uint64(seed) % 2); i < len(list); i += 2 {
+					list[n], n = list[i], n+1
+				}
+				list = list[:n]
+			}
+			all = append(all, list...)
+		}
+	}
+	var f failures
+	var lock sync.Mutex
+	var wait sync.WaitGroup
+	cuts, parts := 0, runtime.GOMAXPROCS(0)
+	for part := range parts {
+		wait.Add(1)
+		go func() {
+			defer wait.Done()
+			own, count := failures{}, 0
+			for i := part; i < len(all); i += parts {
+				e := all[i]
+				if len(e.managers)+len(e.workers) <= 4 || *everyCut {
+					count += e.check(&own, nil)
+				} else {
+					count += e.check(&own, rand.New(rand.NewSource(seed+int64(i))))
+				}
+			}
+			lock.Lock()
+			defer lock.Unlock()
+			cuts += count
+			f.merge(own)
+		}()
+	}
+	wait.Wait()
+	t.Logf("%d states, %d cuts", len(all), cuts)
+	f.report(t)
+}
