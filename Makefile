@@ -93,6 +93,7 @@ LINT := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 lint: go-version
 	@since=$$(sed -n 's/.*new-from-rev: //p' .golangci.yml); git cat-file -e "$$since^{commit}" 2>/dev/null || git fetch --quiet --unshallow || \
 	  { echo "make lint compares with commit $$since, which this clone lacks. Fetch the whole history: git fetch --unshallow"; exit 1; }
+	internal/lab/shellcheck.sh
 	$(LINT) --build-tags $(ALL_TAGS) ./...
 	@# The example calls a workflow of its own, which is looked for at the top of a repository.
 	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \

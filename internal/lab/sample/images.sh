@@ -1,7 +1,7 @@
 # The images of the sample application. It follows image_tools.sh.
 begin db
-copy $pg/bin/postgres $pg/bin/initdb $pg/bin/psql $pg/bin/pg_basebackup $pg/lib/plpgsql.so $pg/lib/dict_snowball.so
-ln -s $pg/bin/psql "$root/bin/psql"
+copy "$pg"/bin/postgres "$pg"/bin/initdb "$pg"/bin/psql "$pg"/bin/pg_basebackup "$pg"/lib/plpgsql.so "$pg"/lib/dict_snowball.so
+ln -s "$pg"/bin/psql "$root/bin/psql"
 cp -rL --parents /usr/share/postgresql/15 /usr/share/zoneinfo/UTC "$root"
 echo 'postgres:x:999:999::/tmp:/bin/sh' >"$root/etc/passwd"
 install -d -o 999 -g 999 -m 700 "$root/var/lib/postgresql/data" "$root/var/run/postgresql"
@@ -19,8 +19,8 @@ END
 finish
 
 begin app
-copy $pg/bin/psql
-ln -s $pg/bin/psql "$root/bin/psql"
+copy "$pg"/bin/psql
+ln -s "$pg"/bin/psql "$root/bin/psql"
 script /www/cgi-bin/index.cgi <<'END'
 #!/bin/sh
 printf 'Content-Type: text/plain\r\n\r\n'
