@@ -18,7 +18,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build package man install demo recording test unit scripts vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases bench fmt clean go-version
+.PHONY: build package man install demo recording test unit scripts vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version
 
 build: go-version
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/requeen
@@ -128,12 +128,14 @@ lab-others: go-version
 	@mkdir -p bin
 	@$(GO) test -tags lab -p 1 -count=1 -timeout 85m -v -skip '$(RECOVERIES)' ./internal/lab/... >bin/$@.log 2>&1; status=$$?; cat bin/$@.log; exit $$status
 
-# Every story and a share of the kill points, two labs side by side, since a lab mostly waits.
-# What passed stands in the report and is not tried again; remove the report to begin
-# anew.
+# Every scenario and a share of the kill points, two labs side by side, since a lab mostly waits. The seed
+# is drawn, unless RQ_SEED names one. It stands in the report with what passed, so that a run that was
+# interrupted goes on with the same seed; remove the report to begin again.
 torture: go-version
-	@mkdir -p bin
-	@$(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-databases; status=$$?; \
+	@mkdir -p bin && touch bin/torture.report
+	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' bin/torture.report | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
+	  echo "# RQ_SEED=$$RQ_SEED" | tee -a bin/torture.report; \
+	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-databases torture-seed; status=$$?; \
 	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
 
 TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab,torture -count=1 -timeout 8h -v ./internal/lab/scenario
@@ -155,6 +157,9 @@ torture-others:
 	$(TORTURE) -run 'TestEngineFailures$$'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
+# All tests without a lab, the enumerations among them, with another seed than that of make test.
+torture-seed:
+	GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # Needs micromamba: MySQL, MongoDB and Valkey are conda-forge's.

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -149,7 +150,7 @@ var shapeChanges = map[string]struct {
 // without them.
 func TestEveryChangeIsOneDifference(t *testing.T) {
 	names := slices.Sorted(maps.Keys(shapeChanges))
-	rapid.Check(t, func(r *rapid.T) {
+	seed.Check(t, func(r *rapid.T) {
 		cfg, st := shaped(t)
 		cfg.Repositories = []schema.Repository{{Name: "local", URL: "file:///srv/backups", Recipients: []string{"age1"}}}
 		cfg.Backups = []schema.Backup{{Name: "state", Repository: "local", MaxAge: 24 * time.Hour, From: schema.FromFollower, Consistency: schema.ConsistencyStopped}}

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -71,7 +72,7 @@ func (d *disaster) obeys(p *plan.Plan) (any bool) {
 // TestASecondDisaster: while a swarm is brought back, hosts die, return, or lose what they held,
 // and plans are cut. Once all hosts are there, what the plans say leads to a swarm that answers.
 func TestASecondDisaster(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(1, 3).Draw(t, "managers"), 0)
 		e.allow, e.backup, e.autolock, e.key, e.dead = allowances()[15], "fresh", false, false, false
 		for i, what := range e.managers {

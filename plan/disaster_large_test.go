@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // drawEmergency makes a cluster of any states.
@@ -78,7 +80,7 @@ func sameEnd(t *rapid.T, e emergency) *disaster {
 // TestWorldsThatAreAlike: what the walk says of an emergency is what comes of it.
 func TestWorldsThatAreAlike(t *testing.T) {
 	walks := map[string]*walk{}
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(1, 4).Draw(t, "managers"), rapid.IntRange(0, 2).Draw(t, "workers"))
 		on := e.terms
 		on.dead = false
@@ -98,7 +100,7 @@ func TestWorldsThatAreAlike(t *testing.T) {
 
 // TestALargerEmergency: what holds of every small cluster holds of larger ones.
 func TestALargerEmergency(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(5, 7).Draw(t, "managers"), rapid.SampledFrom([]int{0, 3, 40, 200}).Draw(t, "workers"))
 		first := rungOf(e.world().plan(t))
 		if want := e.expected(); first != want {

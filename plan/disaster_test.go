@@ -1,7 +1,6 @@
 package plan_test
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"runtime"
@@ -9,7 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // failures keeps the first states of each kind of failure, so that one mistake
@@ -74,10 +74,7 @@ func caught(f func(t fataler)) (failed string) {
 	return ""
 }
 
-// seed chooses which terms larger clusters with workers are tried on. RQ_TORTURE
-// tries all.
-var seed = flag.Int("seed", int(time.Now().UnixNano()%1000), "of what is sampled")
-
+// torture tries all terms on larger clusters with workers. Without it the seed chooses some.
 var torture = os.Getenv("RQ_TORTURE") != ""
 
 // group is what is gone through together: emergencies of one size, with workers in
@@ -132,7 +129,7 @@ func (g group) emergencies(allow []string) []emergency {
 	g.allow = allow
 	var list []emergency
 	for i, managers := range canonical(g.managers, g.backup) {
-		if g.managers == 5 && len(g.workers) == 0 && !torture && (i+*seed)%2 == 1 {
+		if g.managers == 5 && len(g.workers) == 0 && !torture && (i+seed.Value())%2 == 1 {
 			continue
 		}
 		from := len(list)
@@ -142,7 +139,7 @@ func (g group) emergencies(allow []string) []emergency {
 			list = append(list, emergencies(managers, g.workers, on)...)
 		}
 		if n := len(list) - from; g.sampled() && n > 0 {
-			i += *seed
+			i += seed.Value()
 			list[from] = list[from+i%n]
 			list = list[:from+1]
 			if !g.drawn(i, slices.Contains(managers, "locked")) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -45,6 +46,7 @@ func TestARestoreThatIsAskedFor(t *testing.T) {
 // TestEveryEmergencyWithoutTheLock: -lock=false changes nothing of how a swarm comes
 // back, but that nothing is written to a repository.
 func TestEveryEmergencyWithoutTheLock(t *testing.T) {
+	seed.Report(t)
 	var f failures
 	for managers := 1; managers <= 3; managers++ {
 		for _, backup := range []string{"", "stale", "fresh"} {
@@ -149,12 +151,13 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 // what it does not reach; no step breaks a rule; and cut after any step, any number
 // of times, what is planned anew from the hosts alone ends the same.
 func TestEveryEmergency(t *testing.T) {
+	seed.Report(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are many, and short-lived
 	var all tally
 	began := time.Now()
 	each(groups(), func(g group) { g.through(&all) })
-	t.Logf("%d states (of 1 to 5 managers: %v; seed %d), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
-		all.states, all.by[1:], *seed, all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
+	t.Logf("%d states (of 1 to 5 managers: %v), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
+		all.states, all.by[1:], all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
 	all.report(t)
 }
 
@@ -163,21 +166,17 @@ func TestEveryEmergency(t *testing.T) {
 // after any step, what is planned anew from the hosts alone ends the same; and at the
 // end nothing is left to do but what is said to be out of reach. Of swarms of
 // up to four nodes it is cut after every step. Of larger ones every second edit is tried, and cut
-// after one step: a printed seed chooses both.
+// after one step: the seed chooses both.
 func TestEveryShape(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	seed := *shapeSeed
-	if seed == 0 {
-		seed = time.Now().UnixNano()
-	}
-	t.Logf("-shape-seed=%d", seed)
+	seed.Report(t)
 	var all []edit
 	for managers := 1; managers <= 5; managers++ {
 		for workers := 0; workers <= 2; workers++ {
 			list := edits(managers, workers)
 			if managers+workers > 4 && !torture && !*everyCut { // every second one
 				n := 0
-				for i := int(uint64(seed) % 2); i < len(list); i += 2 {
+				for i := seed.Value() % 2; i < len(list); i += 2 {
 					list[n], n = list[i], n+1
 				}
 				list = list[:n]
@@ -199,7 +198,7 @@ func TestEveryShape(t *testing.T) {
 				if len(e.managers)+len(e.workers) <= 4 || *everyCut {
 					count += e.check(&own, nil)
 				} else {
-					count += e.check(&own, rand.New(rand.NewSource(seed+int64(i))))
+					count += e.check(&own, rand.New(rand.NewSource(int64(seed.Value()+i))))
 				}
 			}
 			lock.Lock()

@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -169,7 +170,7 @@ func TestPlansOfObjectsCanBeCarriedOut(t *testing.T) {
 	base := given(t, heldCase("objects", "", []string{"missing"}, nil))
 	r := base.State.Repositories[0]
 	carriedOut := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		held, m := drawObjects(t, "old"), swarmModel{live: drawObjects(t, "now")}
 		in := base
 		in.Only = only[rapid.SampledFrom([]string{"missing", "stack", "services", "two"}).Draw(t, "only")]

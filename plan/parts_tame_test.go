@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -109,7 +110,7 @@ func tameCopies(t *rapid.T, cfg *schema.Config, st *state.State) {
 // services wait for is restored, and they run.
 func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 	asked := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		m.run(m.plan(t, true), -1)
 		var only []string
@@ -152,7 +153,7 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 // managers; cut anywhere too.
 func TestPlansOfPartsKeepTheRules(t *testing.T) {
 	kinds := map[plan.Kind]int{}
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		for range 3 {
 			in := plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, ToolVersion: "test"}

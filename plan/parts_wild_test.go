@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -17,7 +18,7 @@ import (
 // lost be brought back, from anything that can be observed.
 func TestEveryRestoreOfDataKeepsTheRules(t *testing.T) {
 	restores, recoveries := 0, 0
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		in := drawCalm(t)
 		if oneOf(t, 4, "wild") {
 			in = drawWild(t)

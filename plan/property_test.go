@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -147,7 +148,7 @@ func drawBackup(t *rapid.T) state.Backup {
 
 // TestEveryPlanKeepsTheRules builds from anything that can be observed.
 func TestEveryPlanKeepsTheRules(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		in := drawWild(t)
 		in.NoLock = rapid.Bool().Draw(t, "no lock")
 		before := must(json.Marshal(in.State))
@@ -272,7 +273,7 @@ func drawTame(t *rapid.T) *model {
 }
 
 func TestAPlanThatRanLeavesNone(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		m.run(m.plan(t, rapid.Bool().Draw(t, "asked")), -1)
 		finished(t, m)
@@ -282,7 +283,7 @@ func TestAPlanThatRanLeavesNone(t *testing.T) {
 // TestACutPlanReachesTheSameEnd cuts plans anywhere, again and again, each time
 // leaving what the steps did on the host, and plans anew from what is seen.
 func TestACutPlanReachesTheSameEnd(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		for range rapid.IntRange(1, 4).Draw(t, "cuts") {
 			p := m.plan(t, false)

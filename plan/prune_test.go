@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -144,7 +145,7 @@ func TestPruneNowKeepsWhatIsRestored(t *testing.T) {
 // changes what goes of the others, nothing goes that is another's, and what a plan
 // leaves has nothing more to go.
 func TestPruneProperties(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		in := drawPruning(t)
 		p, err := plan.Build(in)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -92,7 +93,7 @@ func TestPendingDataAreNamedWhileNodesComeBack(t *testing.T) {
 // that it names ends the restore.
 func TestACutRestoreIsNeverForgotten(t *testing.T) {
 	told := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		m.run(m.plan(t, true), -1)
 		b := m.st.Repository(m.cfg.Backups[0].Repository).Backups[0]

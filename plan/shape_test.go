@@ -14,10 +14,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-var (
-	everyCut  = flag.Bool("every-cut", false, "cut edits of swarms of more than four nodes after every step, not after one")
-	shapeSeed = flag.Int64("shape-seed", 0, "the seed that chooses where edits of the larger swarms are cut; 0 takes the time")
-)
+var everyCut = flag.Bool("every-cut", false, "cut edits of swarms of more than four nodes after every step, not after one")
 
 func (f *failures) merge(o failures) {
 	for kind, n := range o.count {

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -66,7 +67,7 @@ func drawShape(t *rapid.T, in *plan.Input) {
 // quorum is counted from the observation, apart from the planner's own simulation.
 func TestEveryShapePlanKeepsTheRules(t *testing.T) {
 	shapes := 0
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		in := drawWild(t)
 		drawShape(t, &in)
 		p, err := plan.Build(in)

@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/tools/txtar"
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 func mustFormat(t interface {
@@ -108,7 +110,7 @@ func TestFormatIsIdempotent(t *testing.T) {
 		"c = {a=1,b=2}\n", "d = {\na=1 # one\nbbb = [\n1,\n2,\n]\n}\n", "node \"m1\" {\n", "connection { ssh=\"x\" }\n", "}\n", "e = a ? -1 : !true\n", "f = <<EOT\n  text  \n\tmore ${ a }\nEOT\n",
 		"g = <<-EOT\n    text\n  EOT\n", "h = f(1,\n2,g( ))\n", "i = [for x in [1] :x if x>0]\n", "j = a[ 0 ].b[*].c\n", "k = (1+2)*-3%2\n", "l = \"$${x}\"\n",
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		src := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 12).Draw(t, "pieces"), "")
 		once, ds := Format("x.rq.hcl", []byte(src))
 		if ds.HasErrors() {

@@ -8,6 +8,8 @@ import (
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 func TestParseTarget(t *testing.T) {
@@ -48,7 +50,7 @@ func TestParseTarget(t *testing.T) {
 }
 
 func TestTargetIsNeverAnOption(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringMatching(`(ssh://)?[-a-z@:\[\]%. /]{0,20}`)).Draw(t, "s")
 		got, err := ParseTarget(s)
 		if err != nil {
@@ -79,7 +81,7 @@ func TestParseDuration(t *testing.T) {
 }
 
 func TestParseDurationIsNeverNegative(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringMatching(`([0-9.]{1,12}(ns|us|µs|ms|s|m|h|d|w)){1,4}`)).Draw(t, "s")
 		if d, err := ParseDuration(s); err == nil && d < 0 {
 			t.Fatalf("%q is %s", s, d)
@@ -184,7 +186,7 @@ func TestFormatDuration(t *testing.T) {
 			t.Errorf("%s: %s, want %s", in, got, want)
 		}
 	}
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		d := time.Duration(rapid.Int64Min(0).Draw(t, "d"))
 		if got, err := ParseDuration(FormatDuration(d)); err != nil || got != d {
 			t.Fatalf("%s: %s, %v", d, got, err)

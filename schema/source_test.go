@@ -15,12 +15,14 @@ import (
 	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // Load(Source(cfg)) is cfg, whatever stands in it.
 func TestSourceIsReadBack(t *testing.T) {
 	dir := t.TempDir()
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		cfg := drawConfig(t)
 		comments := map[string]string{"cluster " + cfg.Cluster.Name: rapid.String().Draw(t, "comment")}
 		src, err := Source(cfg, SourceOptions{Header: rapid.String().Draw(t, "header"), Comments: comments})

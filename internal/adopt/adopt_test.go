@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -170,7 +171,7 @@ func away(in *adopt.Input, id string) {
 // plan finds no difference.
 func TestRoundTrip(t *testing.T) {
 	dir := t.TempDir()
-	rapid.Check(t, func(r *rapid.T) {
+	seed.Check(t, func(r *rapid.T) {
 		in := observed()
 		s := &in.Swarm
 		s.Autolock = rapid.Bool().Draw(r, "autolock")

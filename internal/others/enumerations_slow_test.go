@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // TestEveryActorWithApplications is TestEveryActor for found sources and images. Each point is interrupted and
@@ -14,7 +16,8 @@ import (
 // tries all.
 func TestEveryActorWithApplications(t *testing.T) {
 	const share = 19
-	root, seed, torture, tried := journalRoot(t), drawnBy(t), os.Getenv("RQ_TORTURE") != "", 0
+	seed.Report(t)
+	root, torture, tried := journalRoot(t), os.Getenv("RQ_TORTURE") != "", 0
 	for _, k := range []work{foundBackup, totalLoss, statelessLoss} {
 		t.Run(k.name, func(t *testing.T) {
 			found, places := &findings{}, k.places(t, root, torture)
@@ -23,7 +26,7 @@ func TestEveryActorWithApplications(t *testing.T) {
 				for n, at := range places {
 					for h, how := range hows {
 						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						isDrawn := torture || isAlone && how.cut || (i+n+seed)%share == h
+						isDrawn := torture || isAlone && how.cut || (i+n+seed.Value())%share == h
 						if !isDrawn || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
 							continue
 						}
@@ -42,7 +45,7 @@ func TestEveryActorWithApplications(t *testing.T) {
 			found.report(t)
 		})
 	}
-	t.Logf("%d worlds with applications; seed %d", tried, seed)
+	t.Logf("%d worlds with applications", tried)
 }
 
 // TestEveryActor lets each actor act in each step of each kind of run, at every call of a
@@ -50,7 +53,8 @@ func TestEveryActorWithApplications(t *testing.T) {
 // from its journal or without it: which of the three, a seed draws. RQ_TORTURE=1 tries all
 // three, and also the calls that only ask again.
 func TestEveryActor(t *testing.T) {
-	root, seed, torture, all := journalRoot(t), drawnBy(t), os.Getenv("RQ_TORTURE") != "", 0
+	seed.Report(t)
+	root, torture, all := journalRoot(t), os.Getenv("RQ_TORTURE") != "", 0
 	for _, k := range works {
 		t.Run(k.name, func(t *testing.T) {
 			tried, began, found := 0, time.Now(), &findings{}
@@ -59,7 +63,7 @@ func TestEveryActor(t *testing.T) {
 				for n, at := range places {
 					for h, how := range hows {
 						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						if !torture && (i+n+seed)%len(hows) != h || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
+						if !torture && (i+n+seed.Value())%len(hows) != h || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
 							continue
 						}
 						found.add(v, v.try(t, root))
@@ -72,5 +76,5 @@ func TestEveryActor(t *testing.T) {
 			all += tried
 		})
 	}
-	t.Logf("%d worlds in which somebody else acts; seed %d", all, seed)
+	t.Logf("%d worlds in which somebody else acts", all)
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -145,19 +144,6 @@ func notReached(p *plan.Plan) string {
 
 // hows are the ways in which a run goes on after another has acted.
 var hows = []world{{journal: true}, {cut: true, journal: true}, {cut: true}}
-
-// drawnBy is the seed of what is drawn: RQ_SEED, or always the same one.
-func drawnBy(t *testing.T) int {
-	text := os.Getenv("RQ_SEED")
-	if text == "" {
-		return 0
-	}
-	seed, err := strconv.Atoi(text)
-	if err != nil {
-		t.Fatalf("RQ_SEED: %v", err)
-	}
-	return seed
-}
 
 // findings are broken rules, of each kind the first with how often it was found.
 type findings struct {

@@ -12,13 +12,14 @@ import (
 
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // TestPrepareKeeps holds for every log: the prepared directory has the same
 // objects, every raft ID ever seen is its own or refused, and its term is above
 // every one that was observed.
 func TestPrepareKeeps(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
+	seed.Check(t, func(r *rapid.T) {
 		b := build(t, drawOptions(r))
 		p := preparation()
 		p.TermAbove = rapid.Uint64Range(0, 5000).Draw(r, "term above")

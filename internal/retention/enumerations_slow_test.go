@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // Over three years of backups, with a pruning after every few of them: the number that is kept
@@ -14,7 +16,7 @@ import (
 // judged again, and what pruning step by step has left of the good ones is what one
 // look at all of them would have.
 func TestThreeYears(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		rules, all := drawRules(t), drawYears(t)
 		every := rapid.IntRange(1, 12).Draw(t, "pruned after")
 		var have, good []Item

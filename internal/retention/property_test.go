@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 func drawRules(t *rapid.T) KeepRules {
@@ -119,7 +121,7 @@ func bounded(t *rapid.T, rules KeepRules, verdicts []Verdict) {
 // was the newest of its own period, or the one that the rule has no room for any more.
 // No rule lets another's go.
 func TestANewBackupTakesOnePlaceOfARule(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		all := drawYears(t)
 		for i := range all {
 			all[i].Holds = nil // what they hold keeps them beside the rules
@@ -168,7 +170,7 @@ func (r KeepRules) each() []KeepRules {
 
 // One in doubt changes nothing for any other, wherever it stands.
 func TestDoubtChangesNothing(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		rules, all := drawRules(t), drawYears(t)
 		all = all[:min(60, len(all))]
 		for i := range all {

@@ -15,6 +15,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 )
@@ -71,7 +72,7 @@ func TestHostileTexts(t *testing.T) {
 func TestAnyTextIsHarmless(t *testing.T) {
 	letters := []string{"<", ">", "&", "\"", "'", "`", "``", "|", "\\", "[", "]", "(", ")", "!", "@", "#", "$", "%", "~", "/", ":", "http://", "www.", "-", "*", "_", "{", "}", ";", "=", "\n", "\r", "\t", " ",
 		"a", "b1", "12", "script", "--", "<!--", "-->", "\x1b[31m", "\u202e", "\u2028", "\x00", "\xff", "é", "…"}
-	rapid.Check(t, func(rt *rapid.T) {
+	seed.Check(t, func(rt *rapid.T) {
 		isHarmless(rt, strings.Join(rapid.SliceOfN(rapid.SampledFrom(letters), 1, 12).Draw(rt, "text"), ""))
 	})
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // budgets are what each test may take on two cores beside the other lab. make test
@@ -64,7 +66,7 @@ func TestBudgets(t *testing.T) {
 }
 
 // budget prints at the test's end what it took and what it may take, a subtest
-// with a lab of its own what its test may.
+// with a lab of its own what its test may. After a failure it prints the seed.
 func budget(t *testing.T) {
 	t.Helper()
 	name, _, _ := strings.Cut(t.Name(), "/")
@@ -75,6 +77,7 @@ func budget(t *testing.T) {
 	if !ok {
 		t.Fatalf("%s declares no budget", name)
 	}
+	seed.Report(t)
 	begin := time.Now()
 	t.Cleanup(func() {
 		t.Logf("%s took %.0f s of its %.0f s", t.Name(), time.Since(begin).Seconds(), limit.Seconds())

@@ -5,11 +5,9 @@ package scenario
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -36,7 +34,7 @@ func (s *swarm) journalWrites() int {
 	return bytes.Count(text, []byte("\n"))
 }
 
-// killed kills apply after journal writes, and applies again: after a sample of them by a printed
+// killed kills apply after journal writes, and applies again: after a sample of them by the
 // seed, and in make torture after every fourth one, which is another one for each of the four swarms.
 func (s *swarm) killed(t *testing.T, sample, swarm int) {
 	var points []int
@@ -48,12 +46,7 @@ func (s *swarm) killed(t *testing.T, sample, swarm int) {
 	if torture() {
 		points = slices.DeleteFunc(points, func(n int) bool { return (n+swarm+turn())%4 != 0 })
 	} else {
-		seed := uint64(time.Now().UnixNano())
-		if text := os.Getenv("RQ_SEED"); text != "" {
-			seed, _ = strconv.ParseUint(text, 10, 64)
-		}
-		t.Logf("kill points are drawn with RQ_SEED=%d", seed)
-		r := rand.New(rand.NewPCG(seed, 0))
+		r := seeded()
 		r.Shuffle(len(points), func(i, j int) { points[i], points[j] = points[j], points[i] })
 		points = points[:min(sample, len(points))]
 		slices.Sort(points)

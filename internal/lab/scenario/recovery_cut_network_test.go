@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -74,13 +73,6 @@ func oneOfEachKind(steps []intent) (list []intent) {
 		}
 	}
 	return list
-}
-
-// seeded is a source whose seed is printed.
-func (r *stories) seeded(what string) *rand.Rand {
-	seed := seedOfRun()
-	r.t.Logf("%s is drawn with RQ_SEED=%d", what, seed)
-	return rand.New(rand.NewPCG(seed, 0))
 }
 
 // intent is a journal's word that a step is about to act on a host.

@@ -7,12 +7,10 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"testing"
-	"time"
 )
 
-// killed kills apply once in a recovery, after a journal write that is drawn by a printed seed;
+// killed kills apply once in a recovery, after a journal write that is drawn by the seed;
 // make torture takes every eighth one. It is gone on with from the journal, or without it by a
 // new plan, as on another machine; in make torture these take turns.
 func (r *stories) killed(name string, lost ...string) {
@@ -42,7 +40,7 @@ func (r *stories) killed(name string, lost ...string) {
 			return p.write%8 != turn()%8 || (p.write/8+turn()/8)%2 == 0 == (p.journal == journals[0])
 		})
 	} else if len(points) > 0 {
-		points = []point{points[r.seeded("the kill point").IntN(len(points))]}
+		points = []point{points[seeded().IntN(len(points))]}
 	}
 	for _, p := range points {
 		r.tell(fmt.Sprintf("%s, write %d, %s", name, p.write, p.journal), func(s *swarm) {
@@ -56,14 +54,6 @@ func rungOf(lost []string) string {
 		return "restore"
 	}
 	return "force_new_cluster"
-}
-
-func seedOfRun() uint64 {
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv("RQ_SEED"); text != "" {
-		seed, _ = strconv.ParseUint(text, 10, 64)
-	}
-	return seed
 }
 
 // journalled is how many writes the longest journal holds, which is the

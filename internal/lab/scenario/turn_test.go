@@ -4,18 +4,17 @@ package scenario
 
 import (
 	"hash/fnv"
-	"os"
+	"math/rand/v2"
 	"strings"
+
+	"github.com/requeen/requeen/internal/seed"
 )
 
-// turn says which of its points and stories make torture takes, where it takes one of several: the
-// first ones, and with RQ_SEED=1, 2 and so on the others.
-func turn() int {
-	if os.Getenv("RQ_SEED") == "" {
-		return 0
-	}
-	return int(seedOfRun() % 1000)
-}
+// seeded returns a source of random numbers that begins with the seed.
+func seeded() *rand.Rand { return rand.New(rand.NewPCG(uint64(seed.Value()), 0)) }
+
+// turn says which of its points and stories make torture takes, where it takes one of several.
+func turn() int { return seed.Value() }
 
 // inTurn tells a story that both 20.10 and 28.x have on one of the two, and with the next RQ_SEED on
 // the other.

@@ -15,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -110,7 +111,7 @@ func drawMap(t *rapid.T, v reflect.Value, omitted bool) {
 // Whatever was seen comes back out of the file as it was, and has the same bytes
 // again.
 func TestRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	seed.Check(t, func(t *rapid.T) {
 		st := new(state.State)
 		draw(t, reflect.ValueOf(st).Elem(), false)
 		if st.ObservedAt.IsZero() {
