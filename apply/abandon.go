@@ -34,7 +34,7 @@ func Abandon(ctx context.Context, ports Ports, req Request) error {
 }
 
 func (r *runner) abandon(ctx context.Context) error {
-	if _, err := r.begin(); err != nil {
+	if err := r.begin(); err != nil {
 		return err
 	}
 	if err := r.look(ctx); err != nil {
@@ -52,17 +52,16 @@ func (r *runner) abandon(ctx context.Context) error {
 		r.emit(Event{Type: Note, Text: "no manager answers for the swarm: what the run has left a plan finds once it does"})
 		return r.abandoned()
 	}
-	var held *HeldError
-	unlocked := r.takeLocks(ctx)
+	_, unlocked := r.takeLocks(ctx)
 	if errors.Is(unlocked, ErrInterrupted) { // while it waited for a run that may be at work
 		return unlocked
 	}
-	if errors.As(unlocked, &held) && (held.Repository == "" || !held.Lock.Cluster || r.cluster == nil) {
-		return unlocked // else the other run stores there, and is at work on no service and no manager
+	if isHeld(unlocked) && !r.locks.canShare(unlocked) {
+		return unlocked
 	} else if unlocked != nil {
 		r.emit(Event{Type: Note, Text: "goes on without a lock that can't be had", Error: unlocked.Error()})
 	}
-	r.bringsBack = r.cluster != nil
+	r.locks.onlyClusterCounts = r.locks.cluster != nil
 	if half := r.halfGivenUp(ctx); half != "" {
 		return &NotGivenUpError{Reason: words.Capital(half)}
 	}
@@ -74,8 +73,8 @@ func (r *runner) abandon(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.undoes {
-		if err := r.undo(ctx, unlocked == nil || r.cluster != nil); err != nil {
+	if r.try.givesUp {
+		if err := r.undo(ctx, unlocked == nil || r.locks.cluster != nil); err != nil {
 			return err
 		}
 	}
@@ -167,6 +166,8 @@ func prepare(ports Ports, req Request) (*runner, error) {
 			Detail: fmt.Sprintf("%v. Nothing was changed.", err), Remedy: "Make a new plan with this version: requeen plan"}}
 	}
 	r := &runner{Ports: ports, req: req, plan: req.Plan, seen: &state.State{}}
+	r.locks = lockSet{missed: map[string]error{}, unlockable: map[string]bool{}, deferred: map[string]bool{}}
+	r.ahead.fenced, r.services.homes = map[int]fenced{}, map[string]state.Home{}
 	r.journal, err = journal.Open(req.JournalRoot, r.plan.Cluster, req.Digest, req.PlanBytes,
 		func(stop int) []int { return append(sequences.StepsFrom(stop), restoreStepIDs(r.plan, stop)...) })
 	if err != nil {
@@ -174,6 +175,7 @@ func prepare(ports Ports, req Request) (*runner, error) {
 	}
 	r.Tracker = progress.Track(r.plan, sequences, r.journal)
 	r.journal.Fault = req.fault
+	r.try.ranBefore = !r.journal.FinishedAt.IsZero()
 	r.result.Journal = r.journal.Dir
 	return r, nil
 }
@@ -215,7 +217,7 @@ func GiveUp(ctx context.Context, ports Ports, req Request) error {
 	if s, begun := r.Replacing(); begun {
 		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
 	}
-	r.undoes = true
+	r.try.givesUp = true
 	err = r.abandon(ctx)
 	r.releaseLocks(ctx)
 	return err
@@ -224,7 +226,7 @@ func GiveUp(ctx context.Context, ports Ports, req Request) error {
 // halfGivenUp says why services can't run again that the run would let run, "" where they can.
 func (r *runner) halfGivenUp(ctx context.Context) string {
 	for _, s := range r.plan.Steps {
-		if r.undoes && r.LetsRun(s) {
+		if r.try.givesUp && r.LetsRun(s) {
 			if r.seen.Swarm == nil {
 				return "no manager answers for the swarm, by which " + strings.Join(s.DataRestore.Services, ", ") + " could be let run again"
 			}

@@ -67,12 +67,6 @@ func (t *task) isPlannedAnew() bool {
 	return t.step.BringsBack() || t.step.OfRecovery() && t.plan.Recovery.Rung == plan.RungStart
 }
 
-// crashedAlone reports whether an engine has crashed that was only to come back, and no manager is stopped
-// for a backup. The next plan has another step for it, or none.
-func (r *runner) crashedAlone(e *RunError) bool {
-	return e.crashed && r.plan.Steps[e.Step-1].BringsBack() && !r.AnyOpen()
-}
-
 // damagedFile returns the file that the step sets aside on a node, while that is still what its engine
 // fails on. A step that is run again must not move the new one.
 func (t *task) damagedFile(node string) string {

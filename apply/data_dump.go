@@ -18,11 +18,11 @@ const startPatience = 3 * time.Minute
 // feedDump lets a database's service run if it waits for this restore, and feeds its dump to it.
 func (t *task) feedDump(ctx context.Context, report func(StoreProgress)) (DataRestored, error) {
 	service := t.step.DataRestore.Dump.Service
-	t.homes = t.restoredHomes(t.step.DataRestore.ID)
+	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
 	if err := t.dataTell(ctx, "Starting "+service, t.Recoverer.Release); err != nil {
 		return DataRestored{}, err
 	}
-	t.tied = appendNew(t.tied, service)
+	t.services.tied = appendNew(t.services.tied, service)
 	var late time.Time
 	for {
 		d := t.dataRestore()

@@ -18,6 +18,16 @@ import (
 // Each node has volumes of its own. A service that was brought to rest is tied to the node that has its data
 // (state.HomeIn) until its tasks run there again.
 
+// serviceState is what a run knows of the services that it has scaled.
+type serviceState struct {
+	homes      map[string]state.Home // the nodes with their volumes, on which they are to start again
+	tied       []string              // they have their scale back, and nobody has waited for their tasks
+	scaledBack []string              // a dead run had left them without tasks
+	recovered  bool                  // those of a recovered swarm have their scale back
+	awaited    bool                  // a step has waited for all services
+	images     heldImages
+}
+
 // rememberHomes notes where the step's services work that have a volume on one node alone.
 func (t *task) rememberHomes() {
 	if t.seen.Swarm == nil {
@@ -28,10 +38,7 @@ func (t *task) rememberHomes() {
 		if s == nil || cluster.LoneNode(s) == "" || t.readsElsewhere(s) {
 			continue
 		}
-		if t.homes == nil {
-			t.homes = map[string]state.Home{}
-		}
-		t.homes[name] = state.Home(cluster.LoneNode(s))
+		t.services.homes[name] = state.Home(cluster.LoneNode(s))
 	}
 }
 
@@ -195,7 +202,7 @@ func (t *task) untie(ctx context.Context, names []string, complain func(text str
 		s := t.seen.Swarm.Service(name)
 		return s != nil && s.Home != ""
 	}
-	if t.seen.Swarm == nil || len(t.homes) == 0 && !slices.ContainsFunc(names, tied) || t.look(ctx) != nil || t.seen.Swarm == nil {
+	if t.seen.Swarm == nil || len(t.services.homes) == 0 && !slices.ContainsFunc(names, tied) || t.look(ctx) != nil || t.seen.Swarm == nil {
 		return ctx.Err()
 	}
 	for _, name := range names {
@@ -255,12 +262,12 @@ const untiePatience = time.Minute
 // untieLater unties the services that nobody has waited for, as after a recovery. Where that can't be yet,
 // since their node is still to join, or where others may act on the cluster again, the next plan does it.
 func (r *runner) untieLater(ctx context.Context) error {
-	if len(r.tied) == 0 || r.seen.Swarm == nil || r.cluster == nil && !r.req.NoLock {
+	if len(r.services.tied) == 0 || r.seen.Swarm == nil || !r.ownsCluster() {
 		return nil
 	}
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.tied}})
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.services.tied}})
 	late := r.Clock.Now().Add(untiePatience)
-	for _, name := range r.tied {
+	for _, name := range r.services.tied {
 		if r.seen.Swarm == nil {
 			return nil // no manager answers any more
 		}
@@ -268,17 +275,17 @@ func (r *runner) untieLater(ctx context.Context) error {
 		if s == nil || s.Home == "" {
 			continue
 		}
-		if n := t.homeNode(s.Home); n != nil && n.Ready() && !r.servicesAwaited {
+		if n := t.homeNode(s.Home); n != nil && n.Ready() && !r.services.awaited {
 			t.comesUp(ctx, name, "it is tied to the node that has its data", late)
 		}
 	}
-	return t.untie(ctx, r.tied, t.mention)
+	return t.untie(ctx, r.services.tied, t.mention)
 }
 
 // tellStrayed records which services have started on another node than the one that has their data, as the
 // swarm was seen last.
 func (t *task) tellStrayed(complain func(text string) error) error {
-	homes := t.homes
+	homes := t.services.homes
 	for _, name := range slices.Sorted(maps.Keys(homes)) {
 		s, home, sw := t.seen.Swarm.Service(name), t.homeNode(homes[name]), t.seen.Swarm
 		if s == nil || home == nil {

@@ -23,11 +23,11 @@ type heldImages struct {
 
 // holdImages starts the holders of services whose tasks are about to be taken away. Where that fails the run goes on.
 func (t *task) holdImages(ctx context.Context, services []string) {
-	services = slices.DeleteFunc(slices.Clone(services), func(name string) bool { return slices.Contains(t.images.started, name) })
+	services = slices.DeleteFunc(slices.Clone(services), func(name string) bool { return slices.Contains(t.services.images.started, name) })
 	if t.ImageHolders == nil || len(services) == 0 {
 		return
 	}
-	t.images.started = append(t.images.started, services...)
+	t.services.images.started = append(t.services.images.started, services...)
 	t.releaseImagesLater(services...)
 	for _, err := range eachNode(t.engineNodes(), func(_ int, node string) error { return t.ImageHolders.HoldImages(ctx, node, services) }) {
 		t.note(t.step, "docker image prune -a could remove the image of a service while it has no task: %s", oneText(err))
@@ -36,7 +36,7 @@ func (t *task) holdImages(ctx context.Context, services []string) {
 
 // releaseImagesLater has the holders of services removed at the run's end.
 func (r *runner) releaseImagesLater(services ...string) {
-	r.images.scaled = append(r.images.scaled, services...)
+	r.services.images.scaled = append(r.services.images.scaled, services...)
 }
 
 // releasePatience is how long a run that went well waits for tasks, only to remove their holders.
@@ -44,7 +44,7 @@ const releasePatience = 30 * time.Second
 
 // releaseImages removes the holders of those services that the run has scaled, and that have their tasks again.
 func (r *runner) releaseImages(ctx context.Context, wait bool) {
-	if r.ImageHolders == nil || r.Data == nil || len(r.images.scaled) == 0 || ctx.Err() != nil {
+	if r.ImageHolders == nil || r.Data == nil || len(r.services.images.scaled) == 0 || ctx.Err() != nil {
 		return
 	}
 	nodes := r.engineNodes()
@@ -79,7 +79,7 @@ func (r *runner) withTasks(ctx context.Context, services []string, wait bool) (b
 	}
 	for _, name := range slices.Compact(slices.Clone(services)) {
 		switch {
-		case !slices.Contains(r.images.scaled, name):
+		case !slices.Contains(r.services.images.scaled, name):
 		case t.comesUp(ctx, name, "a container keeps its image from a prune", late):
 			back = append(back, name)
 		default:

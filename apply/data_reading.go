@@ -48,16 +48,7 @@ func archiveData(ctx context.Context, t *task) error {
 	r := &reading{t: t}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	defer r.cancel(nil)
-	for _, h := range t.counting() {
-		lost := h.lock.Lost()
-		go func() {
-			select {
-			case <-lost:
-				r.cancel(nil)
-			case <-ctx.Done():
-			}
-		}()
-	}
+	t.whileLocked(ctx, func() { r.cancel(nil) })
 	heeds, over := context.WithCancel(ctx)
 	var heeding sync.WaitGroup
 	heeding.Go(func() { r.heed(heeds) })

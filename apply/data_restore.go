@@ -31,7 +31,7 @@ var dataRestoreKinds = map[plan.Kind]kind{
 func (t *task) dataRestore() DataRestore {
 	r := t.step.DataRestore
 	record := restoreRecord(t.plan, r.ID)
-	return DataRestore{Shape: t.shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, Services: r.Services, Homes: t.homes, Repository: t.step.Repository, Backup: r.Backup,
+	return DataRestore{Shape: t.shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, Services: r.Services, Homes: t.services.homes, Repository: t.step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
 		Replacing: t.replaces, Dump: r.Dump, Gone: r.Gone}
 }
@@ -181,7 +181,7 @@ func withholdServices(ctx context.Context, t *task) error {
 
 func releaseServices(ctx context.Context, t *task) error {
 	t.forgetLeft(ctx)
-	t.homes = t.restoredHomes(t.step.DataRestore.ID)
+	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
 	return t.dataTell(ctx, "Scaling the services back", t.Recoverer.Release)
 }
 
@@ -204,11 +204,11 @@ func waitWithheld(ctx context.Context, t *task) (string, error) {
 func waitReleased(ctx context.Context, t *task) (string, error) {
 	t.releaseImagesLater(t.step.DataRestore.Services...)
 	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
-	if err != nil || t.Data == nil || t.undoes {
+	if err != nil || t.Data == nil || t.try.givesUp {
 		return seen, err
 	}
 	if t.plan.Recovery != nil {
-		t.tied = append(t.tied, t.waitFor(t.step.DataRestore)...)
+		t.services.tied = append(t.services.tied, t.waitFor(t.step.DataRestore)...)
 		return seen, nil
 	}
 	return seen, t.awaitRestored(ctx)

@@ -358,7 +358,7 @@ func (t *task) boundWaits(limit time.Duration) (restore func()) {
 // gave the cluster's lock back needs no service at rest any more.
 func (r *runner) wakeLeft(ctx context.Context) {
 	for _, s := range r.plan.Steps {
-		if r.cluster == nil || !s.GivesScaleBack() || s.Repository != "" || r.journal.Done(s.ID) {
+		if r.locks.cluster == nil || !s.GivesScaleBack() || s.Repository != "" || r.journal.Done(s.ID) {
 			continue
 		}
 		t := r.task(s)
@@ -375,7 +375,7 @@ func (r *runner) wakeLeft(ctx context.Context) {
 // which passed for one at work when it was made. The next plan may be a day away.
 func (r *runner) wakeForgotten(ctx context.Context) {
 	older := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster } // a run that knows no other lock
-	if r.cluster == nil || r.Data == nil || r.plan.Recovery != nil || slices.ContainsFunc(r.seen.Repositories, older) {
+	if r.locks.cluster == nil || r.Data == nil || r.plan.Recovery != nil || slices.ContainsFunc(r.seen.Repositories, older) {
 		return
 	}
 	r.wakeAtRest(ctx)
@@ -385,20 +385,20 @@ func (r *runner) wakeForgotten(ctx context.Context) {
 // are let back into it.
 func (r *runner) recovered() bool {
 	return r.plan.Recovery != nil && !slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
-		return s.OfRecovery() && !s.Kind.Judges() && !r.plan.LetsBack(s) && !r.journal.Done(s.ID) && !r.ByStep[s.ID].Met
+		return s.OfRecovery() && !s.Kind.Judges() && !r.plan.LetsBack(s) && r.Remains(s)
 	})
 }
 
 // wakeRecovered gives services their scale back once a recovery has brought the swarm back. When it was
 // planned nobody could see those that a run had brought to rest which was cut as the quorum was lost.
 func (r *runner) wakeRecovered(ctx context.Context) {
-	if r.plan.Recovery == nil || r.awoke || r.Data == nil || r.replacesSwarm() || r.look(ctx) != nil || r.seen.Swarm == nil {
+	if r.plan.Recovery == nil || r.services.recovered || r.Data == nil || r.replacesSwarm() || r.look(ctx) != nil || r.seen.Swarm == nil {
 		return
 	}
-	if r.claimCluster(ctx) != nil || r.cluster == nil && !r.req.NoLock {
+	if r.claimCluster(ctx) != nil || !r.ownsCluster() {
 		return
 	}
-	r.awoke = true
+	r.services.recovered = true
 	r.wakeAtRest(ctx)
 }
 
@@ -418,7 +418,7 @@ func (r *runner) wakeAtRest(ctx context.Context) {
 		text = fmt.Sprintf("%s may be at rest since a run died, and the next plan gives them their scale back: %v", strings.Join(resting, ", "), err)
 	}
 	r.emit(Event{Type: Note, Text: text})
-	r.woken, r.tied = names, append(r.tied, names...)
+	r.services.scaledBack, r.services.tied = names, append(r.services.tied, names...)
 }
 
 // wokenPatience is how long a command that judges the swarm waits for services that were at rest.
@@ -427,10 +427,10 @@ const wokenPatience = 2 * time.Minute
 // awaitWoken waits for the tasks of the services that this run has given their scale back. Where they do
 // not come, the command that is next says what is missing.
 func (r *runner) awaitWoken(ctx context.Context) {
-	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.woken}})
+	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.services.scaledBack}})
 	late := r.Clock.Now().Add(wokenPatience)
-	for _, name := range r.woken {
+	for _, name := range r.services.scaledBack {
 		t.comesUp(ctx, name, "a command judges the swarm next", late)
 	}
-	r.woken = nil
+	r.services.scaledBack = nil
 }

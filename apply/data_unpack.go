@@ -33,7 +33,7 @@ type unpacking struct {
 
 // unpackAhead begins to unpack the large archives that a recovery has still to restore, if several nodes get some.
 func (t *task) unpackAhead(ctx context.Context) {
-	if t.unpacking != nil || t.plan.Recovery == nil {
+	if t.ahead.unpacking != nil || t.plan.Recovery == nil {
 		return
 	}
 	u := &unpacking{nodes: map[string]chan struct{}{}}
@@ -67,7 +67,7 @@ func (t *task) unpackAhead(ctx context.Context) {
 			}
 		})
 	}
-	t.unpacking = u
+	t.ahead.unpacking = u
 }
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
@@ -94,7 +94,7 @@ func (u *unpacking) unpack(ctx context.Context, to Recoverer, archives []DataRes
 
 // awaitUnpacked waits until nothing is unpacked on the step's node any more.
 func (t *task) awaitUnpacked(ctx context.Context, report func(StoreProgress)) error {
-	u := t.unpacking
+	u := t.ahead.unpacking
 	if u == nil || u.nodes[t.step.Node] == nil {
 		return nil
 	}
@@ -120,8 +120,8 @@ func (t *task) awaitUnpacked(ctx context.Context, report func(StoreProgress)) er
 
 // stopUnpacking ends the transfers that no step has waited for.
 func (r *runner) stopUnpacking() {
-	if r.unpacking != nil {
-		r.unpacking.cancel()
-		r.unpacking.transferred.Wait()
+	if r.ahead.unpacking != nil {
+		r.ahead.unpacking.cancel()
+		r.ahead.unpacking.transferred.Wait()
 	}
 }

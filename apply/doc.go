@@ -11,6 +11,7 @@
 // The files go by part, as those of package plan do: backup, recovery, shape, data and objects; keep.go
 // runs what copies, prune and schedule plan. gone.go gives up a cut backup whose host or repository is gone
 // for good, and without.go goes on without a host that was only to be let back. runner.go goes through the
-// plan, and step.go runs one step. Package journal keeps on the disk what was done, and package progress
-// tells what that means for the steps to come.
+// plan, step.go runs one step, locks_table.go says which locks that needs, and end.go whether a run that failed
+// is over. Package journal keeps on the disk what was done, and package progress tells what that means for
+// the steps to come.
 package apply

@@ -21,7 +21,7 @@ import (
 
 // failed journals a step's failure and tells it.
 func (t *task) failed(err error) error {
-	if errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled) {
+	if isInterrupt(err) {
 		return err
 	}
 	var e *RunError
@@ -48,7 +48,7 @@ func (r *runner) end(ctx context.Context, err error) (Result, error) {
 		return r.result, err
 	}
 	backs := ""
-	if !r.leaves {
+	if !r.try.skipsCleanup {
 		effects := r.mayUndo(ctx, err)
 		backs = r.bringBack(ctx, err, effects)
 		backs = strings.TrimSpace(backs + " " + r.bringApplicationsBack(ctx, effects))
@@ -113,18 +113,18 @@ func (r *runner) removeCut(ctx context.Context, q *progress.Sequence) {
 // What is brought back is on the cluster, whose own lock is enough for it: nothing stays
 // down because a repository went away, or because its lock was lost with it.
 func (r *runner) mayUndo(ctx context.Context, err error) bool {
-	r.bringsBack = r.cluster != nil
+	r.locks.onlyClusterCounts = r.locks.cluster != nil
 	if !r.mayEnd(err) {
 		return r.keepsCluster(ctx, err)
 	}
-	has := func() bool { return r.req.NoLock || r.Locker == nil || r.cluster != nil || r.owed }
+	has := func() bool { return r.req.NoLock || r.Locker == nil || r.locks.coversCluster() }
 	if !has() && r.MayBeDown() {
-		if err := r.takeLocks(ctx); !has() {
+		if _, err := r.takeLocks(ctx); !has() {
 			r.emit(Event{Type: Note, Text: "leaves what it has stopped to the next run, since it does not have its lock", Error: err.Error()})
 		} else if !r.mayEnd(err) {
 			return false
 		}
-		r.bringsBack = r.cluster != nil
+		r.locks.onlyClusterCounts = r.locks.cluster != nil
 	}
 	return has() && !r.takenInSleep(ctx)
 }
@@ -140,30 +140,68 @@ func (r *runner) takenInSleep(ctx context.Context) bool {
 // repository was lost, or is that of a run which only copies or removes backups by now.
 func (r *runner) keepsCluster(ctx context.Context, err error) bool {
 	var lost *LockLostError
-	var held *HeldError
-	ofRepository := errors.As(err, &lost) && lost.Repository != "" || errors.As(err, &held) && held.Repository != "" && held.Lock.Cluster
-	return ofRepository && r.cluster != nil && r.stillHolds(ctx) == nil
+	lostRepository := errors.As(err, &lost) && lost.Repository != "" && r.locks.cluster != nil
+	return (lostRepository || r.locks.canShare(err)) && r.stillHolds(ctx) == nil
 }
 
 // mayEnd tells whether an error leaves the run its locks.
 func (r *runner) mayEnd(err error) bool {
 	var lost *LockLostError
-	var held *HeldError
-	return (!errors.As(err, &lost) || lost.Unseen) && !errors.As(err, &held)
+	return (!errors.As(err, &lost) || lost.Unseen) && !isHeld(err)
 }
 
-// closeIfOver closes a journal of which nothing is left to finish: nothing was
-// begun, or no further than what can't be opened here, or the plan is stale and
-// nothing is half done.
-func (r *runner) closeIfOver(ctx context.Context, err error) bool {
+// runState is what a try that has failed leaves: a run to continue, or one that is over for a reason.
+type runState int
+
+const (
+	resumable             runState = iota // the next try continues from the journal
+	overNothingBegun                      // no step has had an effect
+	overStale                             // the plan is stale, and nothing is half done that a new one does not find
+	overOnlyRepositories                  // the next plan finds what is to be copied and removed
+	overUselessCopy                       // the copy of an earlier run can't become a backup
+	overRefused                           // the host did not take the backup, and would not the next time
+	overDamagedData                       // no other try fixes the archive that was to be restored
+	overOthersDone                        // everything is done that does not rest on what failed
+	overEngineCrashed                     // an engine that was only to come back has crashed
+	overNoLeader                          // engines were started, and no leader came of it
+	overNothingToContinue                 // the failed step has left nothing
+)
+
+// stateAfter returns the state in which an error leaves the run.
+func (r *runner) stateAfter(ctx context.Context, err error) runState {
 	var stale *StaleError
 	var run *RunError
-	over := !r.journal.EverActed || errors.As(err, &run) && (run.untouched || r.OnlyOnRepositories() || r.useless(run) || r.refusedFor(run) || r.damagedData(run) || r.result.Unmade != nil && !r.AnyOpen() || r.crashedAlone(run) || r.startedInVain(ctx))
-	over = over || run != nil && run.plansAnew
-	if errors.As(err, &stale) {
-		over = over || stale.Closed || !r.AnyOpen()
+	isFailure := errors.As(err, &run)
+	switch {
+	case !r.journal.EverActed, isFailure && run.untouched:
+		return overNothingBegun
+	case errors.As(err, &stale) && (stale.Closed || !r.AnyOpen()):
+		return overStale
+	case !isFailure:
+		return resumable
+	case r.OnlyOnRepositories():
+		return overOnlyRepositories
+	case r.useless(run):
+		return overUselessCopy
+	case r.refusedFor(run):
+		return overRefused
+	case r.damagedData(run):
+		return overDamagedData
+	case r.result.Unmade != nil && !r.AnyOpen():
+		return overOthersDone
+	case run.crashed && r.plan.Steps[run.Step-1].BringsBack() && !r.AnyOpen():
+		return overEngineCrashed
+	case r.startedInVain(ctx):
+		return overNoLeader
+	case run.plansAnew:
+		return overNothingToContinue
 	}
-	if !over || !r.journal.Unfinished {
+	return resumable
+}
+
+// closeIfOver closes the journal of a run that is over, and reports whether it did.
+func (r *runner) closeIfOver(ctx context.Context, err error) bool {
+	if r.stateAfter(ctx, err) == resumable || !r.journal.Unfinished {
 		return false
 	}
 	return r.record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
@@ -183,12 +221,12 @@ func (r *runner) startedInVain(ctx context.Context) bool {
 // awayMeanwhile ends a run that was cut before its last steps, on a repository that is
 // away now.
 func (r *runner) awayMeanwhile() error {
-	if !r.result.Resumed || len(r.missed) == 0 || !r.OnlyOnRepositories() {
+	if !r.result.Resumed || len(r.locks.missed) == 0 || !r.OnlyOnRepositories() {
 		return nil
 	}
 	e := &StaleError{Begun: true}
-	for _, name := range slices.Sorted(maps.Keys(r.missed)) {
-		e.Changes = append(e.Changes, change(plan.RepositoryGone, "", "What is left to do is in repository %s, which can't be used now: %s", name, oneText(r.missed[name])))
+	for _, name := range slices.Sorted(maps.Keys(r.locks.missed)) {
+		e.Changes = append(e.Changes, change(plan.RepositoryGone, "", "What is left to do is in repository %s, which can't be used now: %s", name, oneText(r.locks.missed[name])))
 	}
 	return e
 }

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -118,6 +119,14 @@ func (e *LockLostError) Unwrap() error { return e.Diagnostic() }
 
 // ErrInterrupted is what an interrupted run's error is.
 var ErrInterrupted = errors.New("interrupted")
+
+// isInterrupt reports whether the operator has ended what failed.
+func isInterrupt(err error) bool {
+	return errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled)
+}
+
+// isHeld reports whether another run holds a lock that was asked for.
+func isHeld(err error) bool { return errors.As(err, new(*HeldError)) }
 
 // InterruptedError is a run that stopped because it was asked to. It is
 // ErrInterrupted.

@@ -53,16 +53,17 @@ func (r *runner) foundAnew(step int, changes []plan.Change) bool {
 // place: what was read of the applications lies there, and is not read anew for a server that
 // was busy.
 func (r *runner) repositoryGone(name string, err error) error {
-	var held *HeldError
 	restores := r.restoresHalf()
-	if name == "" || !r.result.Resumed || !r.OnlyBacksUp() && !restores || errors.As(err, &held) || errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled) {
+	isUnusable := name != "" && !isHeld(err) && !isInterrupt(err)
+	canPlanAnew := r.result.Resumed && (r.OnlyBacksUp() || restores)
+	if !isUnusable || !canPlanAnew {
 		return err
 	}
 	changed := r.seen.Repository(name) == nil || r.req.ConfigSHA256 != "" && r.req.ConfigSHA256 != r.plan.ConfigSHA256
 	if !changed && !r.copiedElsewhere(name) && r.begunNow() {
 		return err
 	}
-	r.leaves = r.leaves || restores
+	r.try.skipsCleanup = r.try.skipsCleanup || restores
 	return needsRepository(name, err)
 }
 
@@ -87,7 +88,7 @@ func (r *runner) swarmLost() bool {
 // leftToRecovery ends such a run: a new plan brings the swarm back, and a later one finds what
 // is left on hosts and in the swarm.
 func (r *runner) leftToRecovery() error {
-	r.leaves = true
+	r.try.skipsCleanup = true
 	changes := []plan.Change{change(plan.SwarmGone, "", "No manager answers for the swarm any more, and to bring it back comes first")}
 	for _, text := range r.CommandsLeft() {
 		changes = append(changes, change(plan.SwarmGone, "", "%s", text))
@@ -125,7 +126,7 @@ func (r *runner) outOfSight() error {
 	if !r.result.Resumed || len(r.seen.Hosts) == 0 || slices.ContainsFunc(r.seen.Hosts, looked) || r.OnlyOnRepositories() {
 		return nil
 	}
-	r.leaves = true
+	r.try.skipsCleanup = true
 	why := ""
 	if h := r.seen.Hosts[0]; h.Problem != nil {
 		why = " " + words.Sentence(h.Name+": "+h.Problem.Text)
@@ -154,7 +155,7 @@ func (r *runner) dataGone() error {
 	default:
 		return nil
 	}
-	r.leaves = true
+	r.try.skipsCleanup = true
 	return &StaleError{Step: s.ID, Node: s.Node, Closed: true, Begun: true, Changes: []plan.Change{gone}}
 }
 
@@ -181,18 +182,6 @@ func (r *runner) restoresHalf() bool {
 	_, replaces := r.Replacing()
 	s, left := r.Next()
 	return replaces && left && s.RestoresData() && r.seen.Swarm != nil
-}
-
-// withoutRepository tells whether a recovery goes on without the lock of a repository that can't
-// be used: it has begun to replace something, and the swarm comes back without that repository.
-func (r *runner) withoutRepository(err error) bool {
-	var held *HeldError
-	if errors.As(err, &held) || errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled) || r.cluster == nil && !r.owed {
-		return false
-	}
-	_, replaces := r.Replacing()
-	s, left := r.Next()
-	return r.result.Resumed && !r.undoes && replaces && left && s.OfRecovery() && !s.RestoresData()
 }
 
 // copiedElsewhere tells whether what goes into a repository goes into another one too, which

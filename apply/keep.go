@@ -82,40 +82,9 @@ func (t *task) notCopied(err error) error {
 		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
-// spares tells whether a run goes on without a repository: it is one of a backup's
-// copies, and the backup itself is stored elsewhere. That another run has its lock is
-// a reason to stop all the same.
-func (r *runner) spares(name string, err error) bool {
-	var held *HeldError
-	if errors.As(err, &held) || errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled) || r.Shapes() {
-		return false
-	}
-	elsewhere := false
-	for _, s := range r.plan.Steps {
-		if s.Repository == name && !s.OnRepository() {
-			return false
-		}
-		elsewhere = elsewhere || s.Repository != name && s.Repository != "" && !s.OnRepository()
-	}
-	return elsewhere
-}
-
-// without notes that a run goes on without a repository, whose steps fail then.
-func (r *runner) without(name string, err error) {
-	r.miss(name, err, "repository "+name+" can't be locked now; the backup is stored in the others, and is to be copied there later")
-}
-
-func (r *runner) miss(name string, err error, text string) {
-	if r.missed == nil {
-		r.missed = map[string]error{}
-	}
-	r.missed[name] = err
-	r.emit(Event{Type: Note, Error: err.Error(), Text: text})
-}
-
 // missedLock is the error of a step on a repository that the run goes on without.
 func (t *task) missedLock() error {
-	err := t.missed[t.step.Repository]
+	err := t.locks.missed[t.step.Repository]
 	switch {
 	case err == nil || t.step.RestoresData(): // which only reads there
 		return nil

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sort"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -21,6 +19,44 @@ const ownLockPatience = 90 * time.Second
 // lockTime bounds one asking for a lock: longer than it takes to find that the
 // run which holds it is dead.
 var lockTime = 2 * time.Minute
+
+// lockSet is the locks that a run holds, and what it knows of those that it lacks.
+type lockSet struct {
+	held    []heldLock
+	highest uint64 // the highest number that one of them has had
+
+	cluster        ClusterLock // one of held; nil where it is not held
+	clusterPending bool        // no manager answered when it was asked for
+	leftOldSwarm   bool        // it was let go with the swarm that the recovery replaces
+
+	// By repository:
+	missed     map[string]error // why the run continues without it
+	unlockable map[string]bool  // its storage can't hold a lock
+	deferred   map[string]bool  // others may have its lock until the steps there
+
+	stepRepository    string        // that the current step is on, "" for a step on a node
+	onlyClusterCounts bool          // the run is at its end, and only brings things back
+	sleptBefore       time.Duration // how long the machine had slept at the last check, see awake
+}
+
+// coversCluster reports whether the cluster's lock is held, or is taken once a manager answers.
+func (l *lockSet) coversCluster() bool { return l.cluster != nil || l.clusterPending }
+
+// drop forgets a lock.
+func (l *lockSet) drop(repository string) {
+	l.held = slices.DeleteFunc(l.held, func(h heldLock) bool { return h.repository == repository })
+	if repository == "" {
+		l.cluster = nil
+	}
+}
+
+// canShare reports whether err is about a repository's lock whose holder is no danger: it knows the cluster's
+// lock, which this run has, and so only copies or removes backups by now.
+func (l *lockSet) canShare(err error) bool {
+	var held *HeldError
+	isOfRepository := errors.As(err, &held) && held.Repository != ""
+	return isOfRepository && held.Lock.Cluster && l.cluster != nil
+}
 
 type heldLock struct {
 	repository string // "" for the cluster's
@@ -43,70 +79,114 @@ func lockPlace(repository string) string {
 	return "repository " + repository
 }
 
-// takeLocks takes the cluster's lock and that of every repository that the coming steps
-// use, all with one number: it is the token that the hosts compare, and two repositories
-// with different numbers would let one step refuse the next.
-func (r *runner) takeLocks(ctx context.Context) error {
+// lockTable returns the locks that the run needs as it stands now.
+func (r *runner) lockTable() []lockNeed {
+	return lockTable(r.plan, r.Tracker, lockSituation{resumed: r.result.Resumed, givenUp: r.try.givesUp, repositories: r.seen.Repositories,
+		unlockable: r.locks.unlockable, clusterHeld: r.locks.cluster != nil, clusterPending: r.locks.clusterPending})
+}
+
+// lockNeed returns the table's row for a repository, or for the cluster. A lock without a row is optional.
+func (r *runner) lockNeed(repository string) (need lockNeed, found bool) {
+	for _, need := range r.lockTable() {
+		if need.repository == repository {
+			return need, true
+		}
+	}
+	return lockNeed{repository: repository, optional: true, why: forOtherRuns}, false
+}
+
+// takeLocks takes the locks of the table, all with one number: it is the token that the hosts compare, and
+// two repositories with different numbers would let one step refuse the next. With an error it returns the
+// repository that could not be used, if that is the cause.
+func (r *runner) takeLocks(ctx context.Context) (repository string, err error) {
 	if r.req.NoLock {
 		r.emit(Event{Type: Note, Text: "RUNS WITHOUT THE SHARED LOCK (-lock=false): make sure that nobody else runs requeen for cluster " + r.plan.Cluster})
-		return nil
+		return "", nil
 	}
-	over := r.AllDone() // then the locks of the try that was cut are only given back
-	if err := r.lockCluster(ctx); err != nil && !over {
-		return err
+	onlyReleases := r.AllDone()
+	if err := r.lockCluster(ctx); err != nil && !onlyReleases {
+		return "", err
 	}
-	if r.cluster == nil && r.Shapes() && len(r.repositories()) == 0 {
+	names := r.repositories()
+	if r.locks.cluster == nil && r.Shapes() && len(names) == 0 {
 		r.emit(Event{Type: Note, Text: "runs without a shared lock, because there is no repository: make sure that nobody else runs requeen"})
 	}
 	number := r.highestToken()
-	if r.cluster != nil {
-		number = max(number, r.cluster.Number()-1)
+	if r.locks.cluster != nil {
+		number = max(number, r.locks.cluster.Number()-1)
 	}
-	for _, name := range r.repositories() {
+	for _, name := range names {
 		err := r.takeLock(ctx, name, number)
-		switch {
-		case err == nil || over:
-		case errors.Is(err, ErrNoRepositoryLock):
-			if err := r.lockInstead(ctx, name, "its storage does not honour conditional writes", err); err != nil {
-				return err
+		if err == nil || onlyReleases {
+			continue
+		}
+		if why := r.whyUnlockable(name, err); why != "" {
+			if err := r.lockInstead(ctx, name, why, err); err != nil {
+				return "", err
 			}
-		case errors.Is(err, ErrRepositoryFull) && r.StoresNothing(name):
-			if err := r.lockInstead(ctx, name, "it is full", err); err != nil {
-				return err
-			}
-		case errors.Is(err, ErrRepositoryReadOnly) && r.ReadsOnly(name):
-			if err := r.lockInstead(ctx, name, "it can only be read", err); err != nil {
-				return err
-			}
-		case r.besides(name, err):
-			r.emit(Event{Type: Note, Error: err.Error(), Text: "goes on without the lock of repository " + name + ", which no step uses"})
-		case r.withoutRepository(err):
-			r.miss(name, err, "goes on without repository "+name+", which can't be used: the swarm comes first")
-		case r.spares(name, err):
-			r.without(name, err)
-		case r.lends(name, err):
-			r.lend(name)
-			r.emit(Event{Type: Note, Error: err.Error(), Text: "another run copies into repository " + name + " now; the backup is stored in the others first"})
-		default:
-			r.unlocked = name
-			return err
+		} else if !r.continuesWithout(name, err) {
+			return name, err
 		}
 	}
-	return r.oneNumber(ctx)
+	return "", r.oneNumber(ctx)
+}
+
+// whyUnlockable returns why a repository can't hold a lock though the run can use it, or "".
+func (r *runner) whyUnlockable(name string, err error) string {
+	switch {
+	case errors.Is(err, ErrNoRepositoryLock):
+		return "its storage does not honour conditional writes"
+	case errors.Is(err, ErrRepositoryFull) && r.StoresNothing(name):
+		return "it is full"
+	case errors.Is(err, ErrRepositoryReadOnly) && r.ReadsOnly(name):
+		return "it can only be read"
+	}
+	return ""
+}
+
+// continuesWithout reports whether the table lets the run begin without a lock that it did not get, and
+// records that. No lock is optional while a run holds it that may act on the cluster.
+func (r *runner) continuesWithout(name string, err error) bool {
+	need, _ := r.lockNeed(name)
+	isShared := r.locks.canShare(err)
+	switch {
+	case !need.optional, isInterrupt(err), isHeld(err) && !isShared:
+		return false
+	case need.why == forOtherRuns:
+		r.emit(Event{Type: Note, Error: err.Error(), Text: "goes on without the lock of repository " + name + ", which no step uses"})
+	case isShared && need.when == atStart:
+		return false
+	case isShared:
+		r.locks.deferred[name] = true
+		r.emit(Event{Type: Note, Error: err.Error(), Text: "another run copies into repository " + name + " now; the backup is stored in the others first"})
+	default:
+		r.miss(name, need.why, err)
+	}
+	return true
+}
+
+// miss records that the run continues without a repository, whose steps fail then.
+func (r *runner) miss(name string, why lockReason, err error) {
+	text := "repository " + name + " can't be locked now; the backup is stored in the others, and is to be copied there later"
+	if why == forLaterSteps {
+		text = "goes on without repository " + name + ", which can't be used: the swarm comes first"
+	}
+	r.locks.missed[name] = err
+	r.emit(Event{Type: Note, Error: err.Error(), Text: text})
 }
 
 // oneNumber gives every lock the highest number among them.
 func (r *runner) oneNumber(ctx context.Context) error {
 	highest := uint64(0)
-	for _, h := range r.locks {
+	for _, h := range r.locks.held {
 		highest = max(highest, h.lock.Number())
 	}
-	for i, h := range r.locks {
+	for i, h := range r.locks.held {
 		if h.lock.Number() == highest {
 			continue
 		}
 		if h.repository == "" {
-			if err := r.cluster.Raise(ctx, highest); err != nil {
+			if err := r.locks.cluster.Raise(ctx, highest); err != nil {
 				return r.lockError("", err)
 			}
 			continue
@@ -118,7 +198,7 @@ func (r *runner) oneNumber(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		r.locks[i].lock = again
+		r.locks.held[i].lock = again
 	}
 	return nil
 }
@@ -128,7 +208,7 @@ func (r *runner) takeLock(ctx context.Context, name string, number uint64) error
 	if err != nil {
 		return err
 	}
-	r.locks = append(r.locks, heldLock{name, lock})
+	r.locks.held = append(r.locks.held, heldLock{name, lock})
 	return nil
 }
 
@@ -139,30 +219,15 @@ func (r *runner) lockRepository(ctx context.Context, name string, number uint64)
 // lockInstead is for a repository that can't hold a lock: the cluster's keeps every other
 // run of this cluster away from it too.
 func (r *runner) lockInstead(ctx context.Context, name, why string, err error) error {
-	if r.unlockable == nil {
-		r.unlockable = map[string]bool{}
-	}
-	r.unlockable[name] = true
+	r.locks.unlockable[name] = true
 	if err := r.lockCluster(ctx); err != nil {
 		return err
 	}
-	if r.cluster == nil && !r.owed {
+	if !r.locks.coversCluster() {
 		return err
 	}
 	r.emit(Event{Type: Note, Text: "repository " + name + " can't hold a lock, for " + why + "; the cluster's lock keeps other runs away from it"})
 	return nil
-}
-
-// besides tells whether a run goes on without the lock of a repository that none of its
-// steps uses any more: services do not stay down for it once their data are back, and else it
-// is taken for runs of older releases, which know no other lock. Who holds it
-// and knows the cluster's, which this run has, only copies or removes backups by now.
-func (r *runner) besides(name string, err error) bool {
-	var held *HeldError
-	if errors.As(err, &held) && (r.cluster == nil || !held.Lock.Cluster) || errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled) || r.cluster == nil && !r.owed {
-		return false
-	}
-	return !slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Repository == name && !r.journal.Done(s.ID) })
 }
 
 // lockOnce takes one lock. The lock of a cut try of this very plan is waited
@@ -212,30 +277,13 @@ func (r *runner) askLock(ctx context.Context, name string, ask func(context.Cont
 	return nil, err
 }
 
-// repositories are those of the steps that are still to do, sorted. A run that
-// was cut may have left a lock in any that its plan uses. Steps that change the
-// cluster's shape use none, and take the lock of every declared one: a run of an older
-// release takes that of one of them at least, and knows no other lock. So do steps that
-// begin while no manager answers, of which nothing else tells another run.
-func (r *runner) repositories() []string {
-	var names []string
-	have := map[string]bool{"": true}
-	for _, s := range r.plan.Steps {
-		if !have[s.Repository] && !r.ByStep[s.ID].Met && (r.result.Resumed || !r.journal.Done(s.ID)) {
-			have[s.Repository] = true
-			names = append(names, s.Repository)
+// repositories returns the names of those in the table.
+func (r *runner) repositories() (names []string) {
+	for _, need := range r.lockTable() {
+		if need.repository != "" {
+			names = append(names, need.repository)
 		}
 	}
-	shapes := r.Shapes() || r.result.Resumed && r.Shaped()
-	if shapes || r.owed || r.result.Resumed && r.plan.Recovery != nil {
-		for _, repo := range r.seen.Repositories {
-			if !have[repo.Name] && (shapes || repo.Looked == state.Present) {
-				have[repo.Name] = true
-				names = append(names, repo.Name)
-			}
-		}
-	}
-	sort.Strings(names)
 	return names
 }
 
@@ -266,7 +314,7 @@ func (r *runner) lockless() error {
 				Detail:  "It changes the nodes of the swarm. Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
 				Remedy:  "Run it without -lock=false. If a repository is gone for good, remove its block from the configuration and plan again."}}
 		}
-		if !s.Writes() || r.ByStep[s.ID].Met || r.journal.Done(s.ID) {
+		if !s.Writes() || !r.Remains(s) {
 			continue
 		}
 		return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
@@ -308,7 +356,9 @@ func (r *runner) lockError(name string, err error) error {
 		row, _ := diag.Lookup(diag.NoClusterLock)
 		remedy, code = row.Remedy, row.ID
 	}
-	if _, replaces := r.Replacing(); name != "" && r.result.Resumed && !r.undoes && !replaces && (r.plan.Recovery != nil || restoresData(r.plan)) {
+	_, replaces := r.Replacing()
+	canGiveUp := r.result.Resumed && !r.try.givesUp && !replaces
+	if isRestore := r.plan.Recovery != nil || restoresData(r.plan); name != "" && isRestore && canGiveUp {
 		remedy += " Nothing was replaced yet: requeen abandon gives the run up, and needs no repository."
 	}
 	if r.plan.Recovery != nil && name != "" && !r.readsFrom(name) {

@@ -11,26 +11,24 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// lockCluster takes the cluster's lock where the run acts on more than repositories. A
-// swarm that does not answer is owed: what is done before it does is fenced by the hosts
-// alone, which refuse a lower token than they have seen.
+// lockCluster takes the cluster's lock where the table has it. While no manager answers it is pending.
 func (r *runner) lockCluster(ctx context.Context) error {
-	if r.Locker == nil || r.cluster != nil || !r.actsOnCluster() && !r.AllDone() {
+	if _, isNeeded := r.lockNeed(""); !isNeeded || r.Locker == nil || r.locks.cluster != nil {
 		return nil
 	}
 	for late := r.Clock.Now().Add(electionPatience); ; {
 		through := r.lockThrough()
 		lock, err := r.lockOnce(ctx, "", func(ctx context.Context) (Lock, error) {
 			return r.Locker.LockCluster(ctx, LockRequest{Cluster: r.plan.Cluster, SwarmID: r.lockedSwarm(), Run: r.req.Digest, Owner: r.req.Owner,
-				Above: max(r.highestLock(), r.highestToken()), Through: through, Locked: r.lockedRepositories()})
+				Above: max(r.highestLock(), r.highestToken()), Through: through, Locked: r.heldByOthers()})
 		})
 		if err == nil {
-			r.cluster, r.owed = lock.(ClusterLock), false
-			r.locks = append(r.locks, heldLock{"", lock})
+			r.locks.cluster, r.locks.clusterPending = lock.(ClusterLock), false
+			r.locks.held = append(r.locks.held, heldLock{"", lock})
 			return nil
 		}
 		if errors.Is(err, ErrNoManager) && (r.seen.Swarm == nil || len(through) == 0) {
-			r.owed = true
+			r.locks.clusterPending = true
 			return nil
 		}
 		if !errors.Is(err, ErrNoManager) || !r.Clock.Now().Before(late) {
@@ -54,7 +52,8 @@ func (r *runner) lockedSwarm() string {
 	return r.plan.SwarmID
 }
 
-func (r *runner) lockedRepositories() []string {
+// heldByOthers returns the repositories of the table that were locked when they were observed.
+func (r *runner) heldByOthers() []string {
 	return slices.DeleteFunc(r.repositories(), func(name string) bool {
 		return !slices.ContainsFunc(r.seen.Repositories, func(repo state.Repository) bool { return repo.Name == name && repo.Lock != nil })
 	})
@@ -81,26 +80,21 @@ func (r *runner) lockThrough() []Manager {
 	return list
 }
 
-// claimCluster takes the lock that is owed, once the swarm answers.
+// claimCluster takes the pending lock, once the swarm answers.
 func (r *runner) claimCluster(ctx context.Context) error {
-	if !r.owed || len(r.lockThrough()) == 0 {
+	if !r.locks.clusterPending || len(r.lockThrough()) == 0 {
 		return nil
 	}
 	return r.lockCluster(ctx)
 }
 
-// actsOnCluster tells whether a step that is still to be done is for more than what
-// repositories hold, or such a repository has no lock of its own.
-func (r *runner) actsOnCluster() bool {
-	return slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
-		return !r.journal.Done(s.ID) && !r.ByStep[s.ID].Met && (!s.OnRepository() || r.unlockable[s.Repository])
-	})
-}
+// ownsCluster reports whether no other run acts on the swarm: this one has its lock, or was told so.
+func (r *runner) ownsCluster() bool { return r.locks.cluster != nil || r.req.NoLock }
 
 // replacesSwarm tells whether the swarm that may answer is the one that a recovery replaces,
 // and whose managers it has stopped.
 func (r *runner) replacesSwarm() bool {
-	return r.left && r.stopsSwarm() || r.recovers(plan.Restore, plan.Init)
+	return r.locks.leftOldSwarm && r.stopsSwarm() || r.recovers(plan.Restore, plan.Init)
 }
 
 // stopsSwarm tells whether a recovery has begun to stop the managers of the swarm that it
@@ -120,7 +114,7 @@ func (r *runner) recovers(kinds ...plan.Kind) bool {
 			made = r.journal.Done(s.ID)
 		}
 	}
-	return begun && !made && !r.undoes
+	return begun && !made && !r.try.givesUp
 }
 
 // brought tells whether a step has let the swarm answer again.
@@ -135,73 +129,53 @@ func bringsSwarm(s plan.Step) bool {
 // leaveOld lets go of the lock in a swarm whose managers are stopped, and that is about to be
 // replaced. Until then another run could begin there.
 func (r *runner) leaveOld() {
-	if r.cluster != nil && r.replacesSwarm() {
-		r.leave()
+	if r.locks.cluster != nil && r.replacesSwarm() {
+		r.locks.leaveSwarm()
 	}
 }
 
-func (r *runner) leave() {
-	r.cluster.Leave()
-	r.dropCluster()
-	r.owed, r.left = true, true
-}
-
-func (r *runner) dropCluster() {
-	r.cluster = nil
-	r.locks = slices.DeleteFunc(r.locks, func(h heldLock) bool { return h.repository == "" })
+func (l *lockSet) leaveSwarm() {
+	l.cluster.Leave()
+	l.drop("")
+	l.clusterPending, l.leftOldSwarm = true, true
 }
 
 // letOthers gives the cluster's lock back before the last steps where those are for
 // repositories alone: a copy to a distant one can take hours. So it does with the lock of a
 // repository in which nothing is left to do but to remove backups, after that copy.
 func (r *runner) letOthers(ctx context.Context, next plan.Step) {
-	if r.actsOnCluster() {
+	if actsOnCluster(r.plan, r.Tracker, r.locks.unlockable) {
 		return
 	}
-	if r.cluster != nil {
-		r.release(ctx, heldLock{"", r.cluster})
-		r.dropCluster()
+	if r.locks.cluster != nil {
+		r.release(ctx, heldLock{"", r.locks.cluster})
+		r.locks.drop("")
 	}
 	if next.Kind != plan.CopyBackup || r.journal.Done(next.ID) {
 		return
 	}
-	r.locks = slices.DeleteFunc(r.locks, func(h heldLock) bool {
+	r.locks.held = slices.DeleteFunc(r.locks.held, func(h heldLock) bool {
 		if h.repository == next.Repository || !r.MakesRoom(h.repository) {
 			return false
 		}
 		r.release(ctx, h)
-		r.lend(h.repository)
+		r.locks.deferred[h.repository] = true
 		return true
 	})
 }
 
-func (r *runner) lend(repository string) {
-	if r.lent == nil {
-		r.lent = map[string]bool{}
-	}
-	r.lent[repository] = true
-}
-
-// lends tells whether a run leaves the lock of a repository to the run that has it until it
-// comes to copy backups there: that one, which knows the cluster's lock and does not have it,
-// only copies or removes backups by now.
-func (r *runner) lends(name string, err error) bool {
-	var held *HeldError
-	return errors.As(err, &held) && held.Lock.Cluster && r.cluster != nil && r.spares(name, nil)
-}
-
-// lockLent takes the lock that a repository's last steps need. A copy waits for it for as long as
+// lockDeferred takes the lock that a repository's last steps need. A copy waits for it for as long as
 // the step may take. Where another run has it still, the next plan copies what is missing there,
 // and removes what was to be removed.
-func (r *runner) lockLent(ctx context.Context, s plan.Step) error {
-	if !r.lent[s.Repository] || r.journal.Done(s.ID) {
+func (r *runner) lockDeferred(ctx context.Context, s plan.Step) error {
+	if !r.locks.deferred[s.Repository] || r.journal.Done(s.ID) {
 		return nil
 	}
 	var held *HeldError
 	for late, told := r.Clock.Now().Add(s.Timeout()), false; ; told = true {
 		err := r.takeLock(ctx, s.Repository, r.highestLock()-1)
 		if !errors.As(err, &held) {
-			r.lent[s.Repository] = err != nil
+			r.locks.deferred[s.Repository] = err != nil
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
@@ -216,7 +190,7 @@ func (r *runner) lockLent(ctx context.Context, s plan.Step) error {
 		if r.stopAsked() {
 			return ErrInterrupted
 		}
-		if err := r.sleep(ctx, lentAgain); err != nil {
+		if err := r.sleep(ctx, lockRetry); err != nil {
 			return err
 		}
 	}
@@ -227,5 +201,5 @@ func (r *runner) lockLent(ctx context.Context, s plan.Step) error {
 	return t.notCopied(errors.New("another run is at work there: " + held.Lock.Owner))
 }
 
-// lentAgain is how soon a lock is asked for again that another run has.
-const lentAgain = 10 * time.Second
+// lockRetry is how soon a lock is asked for again that another run has.
+const lockRetry = 10 * time.Second

@@ -25,40 +25,39 @@ func (r *runner) highestToken() uint64 {
 // is the highest that a host had seen: then nothing tells two runs apart but the hosts'
 // own locks (RQ126).
 func (r *runner) highestLock() uint64 {
-	for _, h := range r.locks {
-		r.number = max(r.number, h.lock.Number())
+	for _, h := range r.locks.held {
+		r.locks.highest = max(r.locks.highest, h.lock.Number())
 	}
-	if r.number == 0 {
+	if r.locks.highest == 0 {
 		return r.highestToken()
 	}
-	return r.number
+	return r.locks.highest
 }
 
 // counting are the locks without which the run does nothing. A step on a repository needs
 // that one's, and no other step needs that of one which only gets copies: the cluster's
 // keeps other runs away.
 func (r *runner) counting() []heldLock {
-	if r.bringsBack && r.cluster != nil {
-		return []heldLock{{"", r.cluster}}
+	if r.locks.onlyClusterCounts && r.locks.cluster != nil {
+		return []heldLock{{"", r.locks.cluster}}
 	}
-	return slices.DeleteFunc(slices.Clone(r.locks), func(h heldLock) bool {
-		if h.repository == "" || h.repository == r.on {
+	return slices.DeleteFunc(slices.Clone(r.locks.held), func(h heldLock) bool {
+		if h.repository == "" || h.repository == r.locks.stepRepository {
 			return false
 		}
-		return r.on != "" || r.cluster != nil && r.spares(h.repository, nil)
+		return r.locks.stepRepository != "" || (r.locks.cluster != nil && getsOnlyCopies(r.plan, r.Tracker, h.repository))
 	})
 }
 
 // mayAct is an error once a lock is lost.
 func (r *runner) mayAct() error {
 	for _, h := range r.counting() {
-		select {
-		case <-h.lock.Lost():
-			if h.repository == "" {
-				return r.lost(h, nil)
-			}
-			return r.lost(h, h.lock.Check(context.Background())) // which looks no more
+		switch {
+		case !isLost(h.lock):
+		case h.repository == "":
+			return r.lost(h, nil)
 		default:
+			return r.lost(h, h.lock.Check(context.Background())) // which looks no more
 		}
 	}
 	return nil
@@ -98,7 +97,7 @@ func (r *runner) checked(ctx context.Context, h heldLock) error {
 	if h.repository == "" && r.leaderless() {
 		err := h.lock.Check(ctx)
 		if errors.Is(err, ErrNoManager) { // since the recovery has stopped them
-			r.leave()
+			r.locks.leaveSwarm()
 			return nil
 		}
 		return err
@@ -163,23 +162,16 @@ func (r *runner) lockAnew(ctx context.Context, s plan.Step) {
 	if !s.OnRepository() || r.journal.Done(s.ID) {
 		return
 	}
-	for _, h := range slices.Clone(r.locks) {
-		select {
-		case <-h.lock.Lost():
-		default:
-			continue
-		}
-		if h.repository == "" || !r.spares(h.repository, nil) {
+	for _, h := range slices.Clone(r.locks.held) {
+		if !isLost(h.lock) || h.repository == "" || !getsOnlyCopies(r.plan, r.Tracker, h.repository) {
 			continue
 		}
 		_ = h.lock.Release(ctx) // where nobody has taken it over
-		lock, err := r.lockRepository(ctx, h.repository, r.highestLock()-1)
-		r.locks = slices.DeleteFunc(r.locks, func(o heldLock) bool { return o == h })
-		if err != nil {
-			r.without(h.repository, err)
-			continue
+		number := r.highestLock() - 1
+		r.locks.drop(h.repository)
+		if err := r.takeLock(ctx, h.repository, number); err != nil {
+			r.miss(h.repository, forCopies, err)
 		}
-		r.locks = append(r.locks, heldLock{h.repository, lock})
 	}
 }
 
@@ -194,17 +186,15 @@ func (r *runner) releaseLocks(ctx context.Context) {
 	if err := r.claimCluster(ctx); err != nil { // of a swarm that was made locked
 		r.emit(Event{Type: Note, Text: lockName("") + " could not be looked at; it becomes stale by itself in a minute", Error: err.Error()})
 	}
-	for _, h := range slices.Backward(r.locks) { // the cluster's last: who waits for it wants the others too
+	for _, h := range slices.Backward(r.locks.held) { // the cluster's last: who waits for it wants the others too
 		r.release(ctx, h)
 	}
-	r.locks, r.cluster, r.owed = nil, nil, false
+	r.locks.held, r.locks.cluster, r.locks.clusterPending = nil, nil, false
 }
 
 func (r *runner) release(ctx context.Context, h heldLock) {
-	select {
-	case <-h.lock.Lost():
+	if isLost(h.lock) {
 		return
-	default:
 	}
 	if err := h.lock.Release(ctx); err != nil && h.lock.Release(ctx) != nil {
 		r.emit(Event{Type: Note, Text: lockName(h.repository) + " could not be given back; it becomes stale by itself in a minute", Error: err.Error()})
@@ -218,7 +208,7 @@ const longSleep = 30 * time.Second
 // awake looks at everything that this run rests on, if the machine has slept since it did so last.
 func (r *runner) awake(ctx context.Context) error {
 	clock, tells := r.Clock.(Sleeper)
-	if !tells || clock.Slept()-r.sleptBefore < longSleep {
+	if !tells || clock.Slept()-r.locks.sleptBefore < longSleep {
 		return nil
 	}
 	slept := clock.Slept()
@@ -230,7 +220,7 @@ func (r *runner) awake(ctx context.Context) error {
 			return err
 		}
 	}
-	r.sleptBefore = slept
+	r.locks.sleptBefore = slept
 	return nil
 }
 

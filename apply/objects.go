@@ -45,7 +45,7 @@ func broughtBack(_ context.Context, t *task) (string, error) {
 	o := t.step.Objects
 	for _, object := range o.Objects {
 		if object.Home != "" {
-			t.tied = append(t.tied, object.Name)
+			t.services.tied = append(t.services.tied, object.Name)
 		}
 	}
 	if t.step.Kind == plan.UpdateService {

@@ -16,16 +16,16 @@ type fenced struct {
 
 // fenceManager stops an old manager. With a host that is in no swarm go all others that are in none.
 func fenceManager(ctx context.Context, t *task) error {
-	f, done := t.fenced[t.step.ID]
+	f, done := t.ahead.fenced[t.step.ID]
 	if !done {
 		all, err := t.fences()
 		if err != nil {
 			return err
 		}
 		t.fenceAll(ctx, all)
-		f = t.fenced[t.step.ID]
+		f = t.ahead.fenced[t.step.ID]
 	}
-	delete(t.fenced, t.step.ID) // another try asks the host again
+	delete(t.ahead.fenced, t.step.ID) // another try asks the host again
 	if f.err == nil && f.aside != "" {
 		t.note(t.step, "what %s held of the old swarm is in %s", t.step.Node, f.aside)
 	}
@@ -90,10 +90,7 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 			panic(p)
 		}
 	}
-	if t.fenced == nil {
-		t.fenced = map[int]fenced{}
-	}
 	for i, one := range all {
-		t.fenced[one.step.ID] = came[i]
+		t.ahead.fenced[one.step.ID] = came[i]
 	}
 }

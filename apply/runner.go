@@ -21,46 +21,31 @@ type runner struct {
 	req     Request
 	plan    *plan.Plan
 	journal *journal.File
-	locks   []heldLock
-	missed  map[string]error // repositories that the run goes on without, see spares
+	result  Result
 
-	number     uint64          // the highest of a lock that this run has had
-	cluster    ClusterLock     // one of locks; nil where it is not held
-	owed       bool            // no manager answered when the cluster's lock was asked for
-	left       bool            // its lock was let go with the swarm that the recovery replaces
-	unlockable map[string]bool // repositories whose storage can't hold a lock
-	unlocked   string          // the repository for whose lock the run could not begin
-	on         string          // the repository that the step under way is on, "" for a step on a node
-	lent       map[string]bool // repositories whose locks others may have until the steps there
-	fenced     map[int]fenced  // by step: managers that were stopped beside another one
-	bringsBack bool            // the run is at its end, and only the cluster's lock counts
+	seen     *state.State  // the newest observation
+	answered *state.Swarm  // as a manager reported it last
+	changes  []plan.Change // the plan is stale; only what is begun is finished
 
-	sleptBefore time.Duration // how long the machine had slept when the run last looked, see awake
+	try      try
+	locks    lockSet
+	services serviceState
+	setbacks setbacks
+	ahead    workAhead
+}
 
-	seen        *state.State    // the newest look
-	answered    *state.Swarm    // as a manager told it last
-	changes     []plan.Change   //  the plan is stale; only what is begun is finished
-	late        map[string]bool // by node: it could not be let back, and is tried again
-	triedAgain  bool            // late hosts have had their second try
-	interrupted bool
-	ranBefore   bool     // the plan came to its end before
-	undoes      bool     // the run is given up: what it has done is undone
-	leaves      bool     // what it has left waits for the swarm, which comes first
-	awoke       bool     // the swarm that a recovery has brought back has no service left at rest
-	tied        []string // services that have their scale back, and for whose tasks nobody waited
-	woken       []string // services that had no tasks, and have their scale back since
-	images      heldImages
-	unpacking   *unpacking
-	// servicesAwaited reports that a step has waited for all services.
-	servicesAwaited bool
-	// homes are the nodes on which services are to start again that this run has brought to rest,
-	// since they have volumes of their own there.
-	homes    map[string]state.Home
-	notMade  []string // backups that could not be made, by their blocks, while others are
-	stayAway []string // nodes that could not be brought back, while others are
-	unmade   []string // see Result
-	failure  error    // of the first of them
-	result   Result
+// try is what sets this try of a run apart from others.
+type try struct {
+	ranBefore    bool // the plan came to its end before
+	givesUp      bool // what the run has done is undone
+	interrupted  bool // the operator has asked to stop
+	skipsCleanup bool // it ends without bringing anything back: that is for a later plan
+}
+
+// workAhead is what a step of a recovery has begun for later steps.
+type workAhead struct {
+	fenced    map[int]fenced // by step: managers that were stopped beside another one
+	unpacking *unpacking
 }
 
 // Start runs a plan, or goes on with it where its journal shows that an earlier
@@ -88,8 +73,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 // ready, then step after step.
 func (r *runner) run(ctx context.Context) error {
 	defer r.stopUnpacking()
-	ranBefore, err := r.begin()
-	if err != nil {
+	if err := r.begin(); err != nil {
 		return err
 	}
 	if err := r.look(ctx); err != nil {
@@ -104,9 +88,8 @@ func (r *runner) run(ctx context.Context) error {
 	if r.swarmLost() {
 		return r.leftToRecovery()
 	}
-	r.ranBefore = ranBefore
-	r.skipMet(ranBefore)
-	if err := r.compare(ranBefore); err != nil {
+	r.skipMet()
+	if err := r.compare(); err != nil {
 		return err
 	}
 	if err := r.copyCut(); err != nil {
@@ -115,9 +98,9 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.lockless(); err != nil {
 		return err
 	}
-	if err := r.takeLocks(ctx); err != nil {
+	if repository, err := r.takeLocks(ctx); err != nil {
 		r.wakeLeft(ctx)
-		return r.repositoryGone(r.unlocked, err)
+		return r.repositoryGone(repository, err)
 	}
 	r.wakeForgotten(ctx)
 	if err := r.awayMeanwhile(); err != nil {
@@ -130,7 +113,7 @@ func (r *runner) run(ctx context.Context) error {
 		return err
 	}
 	for _, s := range r.plan.Steps {
-		if r.failure != nil && !r.goesOn(s) {
+		if r.setbacks.first != nil && !r.setbacks.allows(s) {
 			continue
 		}
 		if r.recovered() {
@@ -138,13 +121,14 @@ func (r *runner) run(ctx context.Context) error {
 		}
 		r.lockAnew(ctx, s)
 		r.letOthers(ctx, s)
-		if err := r.lockLent(ctx, s); err != nil {
+		if err := r.lockDeferred(ctx, s); err != nil {
 			return err
 		}
 		if r.isLate(s) {
 			continue
 		}
-		if r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() || s.OfRecovery() && s.Kind == plan.AwaitServices { // the applications have their data
+		followsRecovery := r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData()
+		if followsRecovery || (s.OfRecovery() && s.Kind == plan.AwaitServices) { // the applications have their data
 			if err := r.tryLate(ctx); err != nil {
 				return err
 			}
@@ -161,9 +145,9 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.tryLate(ctx); err != nil {
 		return err
 	}
-	if r.failure != nil {
-		r.result.Unmade = r.unmade
-		return r.failure
+	if r.setbacks.first != nil {
+		r.result.Unmade = r.setbacks.unmade
+		return r.setbacks.first
 	}
 	r.wakeRecovered(ctx)
 	if err := r.untieLater(ctx); err != nil {
@@ -179,29 +163,28 @@ func (r *runner) run(ctx context.Context) error {
 	return r.complaints(ctx)
 }
 
-// begin journals the try. ranBefore tells that the plan came to its end before.
-func (r *runner) begin() (ranBefore bool, err error) {
+// begin journals the try.
+func (r *runner) begin() error {
 	rec := journal.Record{Type: journal.Begin, Cluster: r.plan.Cluster, PlanDigest: r.req.Digest,
 		Owner: r.req.Owner, ToolVersion: r.req.ToolVersion, Format: journal.Format}
-	ranBefore = !r.journal.FinishedAt.IsZero()
 	if r.journal.Unfinished {
 		rec.Type = journal.Resume
 		r.result.Resumed = r.journal.EverActed
 	}
 	r.RecallIDs()
 	if err := r.record(rec); err != nil {
-		return ranBefore, err
+		return err
 	}
 	event := Event{Type: RunStarted, Digest: r.req.Digest, Text: r.plan.Summary}
 	if r.result.Resumed {
 		event.Type = RunResumed
 		event.Text = fmt.Sprintf("goes on after %d of %d steps", len(r.journal.Outcomes), len(r.plan.Steps))
-		if r.undoes {
+		if r.try.givesUp {
 			event.Text = fmt.Sprintf("is given up after %d of %d steps", len(r.journal.Outcomes), len(r.plan.Steps))
 		}
 	}
 	r.emit(event)
-	return ranBefore, nil
+	return nil
 }
 
 // ready lets every run that is still to come find what it needs before the
@@ -310,15 +293,15 @@ func (r *runner) note(s plan.Step, format string, args ...any) {
 
 // stopAsked tells whether the operator asked to stop, now or earlier.
 func (r *runner) stopAsked() bool {
-	if r.interrupted || r.req.Interrupt == nil {
-		return r.interrupted
+	if r.try.interrupted || r.req.Interrupt == nil {
+		return r.try.interrupted
 	}
 	select {
 	case <-r.req.Interrupt:
-		r.interrupted = true
+		r.try.interrupted = true
 	default:
 	}
-	return r.interrupted
+	return r.try.interrupted
 }
 
 // sleep lets d pass, or the context end.

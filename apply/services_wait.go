@@ -64,7 +64,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 		return "", stepError(t.step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(or(t.seen.SwarmProblem, "no manager answers for the swarm"))),
 			"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
 	}
-	t.servicesAwaited = true
+	t.services.awaited = true
 	return tally(list), t.complainOfServices(list)
 }
 

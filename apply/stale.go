@@ -17,13 +17,13 @@ import (
 // skipMet marks what is done, and so not stale: a due backup that somebody else
 // has made meanwhile, and the recovery of a plan that came to its end before, as
 // long as the swarm that it made answers.
-func (r *runner) skipMet(ranBefore bool) {
-	if r.afresh(ranBefore) && plan.Recovered(r.plan, r.seen) {
+func (r *runner) skipMet() {
+	if r.afresh() && plan.Recovered(r.plan, r.seen) {
 		for _, q := range r.ByStep {
 			q.Met = q.Met || q.Purpose == plan.ForRecovery
 		}
 	}
-	if r.afresh(ranBefore) && (r.plan.Recovery == nil || plan.Recovered(r.plan, r.seen)) {
+	if r.afresh() && (r.plan.Recovery == nil || plan.Recovered(r.plan, r.seen)) {
 		for _, q := range r.ByStep { // what was restored has been written to since
 			q.Met = q.Met || q.Purpose == plan.ForData
 		}
@@ -38,7 +38,7 @@ func (r *runner) skipMet(ranBefore bool) {
 // compare refuses a plan that the world no longer fits. What is begun is
 // finished all the same: a manager must not stay stopped because the leader
 // changed meanwhile.
-func (r *runner) compare(ranBefore bool) error {
+func (r *runner) compare() error {
 	if changes := slices.Concat(r.otherCommands(), r.otherShape(), r.otherData(), r.goneRecovery()); len(changes) > 0 {
 		return &StaleError{Changes: changes, Begun: true}
 	}
@@ -66,11 +66,11 @@ func (r *runner) compare(ranBefore bool) error {
 	}
 	first, replaces := r.Replacing()
 	how := plan.Done{Steps: done, Node: node, Replaced: replaces, ReplacedAt: r.journal.Intents[first.ID].At}
-	changes := r.changed(how, ranBefore)
+	changes := r.changed(how)
 	if len(changes) > 0 && open > 0 && r.ByStep[open].Purpose == plan.ForShape {
 		// It was cut with its effect or without it.
 		how.Steps = open
-		if after := r.changed(how, ranBefore); len(after) < len(changes) {
+		if after := r.changed(how); len(after) < len(changes) {
 			changes = after
 		}
 	}
@@ -117,9 +117,8 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 	if err := r.awaitLeader(ctx); err != nil {
 		return nil, err
 	}
-	ranBefore := !r.journal.FinishedAt.IsZero()
-	r.skipMet(ranBefore)
-	err = r.compare(ranBefore)
+	r.skipMet()
+	err = r.compare()
 	var stale *StaleError
 	if errors.As(err, &stale) {
 		return stale.Changes, nil
@@ -129,9 +128,9 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 
 // changed is what makes the plan stale. One that came to its end is not carried out
 // a second time: a recovery's ID and epoch are for one.
-func (r *runner) changed(done plan.Done, ranBefore bool) []plan.Change {
+func (r *runner) changed(done plan.Done) []plan.Change {
 	changes := slices.Concat(staleOnly(plan.Stale(r.plan, r.seen, done)), r.strangers())
-	if !r.afresh(ranBefore) {
+	if !r.afresh() {
 		return changes
 	}
 	if r.plan.Recovery == nil && r.Shapes() { // what it made is to be there, not what it was made from
@@ -149,7 +148,7 @@ func (r *runner) carriedOut() plan.Change {
 
 // afresh tells that the plan came to its end before, and that this try has begun
 // nothing.
-func (r *runner) afresh(ranBefore bool) bool { return ranBefore && !r.journal.EverActed }
+func (r *runner) afresh() bool { return r.try.ranBefore && !r.journal.EverActed }
 
 // otherShape tells of a run that would go on towards a shape that is not the declared
 // one any more: nothing of it is half done that a new plan does not see.

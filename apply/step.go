@@ -152,8 +152,8 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 		return nil
 	}
 	t := r.task(s)
-	if r.on = ""; s.OnRepository() {
-		r.on = s.Repository
+	if r.locks.stepRepository = ""; s.OnRepository() {
+		r.locks.stepRepository = s.Repository
 	}
 	if t.sequence.Met {
 		return t.skip(t.sequence.MetBy())
@@ -164,7 +164,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.LeftBehind(s) {
 		return t.skip(t.withoutIt())
 	}
-	if s.Kind == plan.Save && r.missed[s.Repository] != nil {
+	if s.Kind == plan.Save && r.locks.missed[s.Repository] != nil {
 		return t.skip("repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside")
 	}
 	if err := r.awake(ctx); err != nil {
@@ -190,7 +190,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 			return t.skip(seen)
 		}
 	}
-	if t.sequence.Purpose == plan.ForShape && r.afresh(r.ranBefore) {
+	if t.sequence.Purpose == plan.ForShape && r.afresh() {
 		if t.overtaken() {
 			return t.skip("it was carried out, and a later step of this plan has undone it")
 		}

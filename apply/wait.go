@@ -108,7 +108,7 @@ func (t *task) who(err error) string {
 
 // heedInterrupt tells once that the wait goes on all the same.
 func (t *task) heedInterrupt() {
-	if t.interrupted || !t.stopAsked() {
+	if t.try.interrupted || !t.stopAsked() {
 		return
 	}
 	if t.sequence.OnData {

@@ -17,6 +17,17 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
+// setbacks are the failures that a run continues after.
+type setbacks struct {
+	postponed []string // nodes that could not be let back, and are tried again after the others
+	retried   bool     // they have had their second try
+
+	first   error    // the first failure of a backup or a node, with which the run ends
+	backups []string // the blocks whose backups could not be made
+	nodes   []string // that could not be brought back
+	unmade  []string // see Result
+}
+
 // goWithout goes on without a host that was only to be let back into a swarm that answers, and
 // that has died or can't be let back, as one whose engine does not start: the applications and
 // the other hosts do not wait for it. A later plan lets it back. What else failed is the error;
@@ -40,11 +51,8 @@ func (r *runner) goWithout(ctx context.Context, s plan.Step, failure error) erro
 		return failure // the next try leaves it to a new plan
 	}
 	t := r.task(s)
-	if !dead && !r.triedAgain {
-		if r.late == nil {
-			r.late = map[string]bool{}
-		}
-		r.late[s.Node] = true
+	if !dead && !r.setbacks.retried {
+		r.setbacks.postponed = append(r.setbacks.postponed, s.Node)
 		t.note(s, "the others come first; %s is tried again after them", s.Node)
 		return nil
 	}
@@ -70,17 +78,19 @@ func (r *runner) halfJoined(name string) bool {
 }
 
 // isLate tells whether a step is for a host that is tried again after the others.
-func (r *runner) isLate(s plan.Step) bool { return r.late[s.Node] && r.plan.LetsBack(s) }
+func (r *runner) isLate(s plan.Step) bool {
+	return slices.Contains(r.setbacks.postponed, s.Node) && r.plan.LetsBack(s)
+}
 
 // tryLate tries those hosts again, once.
 func (r *runner) tryLate(ctx context.Context) error {
-	late := r.late
+	late := r.setbacks.postponed
 	if len(late) == 0 {
 		return nil
 	}
-	r.late, r.triedAgain = nil, true
+	r.setbacks.postponed, r.setbacks.retried = nil, true
 	for _, s := range r.plan.Steps {
-		if late[s.Node] && r.plan.LetsBack(s) {
+		if slices.Contains(late, s.Node) && r.plan.LetsBack(s) {
 			if err := r.stepOrWithout(ctx, s); err != nil {
 				return err
 			}
@@ -165,8 +175,8 @@ func (r *runner) notBack() error {
 func (r *runner) othersFirst(ctx context.Context, s plan.Step, failure error) error {
 	var run *RunError
 	var stale *StaleError
-	if r.failure != nil && errors.As(failure, &stale) {
-		return r.failure // which is why the rest does not fit any more
+	if r.setbacks.first != nil && errors.As(failure, &stale) {
+		return r.setbacks.first // which is why the rest does not fit any more
 	}
 	q := r.BackupOf(s)
 	if q == nil && !s.BringsBack() && !mayFailAlone(s, failure) || !errors.As(failure, &run) || ctx.Err() != nil || r.stopAsked() || r.stillHolds(ctx) != nil || !r.othersLeft(s) {
@@ -175,15 +185,7 @@ func (r *runner) othersFirst(ctx context.Context, s plan.Step, failure error) er
 	if q != nil && !r.runsAgainAfter(ctx, q) {
 		return failure
 	}
-	switch r.unmade = append(r.unmade, unmadeBy(s)); {
-	case s.BringsBack():
-		r.stayAway = append(r.stayAway, s.Node)
-	case q != nil:
-		r.notMade = append(r.notMade, s.Backup)
-	}
-	if r.failure == nil {
-		r.failure = failure
-	}
+	r.setbacks.add(s, q != nil, failure)
 	r.note(s, "what can be done without that is done all the same")
 	return nil
 }
@@ -206,12 +208,19 @@ func mayFailAlone(s plan.Step, failure error) bool {
 	return s.Schedules() || s.OnRepository() && codeOf(failure, "") != diag.RepositoryEmptied
 }
 
-// unmadeBy is the backup that is not made, or not in each of its repositories, since a step failed.
-func unmadeBy(s plan.Step) string {
-	if s.Kind == plan.PruneBackups {
-		return ""
+// add records the failure of a step.
+func (b *setbacks) add(s plan.Step, makesBackup bool, failure error) {
+	b.first = cmp.Or(b.first, failure)
+	unmade := s.Backup // a node and a schedule have none
+	switch {
+	case s.Kind == plan.PruneBackups:
+		unmade = ""
+	case s.BringsBack():
+		b.nodes = append(b.nodes, s.Node)
+	case makesBackup:
+		b.backups = append(b.backups, s.Backup)
 	}
-	return s.Backup // a node and a schedule have none
+	b.unmade = append(b.unmade, unmade)
 }
 
 // othersLeft tells whether anything is still to be done that does not rest on a step.
@@ -226,16 +235,17 @@ func (r *runner) othersLeft(s plan.Step) bool {
 		case o.Schedules():
 			other = true
 		}
-		return other && o.ID != s.ID && r.goesOn(o) && !r.journal.Done(o.ID) && !r.ByStep[o.ID].Met
+		return other && o.ID != s.ID && r.setbacks.allows(o) && r.Remains(o)
 	})
 }
 
-// goesOn tells whether a step is run though another backup or node of the plan has failed.
-func (r *runner) goesOn(s plan.Step) bool {
+// allows reports whether a step is run though another backup or node of the plan has failed.
+func (b *setbacks) allows(s plan.Step) bool {
 	if s.BringsBack() {
-		return !slices.Contains(r.stayAway, s.Node)
+		return !slices.Contains(b.nodes, s.Node)
 	}
-	return s.Schedules() || (s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping) && s.Backup != "" && !slices.Contains(r.notMade, s.Backup)
+	isForBackup := s.Backup != "" && (s.Purpose() == plan.ForBackup || s.OnRepository())
+	return s.Schedules() || (isForBackup && !slices.Contains(b.backups, s.Backup))
 }
 
 // inTheWay ends a run that was cut and fails again, where all that is left of it a new plan finds by
@@ -243,8 +253,9 @@ func (r *runner) goesOn(s plan.Step) bool {
 // hour, and one that is asked for does not wait at all. A copy that is whole stays on its host.
 func (r *runner) inTheWay(err error) error {
 	var run *RunError
-	var held *HeldError
-	if !errors.As(err, &run) || errors.As(err, &held) || errors.Is(err, ErrInterrupted) || !r.result.Resumed || r.leaves || r.Restores() {
+	hasFailed := errors.As(err, &run) && !isHeld(err) && !errors.Is(err, ErrInterrupted)
+	mayBeDropped := r.result.Resumed && !r.try.skipsCleanup && !r.Restores()
+	if !hasFailed || !mayBeDropped {
 		return err
 	}
 	asked := r.req.Only != "" && !slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Backup == r.req.Only })

@@ -49,12 +49,7 @@ func (t *Tracker) AnyOpen() bool {
 			}
 		}
 	}
-	for _, q := range t.Backups {
-		if t.Open(q) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Backups, t.Open)
 }
 
 // MayBeDown tells whether a manager that this plan stops, or services that it brings to
@@ -88,12 +83,7 @@ func (t *Tracker) LetsRun(s plan.Step) bool {
 
 // AllDone tells that the journal has every step's outcome.
 func (t *Tracker) AllDone() bool {
-	for _, s := range t.plan.Steps {
-		if !t.journal.Done(s.ID) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool { return !t.IsDone(s) })
 }
 
 // MadeFor is the backup that a sequence of this plan has stored where a step copies

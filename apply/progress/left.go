@@ -8,10 +8,16 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
+// IsDone reports whether the journal has a step's outcome.
+func (t *Tracker) IsDone(s plan.Step) bool { return t.journal.Done(s.ID) }
+
+// Remains reports whether a step is still to be done: it has no outcome, and its goal is not met.
+func (t *Tracker) Remains(s plan.Step) bool { return !t.IsDone(s) && !t.ByStep[s.ID].Met }
+
 // Next is the first step that is still to be done.
 func (t *Tracker) Next() (s plan.Step, left bool) {
 	for _, s = range t.plan.Steps {
-		if !t.journal.Done(s.ID) && !t.ByStep[s.ID].Met {
+		if t.Remains(s) {
 			return s, true
 		}
 	}
@@ -42,30 +48,20 @@ func (t *Tracker) BackupOf(s plan.Step) *Sequence {
 
 // BackupLeft tells whether a backup of the plan's own is still to be made.
 func (t *Tracker) BackupLeft() bool {
-	for _, q := range t.Backups {
-		if q.Own && !q.Met {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Backups, func(q *Sequence) bool { return q.Own && !q.Met })
 }
 
 // Restores tells whether a swarm or data are still to be brought back. One that only has to prove
 // itself by a command is back, and needs a backup.
 func (t *Tracker) Restores() bool {
 	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		return !t.journal.Done(s.ID) && !t.ByStep[s.ID].Met && !s.Kind.Judges() && (s.Purpose() == plan.ForRecovery || s.Purpose() == plan.ForData)
+		return t.Remains(s) && !s.Kind.Judges() && (s.Purpose() == plan.ForRecovery || s.Purpose() == plan.ForData)
 	})
 }
 
 // Shapes tells whether a step that changes the cluster's shape is still to be done.
 func (t *Tracker) Shapes() bool {
-	for _, s := range t.plan.Steps {
-		if s.Shapes() && !t.journal.Done(s.ID) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool { return s.Shapes() && !t.IsDone(s) })
 }
 
 // Shaped tells whether the plan has such steps at all.
@@ -79,7 +75,7 @@ func (t *Tracker) OnlyBacksUp() bool { return !t.Restores() && !t.Shapes() }
 // by itself what is to be copied and removed there, and no later backup is to wait for a
 // repository that is away.
 func (t *Tracker) OnlyOnRepositories() bool {
-	left := slices.DeleteFunc(slices.Clone(t.plan.Steps), func(s plan.Step) bool { return t.journal.Done(s.ID) || t.ByStep[s.ID].Met })
+	left := slices.DeleteFunc(slices.Clone(t.plan.Steps), func(s plan.Step) bool { return !t.Remains(s) })
 	return len(left) > 0 && !slices.ContainsFunc(left, func(s plan.Step) bool { return !s.OnRepository() })
 }
 
