@@ -28,12 +28,11 @@ func Abandon(ctx context.Context, ports Ports, req Request) error {
 	if !r.journal.Unfinished {
 		return nil
 	}
-	err = r.abandon(ctx)
-	r.releaseLocks(ctx)
-	return err
+	return r.abandon(ctx)
 }
 
 func (r *runner) abandon(ctx context.Context) error {
+	defer r.releaseLocks(ctx)
 	if err := r.begin(); err != nil {
 		return err
 	}
@@ -218,9 +217,7 @@ func GiveUp(ctx context.Context, ports Ports, req Request) error {
 		return &NotGivenUpError{Reason: fmt.Sprintf("Step %d, %s %s, was begun, and it replaces what was there", s.ID, s.Kind, s.Where())}
 	}
 	r.try.givesUp = true
-	err = r.abandon(ctx)
-	r.releaseLocks(ctx)
-	return err
+	return r.abandon(ctx)
 }
 
 // halfGivenUp says why services can't run again that the run would let run, "" where they can.
@@ -277,8 +274,8 @@ func (r *runner) undo(ctx context.Context, locked bool) error {
 func (r *runner) tellUnseen() {
 	var names []string
 	for _, s := range r.plan.Steps {
-		h := r.seen.Host(s.Node)
-		if s.OfRecovery() && r.journal.Intended(s.ID) && (h == nil || h.Looked != state.Present) && !slices.Contains(names, s.Node) {
+		hasBegun := s.OfRecovery() && r.journal.Intended(s.ID)
+		if hasBegun && r.unreached(s.Node) && !slices.Contains(names, s.Node) {
 			names = append(names, s.Node)
 			r.note(s, "%s can't be reached: what the recovery left there stays until requeen abandon reaches it", s.Node)
 		}

@@ -21,9 +21,7 @@ var errMet = errors.New("the goal is met")
 // the engine, copies, starts and unlocks by itself. The step ends when the
 // engine is down, or further.
 var stopKind = kind{
-	probe: func(_ context.Context, t *task) (bool, string, error) {
-		return t.sequence.Gone, "the backup is stored already", nil
-	},
+	probe: probeStored,
 	guard: guardStop,
 	act:   beginBackup,
 	wait:  waitStopped,
@@ -31,10 +29,14 @@ var stopKind = kind{
 
 // archiveLiveKind has the host's run copy the swarm directory while the engine runs on.
 var archiveLiveKind = kind{
-	probe: archiveKind.probe,
+	probe: probeStored,
 	guard: guardStop,
 	act:   beginBackup,
 	wait:  waitCopied,
+}
+
+func probeStored(_ context.Context, t *task) (bool, string, error) {
+	return t.sequence.Gone, "the backup is stored already", nil
 }
 
 // guardStop looks whether the manager may be stopped now, or copied while it runs.
@@ -42,11 +44,7 @@ func guardStop(ctx context.Context, t *task) error {
 	if t.sequence.OnHost {
 		return nil
 	}
-	err := t.poll(ctx, t.step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
-		err := t.reached(ctx)
-		return err == nil, err
-	})
-	if err != nil {
+	if err := t.pollHost(ctx, t.reached); err != nil {
 		return err
 	}
 	if plan.Satisfied(t.plan, t.seen, t.step.Backup) {
@@ -117,17 +115,25 @@ func beginBackup(ctx context.Context, t *task) error {
 		"Fix what the message names, then run requeen apply again.", err)
 }
 
-func waitStopped(ctx context.Context, t *task) (string, error) {
-	err := t.poll(ctx, t.step.Node+"'s engine is stopped", func(ctx context.Context) (bool, error) {
+// pollRun waits until the host's run has come far enough. A run that the host does not know any more is an error.
+func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.HostRun) (bool, error)) error {
+	return t.poll(ctx, what, func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)
 		switch {
 		case err != nil:
 			return false, err
-		case !found:
-			if t.dead(state.HostRun{}) {
-				return false, final{vanished(t)}
-			}
-			return false, nil
+		case found:
+			return hasReached(st)
+		case t.dead(state.HostRun{}):
+			return false, final{vanished(t)}
+		}
+		return false, nil
+	})
+}
+
+func waitStopped(ctx context.Context, t *task) (string, error) {
+	err := t.pollRun(ctx, t.step.Node+"'s engine is stopped", func(st state.HostRun) (bool, error) {
+		switch {
 		case st.Phase == state.PhaseFailed:
 			return copied(st), t.runFailed(st)
 		case st.Phase == state.PhasePrepared:
@@ -143,24 +149,11 @@ func waitStopped(ctx context.Context, t *task) (string, error) {
 
 // archiveKind waits for the copy that the host's run makes while the engine is
 // down. It has no effect of its own.
-var archiveKind = kind{
-	probe: func(_ context.Context, t *task) (bool, string, error) {
-		return t.sequence.Gone, "the backup is stored already", nil
-	},
-	wait: waitCopied,
-}
+var archiveKind = kind{probe: probeStored, wait: waitCopied}
 
 func waitCopied(ctx context.Context, t *task) (string, error) {
-	err := t.poll(ctx, t.step.Node+"'s swarm directory is copied", func(ctx context.Context) (bool, error) {
-		st, found, err := t.lookRun(ctx)
+	err := t.pollRun(ctx, t.step.Node+"'s swarm directory is copied", func(st state.HostRun) (bool, error) {
 		switch {
-		case err != nil:
-			return false, err
-		case !found:
-			if t.dead(state.HostRun{}) {
-				return false, final{vanished(t)}
-			}
-			return false, nil
 		case copied(st):
 			return true, nil
 		case st.Phase == state.PhaseFailed:

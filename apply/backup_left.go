@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,7 +46,7 @@ func (r *runner) back(ctx context.Context, q *progress.Sequence, effects bool) (
 }
 
 func (r *runner) byHand(q *progress.Sequence) string {
-	s := "systemctl start " + r.service(q.First().Node).Typed() + " on " + q.First().Node
+	s := "systemctl start " + r.host(q.First().Node).Service.Typed() + " on " + q.First().Node
 	if _, ok := q.Step(plan.Unlock); ok {
 		s += " and docker swarm unlock"
 	}
@@ -96,24 +97,14 @@ func (r *runner) settleOne(ctx context.Context, q *progress.Sequence) error {
 	switch {
 	case err != nil && t.stays(ctx, err):
 		return err
-	case err != nil && stored:
-		q.Gone = true // a later plan removes what the host has of it yet
+	case stored && (err != nil || !onHost):
+		q.Gone = true // a later plan removes what a host that gives no answer has of it yet
 		r.result.Backups = append(r.result.Backups, backup)
-		return nil
 	case err != nil:
 		return t.hostGone(err)
-	}
-	again := false
-	for _, s := range q.Steps {
-		again = again || r.journal.Again[s.ID]
-	}
-	switch {
-	case stored && !onHost:
-		q.Gone = true
-		r.result.Backups = append(r.result.Backups, backup)
 	case stored:
 		q.OnHost = true
-	case again:
+	case slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return r.journal.Again[s.ID] }):
 		return t.startOver(ctx, "its run could not be finished")
 	case !onHost && !r.journal.Done(q.First().ID):
 		// The intent was journalled and the effect not had: it is had now.
@@ -139,15 +130,7 @@ func (r *runner) recall(ctx context.Context, q *progress.Sequence) {
 // cutRun asks for the run's state, and believes that its unit has ended only
 // when that is seen for a while.
 func (t *task) cutRun(ctx context.Context) (st state.HostRun, found bool, err error) {
-	err = t.poll(ctx, t.step.Node+" tells how far its run has come", func(ctx context.Context) (bool, error) {
-		var err error
-		st, found, err = t.lookRun(ctx)
-		if err != nil {
-			return false, err
-		}
-		return !found || st.UnitActive || copied(st) || t.dead(st), nil
-	})
-	return st, found, err
+	return t.awaitRun(ctx, func(st state.HostRun) bool { return st.UnitActive || copied(st) || t.dead(st) })
 }
 
 // startOver brings the manager back, removes the run and forgets it: the

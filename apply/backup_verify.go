@@ -20,10 +20,8 @@ import (
 
 // verifyKind makes the copy a backup, then removes it from the host.
 var verifyKind = kind{
-	probe: func(_ context.Context, t *task) (bool, string, error) {
-		return t.sequence.Gone, "the backup is stored already", nil
-	},
-	act: storeCopy,
+	probe: probeStored,
+	act:   storeCopy,
 	wait: func(ctx context.Context, t *task) (string, error) {
 		if err := t.removeRun(ctx); err != nil {
 			return "", err
@@ -129,10 +127,7 @@ func (t *task) wholeCopy(ctx context.Context) (state.HostRun, error) {
 		errors.As(t.notIntact(), &f)
 		return st, f.error
 	}
-	return st, t.poll(ctx, t.step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
-		err := t.bound(ctx)
-		return err == nil, err
-	})
+	return st, t.pollHost(ctx, t.bound)
 }
 
 // callStore stores for as long as anything of it moves, and stops when a lock is lost.
@@ -190,10 +185,7 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)
 	}
 	if h != nil && req.EngineVersion == "" {
-		req.EngineVersion, req.Address = h.Engine.Version, h.Engine.NodeAddr
-		if req.Address == "" {
-			req.Address = h.Address
-		}
+		req.EngineVersion, req.Address = h.Engine.Version, cmp.Or(h.Engine.NodeAddr, h.Address)
 	}
 	return req
 }
@@ -265,8 +257,7 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 		e.again = true
 		return e
 	}
-	var taken *OccupiedError
-	if errors.As(err, &taken) {
+	if isA[*OccupiedError](err) {
 		e := stepError(t.step, diag.BackupsRetained, "The backup can't be stored under the ID "+t.sequence.ID,
 			"A try that was cut left objects there, and the storage of "+t.step.Repository+" keeps them. The copy is removed from the host.",
 			"Run requeen apply again: it takes a new copy, which gets an ID of its own.", err)

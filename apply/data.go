@@ -55,8 +55,8 @@ func quiesce(ctx context.Context, t *task) error {
 
 // ends tells whether an error is one of the whole run, and says nothing of the data.
 func (t *task) ends(ctx context.Context, err error) bool {
-	var lost *LockLostError
-	return ctx.Err() != nil || t.mayAct() != nil || errors.Is(err, ErrInterrupted) || errors.As(err, &lost) || !t.mayEnd(err)
+	lacksLock := t.mayAct() != nil || isA[*LockLostError](err) || isHeld(err)
+	return ctx.Err() != nil || lacksLock || errors.Is(err, ErrInterrupted)
 }
 
 // toRead are the step's sources that are not left out.
@@ -294,10 +294,7 @@ func (t *task) dataCommand(ctx context.Context, c plan.DataCommand) error {
 	}
 	call, cancel := context.WithTimeout(ctx, time.Duration(c.TimeoutSeconds)*time.Second+callTimeout)
 	defer cancel()
-	cmd := DataCommand{Cluster: t.plan.Cluster, Token: t.highestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds}
-	if h := t.seen.Host(c.Node); h != nil {
-		cmd.Host = *h
-	}
+	cmd := DataCommand{Cluster: t.plan.Cluster, Token: t.highestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.host(c.Node)}
 	t.note(t.step, "runs %q for %s", strings.Join(c.Args, " "), c.Source)
 	if err := t.Data.RunDataCommand(call, cmd); err != nil {
 		return fmt.Errorf("the command %q of %s: %w", strings.Join(c.Args, " "), c.Source, err)

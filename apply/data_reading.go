@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -131,11 +130,7 @@ func (r *reading) read(ctx context.Context, s plan.DataSource) (StoredData, erro
 func (r *reading) request(s plan.DataSource) DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	req := DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide}
-	if h := r.t.seen.Host(s.Node); h != nil {
-		req.Host = *h
-	}
-	return req
+	return DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.host(s.Node)}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where
@@ -255,12 +250,10 @@ func (t *task) disturbed(ctx context.Context, name string) (why string, err erro
 	defer t.boundWaits(disturbedPatience)()
 	err = t.poll(ctx, name+" is seen at rest still", func(ctx context.Context) (bool, error) {
 		down, _, err := t.quiescedNow(ctx, name)
-		var awake *NotAtRestError
-		var gone *NoServiceError
 		switch {
-		case errors.As(err, &gone), err == nil && down:
+		case isA[*NoServiceError](err), err == nil && down:
 			return true, nil
-		case errors.As(err, &awake), err == nil:
+		case isA[*NotAtRestError](err), err == nil:
 			why = name + " had tasks before it was read to its end"
 			return true, nil
 		}

@@ -64,10 +64,10 @@ func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 }
 
 // withheld is what a prepared swarm directory must not run before its data are back.
-func withheld(p *plan.Plan, seen *state.State) Withheld {
-	record := restoreRecord(p, p.Recovery.ID)
+func (t *task) withheld() Withheld {
+	record := restoreRecord(t.plan, t.plan.Recovery.ID)
 	w := Withheld{Label: record.Waits(), Record: record}
-	for _, s := range p.Steps {
+	for _, s := range t.plan.Steps {
 		r := s.DataRestore
 		if r == nil || !s.RestoresSource() {
 			continue
@@ -76,11 +76,7 @@ func withheld(p *plan.Plan, seen *state.State) Withheld {
 			w.Volumes = append(w.Volumes, r.Volume)
 		}
 		if r.Path != "" {
-			var on state.Host
-			if h := seen.Host(s.Node); h != nil {
-				on = *h
-			}
-			w.Paths, w.On = append(w.Paths, r.Path), append(w.On, on)
+			w.Paths, w.On = append(w.Paths, r.Path), append(w.On, t.host(s.Node))
 		}
 		w.Services = append(w.Services, r.Services...)
 	}
@@ -187,12 +183,7 @@ func releaseServices(ctx context.Context, t *task) error {
 
 // dataTell has an effect through those managers that may take it.
 func (t *task) dataTell(ctx context.Context, doing string, tell func(context.Context, DataRestore) error) error {
-	var refused error
-	return t.insist(ctx, doing, func(ctx context.Context) error {
-		t.lookElsewhere(ctx, refused)
-		refused = tell(ctx, t.dataRestore())
-		return refused
-	})
+	return t.tellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.dataRestore()) })
 }
 
 func waitWithheld(ctx context.Context, t *task) (string, error) {
@@ -245,18 +236,9 @@ func (t *task) awaitRestored(ctx context.Context) error {
 	return t.untie(ctx, t.step.DataRestore.Services, t.complain)
 }
 
-func (t *task) dataPoll(ctx context.Context, what string, has func(context.Context, DataRestore) (bool, string, error)) (seen string, err error) {
-	err = t.poll(ctx, what, func(ctx context.Context) (done bool, err error) {
-		call, cancel := context.WithTimeout(ctx, callTimeout)
-		defer cancel()
-		done, seen, err = has(call, t.dataRestore())
-		t.lookElsewhere(ctx, err)
-		if t.lastSeen = seen; done {
-			t.lastSeen = ""
-		}
-		return done, err
-	})
-	return seen, err
+func (t *task) dataPoll(ctx context.Context, what string, has func(context.Context, DataRestore) (bool, string, error)) (string, error) {
+	question := func(ctx context.Context) (bool, string, error) { return has(ctx, t.dataRestore()) }
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return t.noteSeen(t.askSwarm(ctx, question)) })
 }
 
 // usedPatience is how long the tasks of services that were withheld may take to end.

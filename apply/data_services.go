@@ -31,12 +31,7 @@ func (t *task) serviceShape(name string) Shape {
 
 // tellService has an effect on a service through those managers that may take it.
 func (t *task) tellService(ctx context.Context, doing, name string, tell func(context.Context, Shape) error) error {
-	var refused error
-	return t.insist(ctx, doing, func(ctx context.Context) error {
-		t.lookElsewhere(ctx, refused)
-		refused = tell(ctx, t.serviceShape(name))
-		return refused
-	})
+	return t.tellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.serviceShape(name)) })
 }
 
 // needed are the step's services that a source needs which is not left out.
@@ -95,8 +90,7 @@ func (t *task) servicesDown(ctx context.Context, services []string) error {
 			return err
 		}
 		err := t.tellService(ctx, "Scaling the service "+name+" to 0", name, t.rest)
-		var updating *UpdatingError
-		if errors.As(err, &updating) {
+		if isA[*UpdatingError](err) {
 			t.deadline = t.deadline.Add(t.Clock.Now().Sub(began)) // the others may go on without it
 		}
 		if err != nil {
@@ -128,10 +122,8 @@ func (t *task) awaitRest(ctx context.Context, services []string) error {
 		var left, seen []string
 		for _, name := range services {
 			done, text, err := t.quiescedNow(ctx, name)
-			var gone *NoServiceError
-			var awake *NotAtRestError
 			switch {
-			case errors.As(err, &gone), errors.As(err, &awake):
+			case isA[*NoServiceError](err), isA[*NotAtRestError](err):
 				waits = []string{name}
 				return false, final{err}
 			case err != nil:
@@ -158,11 +150,15 @@ func (t *task) awaitRest(ctx context.Context, services []string) error {
 }
 
 func (t *task) quiescedNow(ctx context.Context, name string) (bool, string, error) {
-	call, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	done, seen, err := t.Data.ServiceQuiesced(call, t.serviceShape(name))
-	t.lookElsewhere(ctx, err)
-	return done, seen, err
+	return t.askSwarm(ctx, func(ctx context.Context) (bool, string, error) {
+		return t.Data.ServiceQuiesced(ctx, t.serviceShape(name))
+	})
+}
+
+func (t *task) resumedNow(ctx context.Context, name string) (bool, string, error) {
+	return t.askSwarm(ctx, func(ctx context.Context) (bool, string, error) {
+		return t.Data.ServiceResumed(ctx, t.serviceShape(name))
+	})
 }
 
 // resume gives a service its scale back, and forgets it: its owner may scale it to 0 afterwards.
@@ -185,8 +181,7 @@ func (t *task) wakeUnneeded(ctx context.Context) {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		err := t.resume(call, t.serviceShape(name))
 		cancel()
-		var gone *NoServiceError
-		if err != nil && !errors.As(err, &gone) {
+		if err != nil && !isA[*NoServiceError](err) {
 			t.note(t.step, "%s does not get its scale back yet: %v", name, err)
 		}
 	}
@@ -198,11 +193,10 @@ func (t *task) wake(ctx context.Context) (resting []string, err error) {
 	var failed []error
 	for i, name := range t.step.Data.Services {
 		err := t.tellService(ctx, "Giving the service "+name+" its scale back", name, t.resume)
-		var none *NoServiceError
 		switch {
 		case ctx.Err() != nil || t.mayAct() != nil:
 			return append(resting, t.step.Data.Services[i:]...), errors.Join(append(failed, ctx.Err(), t.mayAct())...)
-		case errors.As(err, &none):
+		case isA[*NoServiceError](err):
 			t.note(t.step, "the service %s is gone: there is no scale to give back", name)
 		case err != nil && t.runsAgain(ctx, name):
 			t.note(t.step, "%s has its scale back; the next plan removes a label that it still has: %v", name, err)
@@ -216,8 +210,7 @@ func (t *task) wake(ctx context.Context) (resting []string, err error) {
 // runsAgain tells whether a service is seen to have its scale.
 func (t *task) runsAgain(ctx context.Context, name string) bool {
 	_, _, err := t.quiescedNow(ctx, name)
-	var awake *NotAtRestError
-	return errors.As(err, &awake)
+	return isA[*NotAtRestError](err)
 }
 
 // leftAtRest tells whether a service of the step has no tasks: an earlier try took them away.
@@ -237,8 +230,7 @@ func (t *task) awaitServices(ctx context.Context) error {
 			continue
 		}
 		err := t.awaitTasks(ctx, name)
-		var none *NoServiceError
-		if err == nil || errors.As(err, &none) {
+		if err == nil || isA[*NoServiceError](err) {
 			continue
 		}
 		if ctx.Err() != nil || t.mayAct() != nil {
@@ -291,27 +283,19 @@ func (t *task) comesUp(ctx context.Context, name, why string, late time.Time) bo
 
 // isUp tells whether a service is seen to have its tasks, or is gone.
 func (t *task) isUp(ctx context.Context, name string) bool {
-	call, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	up, _, err := t.Data.ServiceResumed(call, t.serviceShape(name))
-	t.lookElsewhere(ctx, err)
-	var none *NoServiceError
-	return err == nil && up || errors.As(err, &none)
+	up, _, err := t.resumedNow(ctx, name)
+	return (err == nil && up) || isA[*NoServiceError](err)
 }
 
 // awaitTasks waits until a service has its tasks again, but for those that no node can have.
 func (t *task) awaitTasks(ctx context.Context, name string) error {
 	less := ""
 	err := t.poll(ctx, name+" has its tasks again", func(ctx context.Context) (bool, error) {
-		call, cancel := context.WithTimeout(ctx, callTimeout)
-		defer cancel()
-		done, seen, err := t.Data.ServiceResumed(call, t.serviceShape(name))
-		t.lookElsewhere(ctx, err)
-		if t.lastSeen = seen; done {
-			less, t.lastSeen = seen, ""
+		done, seen, err := t.noteSeen(t.resumedNow(ctx, name))
+		if done {
+			less = seen
 		}
-		var none *NoServiceError
-		if errors.As(err, &none) {
+		if isA[*NoServiceError](err) {
 			err = final{err}
 		}
 		return done, err

@@ -79,7 +79,7 @@ func (r *runner) bringBack(ctx context.Context, err error, effects bool) string 
 		if r.useless(e) && effects && r.ByStep[e.Step] == q {
 			r.removeCut(ctx, q)
 		}
-		if !q.Own || !r.Open(q) || q.Refused || q.Gone || q.Lost {
+		if !r.mayHaveStopped(q) {
 			continue
 		}
 		hasGivenUp := e != nil && (e.timedOut || e.crashed)
@@ -96,6 +96,12 @@ func (r *runner) bringBack(ctx context.Context, err error, effects bool) string 
 		}
 	}
 	return strings.Join(texts, " ")
+}
+
+// mayHaveStopped reports whether a backup of this run may have left a manager stopped that can be waited for.
+func (r *runner) mayHaveStopped(q *progress.Sequence) bool {
+	isOnHost := !q.Refused && !q.Gone && !q.Lost
+	return q.Own && r.Open(q) && isOnHost
 }
 
 // removeCut removes from its host what a run left that can't be finished.
@@ -132,8 +138,7 @@ func (r *runner) mayUndo(ctx context.Context, err error) bool {
 // takenInSleep tells whether another run has taken over what this one has left, while its machine slept.
 func (r *runner) takenInSleep(ctx context.Context) bool {
 	err := r.awake(ctx)
-	var stale *StaleError
-	return err != nil && (!r.mayEnd(err) || errors.As(err, &stale))
+	return err != nil && (!r.mayEnd(err) || isA[*StaleError](err))
 }
 
 // keepsCluster tells whether the cluster's lock is this run's still where that of a
@@ -270,7 +275,7 @@ func withDetail(err error, backs string, closed bool) error {
 		d, ok := diagnosticOf(err)
 		if !ok {
 			d = diag.Diagnostic{Severity: diag.Error, Summary: "The run could not continue", Detail: err.Error() + ".",
-				Remedy: "Fix what the message names, then run requeen apply again."}
+				Remedy: fixAndApply}
 		}
 		d.Detail = strings.TrimSpace(d.Detail + " " + backs)
 		return &RunError{Err: err, Diag: d}
@@ -332,7 +337,12 @@ func (r *runner) failedSources() error {
 	if len(texts) == 0 {
 		return nil
 	}
-	row, _ := diag.Lookup(diag.SourcesFailed)
+	return r.failedAtEnd(diag.SourcesFailed, texts)
+}
+
+// failedAtEnd is the error of a run that has done all its steps.
+func (r *runner) failedAtEnd(code string, texts []string) error {
+	row, _ := diag.Lookup(code)
 	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: strings.Join(texts, " ") + " " + row.Meaning, Remedy: row.Remedy}
 	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
 }
@@ -394,7 +404,5 @@ func (r *runner) complaints(ctx context.Context) error {
 	for _, name := range r.Behind() {
 		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")
 	}
-	row, _ := diag.Lookup(diag.CommandAfterFailed)
-	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: strings.Join(texts, " ") + " " + row.Meaning, Remedy: row.Remedy}
-	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
+	return r.failedAtEnd(diag.CommandAfterFailed, texts)
 }

@@ -120,13 +120,16 @@ func (e *LockLostError) Unwrap() error { return e.Diagnostic() }
 // ErrInterrupted is what an interrupted run's error is.
 var ErrInterrupted = errors.New("interrupted")
 
+// isA reports whether err is, or wraps, an error of type E.
+func isA[E error](err error) bool { return errors.As(err, new(E)) }
+
 // isInterrupt reports whether the operator has ended what failed.
 func isInterrupt(err error) bool {
 	return errors.Is(err, ErrInterrupted) || errors.Is(err, context.Canceled)
 }
 
 // isHeld reports whether another run holds a lock that was asked for.
-func isHeld(err error) bool { return errors.As(err, new(*HeldError)) }
+func isHeld(err error) bool { return isA[*HeldError](err) }
 
 // InterruptedError is a run that stopped because it was asked to. It is
 // ErrInterrupted.
@@ -194,42 +197,34 @@ func permanent(err error) bool {
 	return false
 }
 
-// notReady is a step whose needs can't be met; nothing was begun.
+const fixAndApply = "Fix what the message names, then run requeen apply again."
+
+// unready is the failure of a step whose needs can't be met. Summary and remedy are for an error that has none;
+// outcome says what the run has not done.
+func unready(s plan.Step, err error, summary, remedy, outcome string) error {
+	d, ok := diagnosticOf(err)
+	if !ok {
+		d = diag.Diagnostic{Summary: summary, Detail: err.Error() + ".", Remedy: remedy}
+	}
+	d.Severity, d.Node = diag.Error, s.Node
+	d.Detail = strings.TrimSpace(d.Detail + " " + outcome)
+	return &RunError{Step: s.ID, Err: err, Diag: d}
+}
+
+// notReady is unready for a backup.
 func notReady(s plan.Step, err error) error {
-	d, ok := diagnosticOf(err)
-	if !ok {
-		d = diag.Diagnostic{Summary: s.Node + " can't be made ready for its backup", Detail: err.Error() + ".",
-			Remedy: "Fix what the message names, then run requeen apply again."}
-	}
-	d.Severity, d.Node = diag.Error, s.Node
-	d.Detail = strings.TrimSpace(d.Detail + " No manager was stopped for it.")
-	return &RunError{Step: s.ID, Err: err, Diag: d}
+	return unready(s, err, s.Node+" can't be made ready for its backup", fixAndApply, "No manager was stopped for it.")
 }
 
-// recoveryNotReady is a step of a recovery whose needs can't be met. A host that is gone for
-// good keeps nobody from planning anew, without it.
+// recoveryNotReady is unready for a recovery. A host that is gone for good keeps nobody from planning anew, without it.
 func recoveryNotReady(s plan.Step, err error) error {
-	d, ok := diagnosticOf(err)
-	if !ok {
-		d = diag.Diagnostic{Summary: fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where()), Detail: err.Error() + ".",
-			Remedy: "Fix what the message names, then run requeen apply again." + goneForGood(s.Node)}
-	}
-	d.Severity, d.Node = diag.Error, s.Node
-	d.Detail = strings.TrimSpace(d.Detail + " Nothing was changed by this try.")
-	return &RunError{Step: s.ID, Err: err, Diag: d}
+	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
+	return unready(s, err, summary, fixAndApply+goneForGood(s.Node), "Nothing was changed by this try.")
 }
 
-// shapeNotReady is a change of the cluster's shape whose needs can't be met; nothing
-// was begun.
+// shapeNotReady is unready for a change of the cluster's shape.
 func shapeNotReady(s plan.Step, err error) error {
-	d, ok := diagnosticOf(err)
-	if !ok {
-		d = diag.Diagnostic{Summary: fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), Detail: err.Error() + ".",
-			Remedy: "Fix what the message names, then run requeen apply again."}
-	}
-	d.Severity, d.Node = diag.Error, s.Node
-	d.Detail = strings.TrimSpace(d.Detail + " Nothing was changed by this try.")
-	return &RunError{Step: s.ID, Err: err, Diag: d}
+	return unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), fixAndApply, "Nothing was changed by this try.")
 }
 
 func clock(t time.Time) string { return t.Local().Format("15:04:05") }

@@ -21,8 +21,7 @@ import (
 // stays tells whether an error of cutRun is one of this try, and not of a host that gives no
 // answer.
 func (t *task) stays(ctx context.Context, err error) bool {
-	var lost *LockLostError
-	return ctx.Err() != nil || errors.As(err, &lost)
+	return ctx.Err() != nil || isA[*LockLostError](err)
 }
 
 // unseen is why a host gives no answer.
@@ -221,8 +220,7 @@ const oldCopyTime = 5 * time.Minute
 // swarmFirst goes on with a recovery where such a step fails, as it does for a repository that
 // is full: a later plan finds on the host what is left there.
 func (r *runner) swarmFirst(ctx context.Context, s plan.Step, failure error) error {
-	var run *RunError
-	if !errors.As(failure, &run) || ctx.Err() != nil || r.mayAct() != nil {
+	if !isA[*RunError](failure) || ctx.Err() != nil || r.mayAct() != nil {
 		return failure
 	}
 	return r.task(s).skip("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,10 +24,7 @@ var copyKind = kind{
 
 // guardCopy finds which backup it is, and refuses where another run has the lock.
 func guardCopy(ctx context.Context, t *task) error {
-	if t.copying = t.step.Copy.ID; t.copying == "" {
-		t.copying = t.MadeFor(t.step)
-	}
-	if t.copying == "" {
+	if t.copying = cmp.Or(t.step.Copy.ID, t.MadeFor(t.step)); t.copying == "" {
 		if err := t.look(ctx); err != nil {
 			return err
 		}
@@ -65,20 +63,20 @@ func (r *runner) whileLocked(call context.Context, cancel func()) {
 	}
 }
 
+// sentencesOf returns an error's summary and detail.
+func sentencesOf(err error) string {
+	if d, _ := diagnosticOf(err); d.Summary != "" {
+		return words.Sentence(d.Summary) + " " + words.Sentence(d.Detail)
+	}
+	return words.Sentence(err.Error())
+}
+
 // notCopied says that a backup is kept where it is, and what brings it into the other
 // repositories.
 func (t *task) notCopied(err error) error {
-	d, _ := diagnosticOf(err)
-	detail := words.Sentence(d.Summary) + " " + words.Sentence(d.Detail)
-	if d.Summary == "" {
-		detail = words.Sentence(err.Error())
-	}
-	id := t.copying
-	if id == "" {
-		id = "that this plan makes"
-	}
+	id := cmp.Or(t.copying, "that this plan makes")
 	return stepError(t.step, codeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, t.step.Repository),
-		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", detail, t.step.Copy.From),
+		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", sentencesOf(err), t.step.Copy.From),
 		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
@@ -93,9 +91,7 @@ func (t *task) missedLock() error {
 	case t.step.Copy == nil:
 		return err
 	}
-	if t.copying == "" {
-		t.copying = t.MadeFor(t.step)
-	}
+	t.copying = cmp.Or(t.copying, t.MadeFor(t.step))
 	return t.notCopied(err)
 }
 
@@ -191,13 +187,8 @@ func (t *task) removeBackup(ctx context.Context, id string) error {
 		return stepError(t.step, diag.RepositoryEmptied, "Repository "+t.step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
 			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, row.Remedy, err)
 	}
-	d, _ := diagnosticOf(err)
-	detail := words.Sentence(d.Summary) + " " + words.Sentence(d.Detail)
-	if d.Summary == "" {
-		detail = words.Sentence(err.Error())
-	}
 	return stepError(t.step, codeOf(err, diag.RepositoryUnusable), "The backup "+id+" could not be removed from "+t.step.Repository,
-		detail+" "+done, "Fix what the message names, then continue: requeen apply", err)
+		sentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
 }
 
 // scheduleKind puts a schedule on its host. What is to be seen afterwards is that it is
@@ -214,12 +205,8 @@ var scheduleKind = kind{
 }
 
 // awaitSchedule looks until it is as the step was to make it.
-func (t *task) awaitSchedule(ctx context.Context, what string, look func(context.Context, *task) (bool, string, error)) (seen string, err error) {
-	err = t.poll(ctx, what, func(ctx context.Context) (done bool, err error) {
-		done, seen, err = look(ctx, t)
-		return done, err
-	})
-	return seen, err
+func (t *task) awaitSchedule(ctx context.Context, what string, look func(context.Context, *task) (bool, string, error)) (string, error) {
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return look(ctx, t) })
 }
 
 // scheduleThere is the step's schedule as its host has it; nil where it has none.
@@ -242,9 +229,9 @@ func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 
 // guardSchedule refuses another machine than was planned for: keys are put there.
 func guardSchedule(ctx context.Context, t *task) error {
-	err := t.poll(ctx, t.step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
+	err := t.pollHost(ctx, func(ctx context.Context) error {
 		_, err := t.scheduleThere(ctx)
-		return err == nil, err
+		return err
 	})
 	if err != nil {
 		return err
@@ -271,13 +258,9 @@ func (t *task) schedules(ctx context.Context, what string, act func(Scheduler, c
 // scheduleAt is what a port is told of the step.
 func (t *task) scheduleAt() ScheduleAt {
 	d := t.step.Schedule
-	s := ScheduleAt{Cluster: t.plan.Cluster, Backup: d.Backup, Repository: t.step.Repository, Node: t.step.Node, At: d.At, TimeZone: d.TimeZone,
+	return ScheduleAt{Cluster: t.plan.Cluster, Backup: d.Backup, Repository: t.step.Repository, Node: t.step.Node, At: d.At, TimeZone: d.TimeZone,
 		EverySeconds: d.EverySeconds, FreshSeconds: d.FreshSeconds, Exported: d.Exported, Textfile: d.Textfile, Declared: d.Declared,
-		Version: t.req.ToolVersion, Token: t.highestLock()}
-	if h := t.seen.Host(t.step.Node); h != nil {
-		s.Host = *h
-	}
-	return s
+		Version: t.req.ToolVersion, Token: t.highestLock(), Host: t.host(t.step.Node)}
 }
 
 // readySchedules lets the port find what schedules need before the first effect.
@@ -288,7 +271,7 @@ func (r *runner) readySchedules(ctx context.Context) error {
 		}
 		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleAt()); err != nil {
 			return stepError(s, codeOf(err, diag.ScheduleUnplaced), "What the schedule on "+s.Node+" needs is not at hand",
-				words.Sentence(err.Error())+" No step was begun.", "Fix what the message names, then run requeen apply again.", err)
+				words.Sentence(err.Error())+" No step was begun.", fixAndApply, err)
 		}
 	}
 	return nil

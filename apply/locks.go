@@ -234,8 +234,7 @@ func (r *runner) lockInstead(ctx context.Context, name, why string, err error) e
 // for: the journal's own lock shows that no such try runs on this machine.
 func (r *runner) lockOnce(ctx context.Context, name string, ask func(context.Context) (Lock, error)) (Lock, error) {
 	deadline := r.Clock.Now().Add(ownLockPatience)
-	told := false
-	for {
+	for told := false; ; told = true {
 		lock, err := r.askLock(ctx, name, ask)
 		if err == nil {
 			return lock, nil
@@ -245,7 +244,6 @@ func (r *runner) lockOnce(ctx context.Context, name string, ask func(context.Con
 			return nil, r.lockError(name, err)
 		}
 		if !told {
-			told = true
 			r.emit(Event{Type: Note, Text: lockName(name) + " is still that of an earlier try of this plan (" +
 				held.Lock.Owner + "); it is taken over once its heartbeat has been still for a minute"})
 		}
@@ -351,7 +349,7 @@ func (r *runner) lockError(name string, err error) error {
 			Detail:  err.Error() + ". Two runs at once could stop two managers, so nothing was started.",
 			Remedy:  remedy}}
 	}
-	remedy, code := "Fix what the message names, then run requeen apply again.", diag.RepositoryUnusable
+	remedy, code := fixAndApply, diag.RepositoryUnusable
 	if name == "" {
 		row, _ := diag.Lookup(diag.NoClusterLock)
 		remedy, code = row.Remedy, row.ID

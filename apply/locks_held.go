@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -234,10 +233,7 @@ func (r *runner) stillStopped(ctx context.Context) error {
 		if changes := slices.Concat(r.goneRecovery(), r.letGoElsewhere()); len(changes) > 0 {
 			return &StaleError{Changes: changes, Begun: true}
 		}
-		unseen := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
-			h := r.seen.Host(s.Node)
-			return r.HasStopped(s) && (h == nil || h.Looked != state.Present)
-		})
+		unseen := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return r.HasStopped(s) && r.unreached(s.Node) })
 		if !unseen {
 			return nil
 		}

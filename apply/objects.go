@@ -23,12 +23,10 @@ func guardObjects(ctx context.Context, t *task) error {
 func bringBack(ctx context.Context, t *task) error {
 	back := ObjectsBack{Repository: t.step.Repository, ObjectsBack: *t.step.Objects}
 	total := len(back.Objects)
-	var refused error
-	return t.insist(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
-		t.lookElsewhere(ctx, refused)
+	return t.tellSwarm(ctx, "Bringing "+words.Count(total, back.Kind, back.Kind+"s")+" back", func(ctx context.Context) error {
 		back.Shape = t.shape()
 		var taken *NameTakenError
-		refused = t.Objects.BringBack(ctx, back, func(done int) {
+		refused := t.Objects.BringBack(ctx, back, func(done int) {
 			if total > 1 {
 				t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("%d of %d %ss are there", done, total, back.Kind)})
 			}

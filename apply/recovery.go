@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -47,7 +48,7 @@ func (t *task) operation(node string) Operation {
 		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.req.ToolVersion}
 	op.Serves = r.Backup != "" && t.seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.seen.Swarm.Autolock
-	op.Withheld = withheld(t.plan, t.seen)
+	op.Withheld = t.withheld()
 	for _, u := range r.Unfenced {
 		op.Unfenced = append(op.Unfenced, u.Address)
 	}
@@ -62,12 +63,8 @@ func (t *task) operation(node string) Operation {
 		op.KeyTo = *to
 	}
 	op.SourceMachineID = t.machineOf(r.Node)
-	if h := t.seen.Host(node); h != nil {
-		op.Host = *h
-		if op.NodeID == "" {
-			op.NodeID = h.SwarmDir.NodeID
-		}
-	}
+	op.Host = t.host(node)
+	op.NodeID = cmp.Or(op.NodeID, op.Host.SwarmDir.NodeID)
 	return op
 }
 
@@ -144,10 +141,7 @@ func (t *task) acted(ctx context.Context, what string, err error) error {
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	var run *RunError
-	var stale *StaleError
-	var lost *LockLostError
-	if errors.As(err, &run) || errors.As(err, &stale) || errors.As(err, &lost) {
+	if isA[*RunError](err) || isA[*StaleError](err) || isA[*LockLostError](err) {
 		return err
 	}
 	d, _ := diagnosticOf(err)
@@ -307,13 +301,11 @@ func forceCluster(ctx context.Context, t *task) error {
 // waitForced waits until the node leads, and compares what the swarm holds with
 // what it was made from.
 func waitForced(ctx context.Context, t *task) (string, error) {
-	op, seen := t.operation(t.step.Node), ""
-	err := t.poll(ctx, t.step.Node+" leads", func(ctx context.Context) (bool, error) {
+	op := t.operation(t.step.Node)
+	seen, err := t.pollSeen(ctx, t.step.Node+" leads", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		leads, text, err := t.Recoverer.Leads(call, op)
-		seen = text
-		return leads, err
+		return t.Recoverer.Leads(call, op)
 	})
 	if err != nil {
 		return "", err

@@ -54,14 +54,12 @@ func waitResealed(ctx context.Context, t *task) (string, error) {
 // sealed waits until the node keys of managers are sealed with the unlock key that is
 // valid. A recovery opens the keys of an auto-locked swarm on the disk, and is not over
 // while one lies there in clear (safety rule 23).
-func (t *task) sealed(ctx context.Context, what string, ops []Operation) (seen string, err error) {
-	err = t.poll(ctx, what, func(ctx context.Context) (all bool, err error) {
+func (t *task) sealed(ctx context.Context, what string, ops []Operation) (string, error) {
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
-		all, seen, err = t.Recoverer.Resealed(call, ops)
-		return all, err
+		return t.Recoverer.Resealed(call, ops)
 	})
-	return seen, err
 }
 
 // runCheck runs a command of the plan. Where it fails the swarm stays as it is.

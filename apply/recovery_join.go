@@ -65,20 +65,16 @@ func joinSwarm(ctx context.Context, t *task) error {
 }
 
 func waitJoined(ctx context.Context, t *task) (string, error) {
-	op, seen := t.joinOperation(), ""
-	err := t.poll(ctx, t.step.Node+" is in the swarm", func(ctx context.Context) (bool, error) {
+	op := t.joinOperation()
+	seen, err := t.pollSeen(ctx, t.step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
 		call, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 		joined, text, err := t.Recoverer.Joined(call, op)
 		var left *NotJoinedError
 		if errors.As(err, &left) {
-			seen = left.Error()
-			return false, t.joinsAnew(ctx, op, left)
+			return false, left.Error(), t.joinsAnew(ctx, op, left)
 		}
-		if t.lastSeen, seen = text, text; joined {
-			t.lastSeen = ""
-		}
-		return joined, err
+		return t.noteSeen(joined, text, err)
 	})
 	locked := op.Autolock || t.seen.Swarm != nil && t.seen.Swarm.Autolock
 	if err != nil || !locked || op.Role != state.RoleManager {
@@ -185,18 +181,15 @@ func waitLeader(ctx context.Context, t *task) (string, error) {
 	if t.plan.Recovery.Rung != plan.RungStart || t.step.ID != lastUp(t.plan) {
 		return t.step.Node + "'s engine is up", nil
 	}
-	seen := ""
-	err := t.poll(ctx, "a leader answers", func(ctx context.Context) (bool, error) {
+	return t.pollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
 		for _, op := range t.operations() {
 			call, cancel := context.WithTimeout(ctx, callTimeout)
 			_, text, err := t.Recoverer.Leads(call, op)
 			cancel()
 			if err == nil && text != "" {
-				seen = text
-				return true, nil
+				return true, text, nil
 			}
 		}
-		return false, nil
+		return false, "", nil
 	})
-	return seen, err
 }

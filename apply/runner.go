@@ -76,13 +76,7 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.begin(); err != nil {
 		return err
 	}
-	if err := r.look(ctx); err != nil {
-		return err
-	}
-	if err := r.outOfSight(); err != nil {
-		return err
-	}
-	if err := r.awaitLeader(ctx); err != nil {
+	if err := r.observeFirst(ctx); err != nil {
 		return err
 	}
 	if r.swarmLost() {
@@ -193,22 +187,10 @@ func (r *runner) ready(ctx context.Context) error {
 	if err := r.leaveOut(); err != nil {
 		return err
 	}
-	if r.plan.Recovery != nil {
-		if err := r.readyRecovery(ctx); err != nil {
+	for _, ready := range []func(context.Context) error{r.readyRecovery, r.readyShape, r.readyData, r.readyComeBack, r.readySchedules} {
+		if err := ready(ctx); err != nil {
 			return err
 		}
-	}
-	if err := r.readyShape(ctx); err != nil {
-		return err
-	}
-	if err := r.readyData(ctx); err != nil {
-		return err
-	}
-	if err := r.readyComeBack(ctx); err != nil {
-		return err
-	}
-	if err := r.readySchedules(ctx); err != nil {
-		return err
 	}
 	for _, q := range r.Backups {
 		if q.Met || q.OnHost || q.Gone || r.journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
@@ -243,6 +225,17 @@ func (r *runner) ready(ctx context.Context) error {
 	return nil
 }
 
+// observeFirst is the observation that a try begins with. It waits for an election that an earlier try has caused.
+func (r *runner) observeFirst(ctx context.Context) error {
+	if err := r.look(ctx); err != nil {
+		return err
+	}
+	if err := r.outOfSight(); err != nil {
+		return err
+	}
+	return r.awaitLeader(ctx)
+}
+
 // look observes the world again.
 func (r *runner) look(ctx context.Context) error {
 	st, err := r.Observer.Observe(ctx)
@@ -256,20 +249,24 @@ func (r *runner) look(ctx context.Context) error {
 	return nil
 }
 
+// host returns a node's host as it was observed last, or an empty one.
+func (r *runner) host(node string) state.Host {
+	if h := r.seen.Host(node); h != nil {
+		return *h
+	}
+	return state.Host{}
+}
+
 // portRun is what a port is told of a step's run.
 func (r *runner) portRun(s plan.Step) Run {
 	q := r.ByStep[s.ID]
 	run := Run{
 		ID: q.ID, Cluster: r.plan.Cluster, Backup: s.Backup, Repository: s.Repository,
 		Node: s.Node, NodeID: s.NodeID, SwarmID: r.plan.SwarmID,
-		Autolocked: r.plan.Fingerprint.Autolock, Token: r.highestLock(),
+		Autolocked: r.plan.Fingerprint.Autolock, Token: r.highestLock(), Host: r.host(s.Node),
 	}
-	if _, ok := q.Step(plan.Unlock); ok {
+	if _, unlocks := q.Step(plan.Unlock); unlocks || run.Host.SwarmDir.Locked {
 		run.Autolocked = true
-	}
-	if h := r.seen.Host(s.Node); h != nil {
-		run.Host = *h
-		run.Autolocked = run.Autolocked || h.SwarmDir.Locked
 	}
 	if archive, ok := q.Step(plan.Archive); ok && archive.Live {
 		run.Live, run.Autolocked = true, false

@@ -48,14 +48,18 @@ func (s shaping) kind() kind {
 		guard: s.guard,
 		probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, s.has) },
 		act:   func(ctx context.Context, t *task) error { return t.tell(ctx, s.doing, s.tell) },
-		wait: func(ctx context.Context, t *task) (seen string, err error) {
-			err = t.poll(ctx, fmt.Sprintf(s.until, t.name()), func(ctx context.Context) (done bool, err error) {
-				done, seen, err = t.ask(ctx, s.has)
-				return done, t.gaveUp(err)
-			})
-			return seen, err
+		wait: func(ctx context.Context, t *task) (string, error) {
+			return t.awaitChange(ctx, fmt.Sprintf(s.until, t.name()), s.has)
 		},
 	}
+}
+
+// awaitChange waits until the step's change is there, or the swarm has given it up.
+func (t *task) awaitChange(ctx context.Context, what string, has func(Shaper, context.Context, Shape) (bool, string, error)) (string, error) {
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.ask(ctx, has)
+		return done, seen, t.gaveUp(err)
+	})
 }
 
 var removeNodeKind = func() kind {
@@ -92,9 +96,7 @@ func (t *task) shape() Shape {
 	s := Shape{ID: t.shapeID(), Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Node: t.step.Node, Entry: t.entry(),
 		Token: t.highestLock(), Through: t.through(), Service: t.step.Service,
 		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.req.Digest), t.step.ID)}
-	if h := t.seen.Host(t.step.Node); h != nil {
-		s.Host = *h
-	}
+	s.Host = t.host(t.step.Node)
 	switch t.step.Kind {
 	case plan.Join:
 		s.Role = t.step.Join.Role
@@ -159,26 +161,32 @@ func (t *task) name() string {
 	return t.called() + " (" + t.step.Entry + ")"
 }
 
-// ask looks once whether the step's change is there. Where no manager answers it is
-// looked for those that may.
+// ask looks once whether the step's change is there.
 func (t *task) ask(ctx context.Context, has func(Shaper, context.Context, Shape) (bool, string, error)) (bool, string, error) {
+	return t.noteSeen(t.askSwarm(ctx, func(ctx context.Context) (bool, string, error) { return has(t.Shaper, ctx, t.shape()) }))
+}
+
+// askSwarm asks one question within callTimeout. Where no manager answers it looks for those that may.
+func (t *task) askSwarm(ctx context.Context, question func(context.Context) (bool, string, error)) (bool, string, error) {
 	call, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	done, seen, err := has(t.Shaper, call, t.shape())
+	done, seen, err := question(call)
 	t.lookElsewhere(ctx, err)
-	if t.lastSeen = seen; done {
-		t.lastSeen = ""
-	}
 	return done, seen, err
 }
 
-// tell has the effect, through those that may take it: a leader that is demoted, or is
-// lost, is followed by another.
+// tell has the step's effect.
 func (t *task) tell(ctx context.Context, doing string, tell func(Shaper, context.Context, Shape) error) error {
+	return t.tellSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.Shaper, ctx, t.shape()) })
+}
+
+// tellSwarm has an effect through those that may take it: a leader that is demoted, or is
+// lost, is followed by another.
+func (t *task) tellSwarm(ctx context.Context, doing string, act func(context.Context) error) error {
 	var refused error
 	return t.insist(ctx, doing, func(ctx context.Context) error {
 		t.lookElsewhere(ctx, refused)
-		refused = tell(t.Shaper, ctx, t.shape())
+		refused = act(ctx)
 		return refused
 	})
 }
@@ -243,7 +251,7 @@ func (t *task) gaveUp(err error) error {
 		return nil
 	}
 	return final{stepError(t.step, "", t.step.Node+" did not get into the swarm", words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
-		"Fix what the engine says (journalctl -u "+t.service(t.step.Node).Typed()+" on "+t.step.Node+" says more), then run requeen apply again: it joins it anew.", err)}
+		"Fix what the engine says (journalctl -u "+t.host(t.step.Node).Service.Typed()+" on "+t.step.Node+" says more), then run requeen apply again: it joins it anew.", err)}
 }
 
 // electionPatience is how long a swarm may be without a leader until that counts as

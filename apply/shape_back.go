@@ -138,7 +138,7 @@ func (r *runner) readyComeBack(ctx context.Context) error {
 		if s.Kind != plan.Unlock || !s.BringsBack() || r.journal.Done(s.ID) {
 			continue
 		}
-		if h := r.seen.Host(s.Node); h == nil || h.Looked != state.Present {
+		if r.unreached(s.Node) {
 			continue // the guard tells of that
 		}
 		if err := r.Hosts.Ready(ctx, r.portRun(s)); err != nil {
@@ -148,15 +148,7 @@ func (r *runner) readyComeBack(ctx context.Context) error {
 	return nil
 }
 
-// service is the unit of a node's engine, as it was last seen.
-func (r *runner) service(node string) state.Service {
-	if h := r.seen.Host(node); h != nil {
-		return h.Service
-	}
-	return state.Service{}
-}
-
 // leaveDown says how the rest is had without a node that does not come back.
 func (t *task) leaveDown() string {
-	return " To have the rest without it: systemctl mask " + t.service(t.step.Node).Name() + " on " + t.step.Node + ", then plan again."
+	return " To have the rest without it: systemctl mask " + t.host(t.step.Node).Service.Name() + " on " + t.step.Node + ", then plan again."
 }

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/requeen/requeen/internal/state"
@@ -16,12 +15,8 @@ var updateSwarmKind = kind{
 	probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, t.swarmHas) },
 	guard: func(ctx context.Context, t *task) error { return t.stillHolds(ctx) },
 	act:   changeSwarm,
-	wait: func(ctx context.Context, t *task) (seen string, err error) {
-		err = t.poll(ctx, "the swarm is as declared", func(ctx context.Context) (done bool, err error) {
-			done, seen, err = t.ask(ctx, t.swarmHas)
-			return done, err
-		})
-		return seen, err
+	wait: func(ctx context.Context, t *task) (string, error) {
+		return t.awaitChange(ctx, "the swarm is as declared", t.swarmHas)
 	},
 }
 
@@ -118,12 +113,8 @@ var rebalanceKind = kind{
 	act: func(ctx context.Context, t *task) error {
 		return t.tell(ctx, "Updating the service "+t.step.Service+" with force", Shaper.ForceService)
 	},
-	wait: func(ctx context.Context, t *task) (seen string, err error) {
-		err = t.poll(ctx, "the update of "+t.step.Service+" is over", func(ctx context.Context) (done bool, err error) {
-			done, seen, err = t.ask(ctx, converged)
-			return done, t.gaveUp(err)
-		})
-		return seen, err
+	wait: func(ctx context.Context, t *task) (string, error) {
+		return t.awaitChange(ctx, "the update of "+t.step.Service+" is over", converged)
 	},
 }
 
@@ -131,8 +122,7 @@ var rebalanceKind = kind{
 // the rest of the plan rests on nothing of it.
 func converged(p Shaper, ctx context.Context, s Shape) (bool, string, error) {
 	done, seen, err := p.Converged(ctx, s)
-	var none *NoServiceError
-	if errors.As(err, &none) {
+	if isA[*NoServiceError](err) {
 		return true, "the swarm has no service " + s.Service + ", which cluster.rebalance names: there is nothing to spread", nil
 	}
 	return done, seen, err

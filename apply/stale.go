@@ -108,13 +108,7 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 	defer r.journal.Close()
 	r.RecallIDs()
 	r.result.Resumed = r.journal.EverActed
-	if err := r.look(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.outOfSight(); err != nil {
-		return nil, err
-	}
-	if err := r.awaitLeader(ctx); err != nil {
+	if err := r.observeFirst(ctx); err != nil {
 		return nil, err
 	}
 	r.skipMet()
@@ -266,13 +260,7 @@ func (r *runner) recoveredSince() []plan.Change {
 
 // staleOnly leaves out what somebody else has done already.
 func staleOnly(changes []plan.Change) []plan.Change {
-	var list []plan.Change
-	for _, c := range changes {
-		if c.Kind != plan.AlreadyDone {
-			list = append(list, c)
-		}
-	}
-	return list
+	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
 }
 
 // change is one that only a run sees.

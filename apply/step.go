@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -218,7 +219,7 @@ func (r *runner) leaveOut() error {
 		if !s.RestoresSource() {
 			continue
 		}
-		t, part, text := r.task(s), s.DataRestore.Kind+"."+s.DataRestore.Name, "left out: what is there stays"
+		t, part, text := r.task(s), sourceOf(s), "left out: what is there stays"
 		if r.journal.Outcomes[s.ID].LeftOut && slices.Contains(r.req.Wanted, part) {
 			if err := t.record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
 				return t.failed(err)
@@ -329,11 +330,6 @@ func (t *task) emit(e Event) {
 // run is the port's word for the step's run.
 func (t *task) run() Run {
 	run := t.portRun(t.step)
-	if run.Backup == "" {
-		run.Backup = t.status.Backup
-	}
-	if run.Repository == "" {
-		run.Repository = t.status.Repository
-	}
+	run.Backup, run.Repository = cmp.Or(run.Backup, t.status.Backup), cmp.Or(run.Repository, t.status.Repository)
 	return run
 }

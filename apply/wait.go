@@ -66,6 +66,23 @@ func (t *task) poll(ctx context.Context, what string, look func(context.Context)
 	}
 }
 
+// pollSeen is poll for a condition that says what it has observed, and returns the last of that.
+func (t *task) pollSeen(ctx context.Context, what string, observe func(context.Context) (bool, string, error)) (seen string, err error) {
+	err = t.poll(ctx, what, func(ctx context.Context) (done bool, err error) {
+		done, seen, err = observe(ctx)
+		return done, err
+	})
+	return seen, err
+}
+
+// pollHost waits until observe succeeds for the step's host.
+func (t *task) pollHost(ctx context.Context, observe func(context.Context) error) error {
+	return t.poll(ctx, t.step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
+		err := observe(ctx)
+		return err == nil, err
+	})
+}
+
 // once is one look; an error that may pass is noted and swallowed.
 func (t *task) once(ctx context.Context, look func(context.Context) (bool, error)) (bool, error) {
 	done, err := look(ctx)
@@ -139,11 +156,15 @@ func (t *task) lookRun(ctx context.Context) (state.HostRun, bool, error) {
 func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	ok, seen, err = t.Hosts.Reachable(ctx, t.step.Node, t.step.NodeID)
-	if t.lastSeen = seen; ok {
+	return t.noteSeen(t.Hosts.Reachable(ctx, t.step.Node, t.step.NodeID))
+}
+
+// noteSeen passes an answer on, and keeps what it says is missing for the message of a timeout.
+func (t *task) noteSeen(done bool, seen string, err error) (bool, string, error) {
+	if t.lastSeen = seen; done {
 		t.lastSeen = ""
 	}
-	return ok, seen, err
+	return done, seen, err
 }
 
 // within bounds an effect by what is left of the step's time.
@@ -165,12 +186,14 @@ func (t *task) dead(st state.HostRun) bool {
 
 // knownRun polls until the host has said whether it knows the run.
 func (t *task) knownRun(ctx context.Context) (state.HostRun, bool, error) {
-	var st state.HostRun
-	var found bool
-	err := t.poll(ctx, t.step.Node+" tells how far its run has come", func(ctx context.Context) (bool, error) {
-		var err error
+	return t.awaitRun(ctx, func(state.HostRun) bool { return true })
+}
+
+// awaitRun polls until the host has said that it does not know the run, or that it is in a state to be believed.
+func (t *task) awaitRun(ctx context.Context, isSure func(state.HostRun) bool) (st state.HostRun, found bool, err error) {
+	err = t.poll(ctx, t.step.Node+" tells how far its run has come", func(ctx context.Context) (done bool, err error) {
 		st, found, err = t.lookRun(ctx)
-		return err == nil, err
+		return err == nil && (!found || isSure(st)), err
 	})
 	return st, found, err
 }
@@ -204,7 +227,7 @@ func (t *task) timedOut(what string) error {
 		remedy = "docker service ps " + strings.Join(t.step.DataRestore.Services, " ") + " shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
 	}
 	if t.lastErr == nil && t.lastSeen != "" && t.sequence.Purpose != plan.ForShape && !t.sequence.OnData && t.sequence.Purpose != plan.ForData {
-		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.service(t.step.Node).Typed() + " on " + t.step.Node + "."
+		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.host(t.step.Node).Service.Typed() + " on " + t.step.Node + "."
 	}
 	if t.step.BringsBack() {
 		remedy += t.leaveDown()

@@ -173,13 +173,16 @@ func (r *runner) notBack() error {
 // before them, once one of them has failed. What a backup had stopped is back first; the error is
 // the run's in the end.
 func (r *runner) othersFirst(ctx context.Context, s plan.Step, failure error) error {
-	var run *RunError
-	var stale *StaleError
-	if r.setbacks.first != nil && errors.As(failure, &stale) {
+	if r.setbacks.first != nil && isA[*StaleError](failure) {
 		return r.setbacks.first // which is why the rest does not fit any more
 	}
 	q := r.BackupOf(s)
-	if q == nil && !s.BringsBack() && !mayFailAlone(s, failure) || !errors.As(failure, &run) || ctx.Err() != nil || r.stopAsked() || r.stillHolds(ctx) != nil || !r.othersLeft(s) {
+	standsAlone := q != nil || s.BringsBack() || mayFailAlone(s, failure)
+	if !standsAlone || !isA[*RunError](failure) {
+		return failure
+	}
+	canContinue := ctx.Err() == nil && !r.stopAsked() && r.stillHolds(ctx) == nil
+	if !canContinue || !r.othersLeft(s) {
 		return failure
 	}
 	if q != nil && !r.runsAgainAfter(ctx, q) {
@@ -192,7 +195,7 @@ func (r *runner) othersFirst(ctx context.Context, s plan.Step, failure error) er
 
 // runsAgainAfter brings back what a backup that failed has stopped, and tells whether all of it runs.
 func (r *runner) runsAgainAfter(ctx context.Context, q *progress.Sequence) bool {
-	if q.Own && r.Open(q) && !q.Refused && !q.Gone && !q.Lost {
+	if r.mayHaveStopped(q) {
 		if back, _ := r.back(ctx, q, true); !back {
 			return false
 		}

@@ -20,12 +20,7 @@ func Track(p *plan.Plan, of *Sequences, by *journal.File) *Tracker { return &Tra
 
 // Begun tells whether a step of the sequence was intended.
 func (t *Tracker) Begun(q *Sequence) bool {
-	for _, s := range q.Steps {
-		if t.journal.Intended(s.ID) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(q.Steps, func(s plan.Step) bool { return t.journal.Intended(s.ID) })
 }
 
 // Open tells whether a sequence was begun and is not at its end.
