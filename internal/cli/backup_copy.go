@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -185,7 +186,7 @@ func (f copyFlags) source(ctx context.Context, open opened, id string) (*reposit
 // what the lock needed, once it is given back.
 func copyLock(ctx context.Context, to *repository.Repository, run string, cluster func() (apply.ClusterLock, func(), error)) (lock apply.Lock, end func(), err error) {
 	own, refused := to.Acquire(ctx, repository.LockOptions{Run: run, FindDead: true})
-	if !errors.Is(refused, repository.ErrNoConditionalWrites) {
+	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
 		return own, func() {}, refused
 	}
 	return lockInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), cluster)

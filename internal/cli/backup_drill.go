@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/words"
@@ -115,7 +116,7 @@ func (o opened) recordDrill(ctx context.Context, read *repository.Repository, b 
 		if err == nil && there.Problem == nil && !there.StoredDamaged() && there.SameAs(&b) {
 			err = repo.RecordDrill(ctx, b.ID, d)
 		}
-		if !errors.Is(err, repository.ErrNotFound) {
+		if !errors.Is(err, repoerr.ErrNotFound) {
 			failures = append(failures, err)
 		}
 	}

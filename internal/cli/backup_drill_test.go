@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -97,7 +98,7 @@ func TestACheckThatFoundDamageIsNoted(t *testing.T) {
 	for _, c := range []struct {
 		found   error
 		suspect bool
-	}{{repository.ErrUnavailable, false}, {nil, true}} {
+	}{{repoerr.ErrUnavailable, false}, {nil, true}} {
 		if c.found == nil {
 			if err := os.WriteFile(object, bad, 0o600); err != nil {
 				t.Fatal(err)

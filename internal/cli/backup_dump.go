@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -281,7 +282,7 @@ func (a *app) dumpServer(ctx context.Context, cfg *schema.Config, f dumpFlags, h
 	err = effects.New(s.effects()).DumpDatabase(ctx, effects.DatabaseCopy{Source: h.source, Database: h.db, Open: h.open, Nodes: []string{node}}, f.database, f.table, out)
 	summary, files := h.db.Words()+" could not be dumped", "get its files: "+h.filesCommand()
 	var failure *effects.CopyFailure
-	var unread *repository.Error
+	var unread *repoerr.Error
 	switch {
 	case err == nil || errors.As(err, &unread):
 		return err

@@ -14,6 +14,8 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -89,10 +91,10 @@ func (a *app) backupFiles(cmd *cobra.Command, f filesFlags, id, source string, p
 		return err
 	}
 	defer stream.Close()
-	entries := repository.NewEntries(stream)
+	entries := archive.NewEntries(stream)
 	switch f.out {
 	case "":
-		err = picked.each(entries, func(e repository.Entry) error { return a.listEntry(e) })
+		err = picked.each(entries, func(e archive.Entry) error { return a.listEntry(e) })
 	case "-":
 		err = picked.one(entries, a.out)
 	default:
@@ -169,7 +171,7 @@ func (p *picks) wants(name string) bool {
 }
 
 // each calls f for what was asked for, and reads the archive to its end.
-func (p *picks) each(entries *repository.Entries, f func(repository.Entry) error) error {
+func (p *picks) each(entries *archive.Entries, f func(archive.Entry) error) error {
 	for {
 		e, err := entries.Next()
 		if err == io.EOF {
@@ -199,16 +201,16 @@ func (p *picks) missed(id, source string) error {
 		Detail: "Backup " + id + " was read to its end.", Remedy: fmt.Sprintf("list what it holds: requeen backup files %s %s", id, source)}
 }
 
-func (a *app) listEntry(e repository.Entry) error {
+func (a *app) listEntry(e archive.Entry) error {
 	mode, target := e.Mode, ""
 	switch e.Kind {
-	case repository.EntryDirectory:
+	case archive.EntryDirectory:
 		mode |= fs.ModeDir
-	case repository.EntryLink:
+	case archive.EntryLink:
 		mode, target = mode|fs.ModeSymlink, " -> "+shownText([]byte(e.Target))
-	case repository.EntrySame:
+	case archive.EntrySame:
 		target = " = " + shownText([]byte(path.Clean(e.Target)))
-	case repository.EntryOther:
+	case archive.EntryOther:
 		mode |= fs.ModeIrregular
 	}
 	_, err := fmt.Fprintf(a.out, "%s %12d %s %s%s\n", mode, e.Size, e.ModTime.UTC().Format("2006-01-02 15:04:05"), shownText([]byte(e.Name)), target)
@@ -216,13 +218,13 @@ func (a *app) listEntry(e repository.Entry) error {
 }
 
 // one writes the one file that was asked for.
-func (p *picks) one(entries *repository.Entries, out io.Writer) error {
+func (p *picks) one(entries *archive.Entries, out io.Writer) error {
 	first := ""
-	err := p.each(entries, func(e repository.Entry) error {
-		if e.Kind == repository.EntryDirectory {
+	err := p.each(entries, func(e archive.Entry) error {
+		if e.Kind == archive.EntryDirectory {
 			return nil
 		}
-		if e.Kind != repository.EntryFile {
+		if e.Kind != archive.EntryFile {
 			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is no file but a link or a device", e.Name), Detail: "It has no content of its own.", Remedy: "name the file that it leads to"}
 		}
 		if first != "" {
@@ -239,21 +241,21 @@ func (p *picks) one(entries *repository.Entries, out io.Writer) error {
 }
 
 // unpack writes what was asked for into a directory: all of it, or nothing.
-func (a *app) unpack(p *picks, entries *repository.Entries, dir, source string) error {
-	to, err := repository.NewUnpacking(dir)
+func (a *app) unpack(p *picks, entries *archive.Entries, dir, source string) error {
+	to, err := archive.NewUnpacking(dir)
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out can't be used", Detail: err.Error() + ".", Remedy: "name another directory"}
 	}
 	files, left := 0, 0
-	err = p.each(entries, func(e repository.Entry) error {
+	err = p.each(entries, func(e archive.Entry) error {
 		err := to.Write(e, entries)
-		var leftOut *repository.LeftOutError
+		var leftOut *archive.LeftOutError
 		if errors.As(err, &leftOut) {
 			left++
 			fmt.Fprintln(a.err, words.Sentence(leftOut.Error()))
 			return nil
 		}
-		if e.Kind != repository.EntryDirectory {
+		if e.Kind != archive.EntryDirectory {
 			files++
 		}
 		return err
@@ -285,7 +287,7 @@ func notUnpacked(dir string, err, left error) error {
 	if errors.Is(err, fs.ErrExist) {
 		d.Summary, d.Remedy = "A file is there already, and nothing is written over", "name a new directory in -out"
 	}
-	var known *repository.Error
+	var known *repoerr.Error
 	if errors.As(err, &known) {
 		d.Summary, d.Code, d.Remedy = "The backup could not be read", known.Code, known.Remedy
 	}

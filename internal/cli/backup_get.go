@@ -14,6 +14,8 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -89,7 +91,7 @@ func (a *app) backupGet(cmd *cobra.Command, f getFlags, id string) error {
 		}
 	}
 	names, err := writeConfig(ctx, repo, b, f.out)
-	if f.url != "" && f.identity == "" && errors.Is(err, repository.ErrNoIdentity) {
+	if f.url != "" && f.identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
 			Detail: "You need the key (identity) for one of these recipients: " + strings.Join(b.Recipients, ", ") + ".", Remedy: "add -identity FILE"}
 	}
@@ -239,7 +241,7 @@ func writeConfig(ctx context.Context, repo *repository.Repository, b state.Backu
 }
 
 // writeConfigFile writes a file that is not there yet.
-func writeConfigFile(root *os.Root, f repository.File) error {
+func writeConfigFile(root *os.Root, f archive.File) error {
 	name := filepath.FromSlash(f.Name)
 	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
@@ -254,8 +256,8 @@ func writeConfigFile(root *os.Root, f repository.File) error {
 
 // readConfig gives the files under their own names. Names that lead out of the
 // directory are refused.
-func readConfig(r io.Reader) ([]repository.File, error) {
-	files, err := repository.ReadTar(r)
+func readConfig(r io.Reader) ([]archive.File, error) {
+	files, err := archive.ReadTar(r)
 	if err != nil {
 		return nil, err
 	}

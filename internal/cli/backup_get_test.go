@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -18,7 +19,7 @@ import (
 func putInto(t *testing.T, url, id, private string, verify ...string) (*repository.Repository, state.Backup) {
 	t.Helper()
 	repo, err := repository.Open(t.Context(), repository.Options{Name: "nas", URL: url, Cluster: "prod", Plaintext: true, VerifyKeys: verify,
-		SignKey: repository.SignKey{Text: func() string { return private }}})
+		SignKey: encryption.SignKey{Text: func() string { return private }}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +45,7 @@ func putInto(t *testing.T, url, id, private string, verify ...string) (*reposito
 // Where nobody compares signatures, one that was left out is not passed over: that is how
 // a backup of somebody else's would get in.
 func TestASignatureThatIsLeftOut(t *testing.T) {
-	private, public, err := repository.NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -86,10 +87,10 @@ func (a *app) backupImport(cmd *cobra.Command, f importFlags, from string) error
 	if err != nil {
 		return err
 	}
-	if _, err := repository.SweepPrivate(); err != nil {
+	if _, err := privatedir.Sweep(); err != nil {
 		return err
 	}
-	private, err := repository.NewPrivate(ctx, "import")
+	private, err := privatedir.New(ctx, "import")
 	if err != nil {
 		return err
 	}

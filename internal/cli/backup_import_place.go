@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -77,7 +77,7 @@ func importIdentity(dir string) (recipient string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	return repository.Identity(filepath.Join(dir, "identity.txt"))
+	return encryption.Identity(filepath.Join(dir, "identity.txt"))
 }
 
 // quoted is a text as HCL has it.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/repository/tarball"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -22,7 +22,7 @@ import (
 const provingRoom = 192 << 20
 
 // takeIn takes the swarm directory in a file, a directory or standard input into private storage.
-func (a *app) takeIn(ctx context.Context, private *repository.Private, from, place string) (tarball.Found, error) {
+func (a *app) takeIn(ctx context.Context, private *privatedir.Directory, from, place string) (tarball.Found, error) {
 	o := tarball.Options{Place: place, Room: func(n int64) error { return private.EnsureRoom(n + provingRoom) }, Read: a.readSoFar()}
 	if from == "-" {
 		if isTerminal(a.in) {

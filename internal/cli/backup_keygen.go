@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
 func newBackupKeygenCommand(a *app) *cobra.Command {
@@ -52,7 +52,7 @@ Earlier backups are ignored too, as long as verify_key is set.`,
 // writeSignKey makes a pair and writes the private key, where no file is yet: an
 // older key may be the one that every backup is signed with.
 func writeSignKey(path string) (public string, err error) {
-	private, public, err := repository.NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	if err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -98,7 +99,7 @@ func (a *app) changePin(cmd *cobra.Command, f repositoryFlags, id, is string, ch
 		switch {
 		case err == nil:
 			names = append(names, r.Name)
-		case !errors.Is(err, repository.ErrNotFound):
+		case !errors.Is(err, repoerr.ErrNotFound):
 			failures = append(failures, err)
 		}
 	}

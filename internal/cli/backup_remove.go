@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -113,7 +114,7 @@ func (a *app) backupRemove(cmd *cobra.Command, f removeFlags, id string) error {
 // room for a lock, and is where people remove backups: the cluster's stands in.
 func removeLock(ctx context.Context, from *repository.Repository, run string, cluster func() (apply.ClusterLock, func(), error)) (lock apply.Lock, end func(), full bool, err error) {
 	lock, end, err = copyLock(ctx, from, run, cluster)
-	if full = errors.Is(err, repository.ErrNoSpace); full {
+	if full = errors.Is(err, repoerr.ErrNoSpace); full {
 		lock, end, err = lockInstead(fmt.Sprintf("There is no room for a lock in %s", from.URL()), cluster)
 	}
 	return lock, end, full, notRemoved(err, full)
@@ -168,9 +169,9 @@ func (r *removal) find(ctx context.Context, only, id string) (unreached, err err
 			continue
 		}
 		switch _, err := repo.Get(ctx, r.backup.ID); {
-		case err == nil, errors.Is(err, repository.ErrManifest):
+		case err == nil, errors.Is(err, repoerr.ErrManifest):
 			r.from = append(r.from, c.Name)
-		case !errors.Is(err, repository.ErrNotFound):
+		case !errors.Is(err, repoerr.ErrNotFound):
 			errs = append(errs, err)
 		}
 	}

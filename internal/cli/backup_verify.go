@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -121,7 +122,7 @@ func (a *app) backupVerify(cmd *cobra.Command, f verifyFlags, id string) error {
 // noteDamage notes with a backup what a check found damaged: else it counts on as one that can be restored, and others
 // are removed for it.
 func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup, now time.Time, found error) error {
-	if !errors.Is(found, repository.ErrDigest) || b.Problem != nil { // which every listing tells
+	if !errors.Is(found, repoerr.ErrDigest) || b.Problem != nil { // which every listing tells
 		return nil
 	}
 	here, err := os.Hostname()

@@ -7,6 +7,8 @@ import (
 
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -43,21 +45,21 @@ func opensNone(r schema.Repository) []string {
 	if r.Identity == "" || len(r.Recipients) == 0 {
 		return nil
 	}
-	sealed, err := repository.EncryptSmall(r.Recipients, []byte("to be opened"))
+	sealed, err := encryption.EncryptSmall(r.Recipients, []byte("to be opened"))
 	if err == nil {
-		_, err = repository.DecryptSmall(r.Identity, sealed)
+		_, err = encryption.DecryptSmall(r.Identity, sealed)
 	}
-	if !errors.Is(err, repository.ErrWrongIdentity) {
+	if !errors.Is(err, repoerr.ErrWrongIdentity) {
 		return nil
 	}
-	keys, _ := repository.PublicKeys(r.Identity) // which was just read
+	keys, _ := encryption.PublicKeys(r.Identity) // which was just read
 	return keys
 }
 
 // cannotSign says why the private key of a repository does not serve here.
 func cannotSign(cfg *schema.Config, r schema.Repository) string {
 	err := repository.CanSign(repositoryOptions(cfg, r, ""))
-	var told *repository.Error
+	var told *repoerr.Error
 	switch {
 	case err == nil:
 		return ""
@@ -72,8 +74,8 @@ func cannotSign(cfg *schema.Config, r schema.Repository) string {
 }
 
 // signKey is where a repository's private key is.
-func signKey(r schema.Repository) repository.SignKey {
-	k := repository.SignKey{File: r.SignKeyFile}
+func signKey(r schema.Repository) encryption.SignKey {
+	k := encryption.SignKey{File: r.SignKeyFile}
 	if r.SignKey.Known() {
 		k.Text = r.SignKey.Reveal
 	}

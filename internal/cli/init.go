@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/recipients"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/savedtext"
 	"github.com/requeen/requeen/internal/status"
@@ -168,7 +168,8 @@ func (f *initFlags) judge() error {
 	if f.recipients = list; len(list) == 0 {
 		return nil
 	}
-	return repository.ParseRecipients(list)
+	_, err := encryption.ParseRecipients(list)
+	return err
 }
 
 // roomFor refuses a directory that holds a configuration already, before

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
 func newKeygenCommand(a *app) *cobra.Command {
@@ -32,7 +32,7 @@ Signing backups needs another key: requeen backup keygen`,
 				return diag.Diagnostic{Severity: diag.Error, Summary: "-out is missing",
 					Detail: "The private key (identity) is written to a file and never shown.", Remedy: "add -out FILE"}
 			}
-			identity, recipient, err := repository.NewIdentity()
+			identity, recipient, err := encryption.NewIdentity()
 			if err != nil {
 				return err
 			}

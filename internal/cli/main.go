@@ -15,13 +15,13 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/privatedir"
 )
 
 // Main runs the process's command line and exits. linkedVersion is the version that the linker set, if any.
 func Main(linkedVersion string) {
 	version = cmp.Or(strings.TrimPrefix(linkedVersion, "v"), version)
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
 		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))
 	}

@@ -15,14 +15,16 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/requeen/requeen/internal/forgetest"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
 func TestMain(m *testing.M) {
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	programs := map[string]func(){"requeen": func() { Main("") }, "requeen-sealed": func() { seal(); Main("") }, "requeen-unread": unread}
 	for _, name := range forgetest.Programs {
 		programs[name] = func() { os.Exit(forgetest.Main(name, os.Args[1:])) }
@@ -157,15 +159,15 @@ func storeBackup(t *testing.T, dir, recipient string, o raftdirtest.Options, age
 	if err != nil {
 		return err
 	}
-	var archive bytes.Buffer
-	tarred := tar.NewWriter(&archive)
+	var packed bytes.Buffer
+	tarred := tar.NewWriter(&packed)
 	if err := tarred.AddFS(os.DirFS(filepath.Dir(source))); err != nil {
 		return err
 	}
 	if err := tarred.Close(); err != nil {
 		return err
 	}
-	stored, err := w.Put(ctx, "swarm.tar", &archive, nil)
+	stored, err := w.Put(ctx, "swarm.tar", &packed, nil)
 	if err != nil {
 		return err
 	}
@@ -183,11 +185,11 @@ func storeConfig(ctx context.Context, w *repository.Writer, dir string) (state.S
 	if err != nil {
 		return state.StoredObject{}, err
 	}
-	var archive bytes.Buffer
-	err = repository.WriteTar(&archive, []repository.File{{Name: "config/prod.rq.hcl", Data: config, Mode: 0o600},
+	var packed bytes.Buffer
+	err = archive.WriteTar(&packed, []archive.File{{Name: "config/prod.rq.hcl", Data: config, Mode: 0o600},
 		{Name: "config/outside/more.rqvars", Data: []byte("x = 1\n"), Mode: 0o600}})
 	if err != nil {
 		return state.StoredObject{}, err
 	}
-	return w.Put(ctx, "config.tar", &archive, nil)
+	return w.Put(ctx, "config.tar", &packed, nil)
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -167,7 +167,7 @@ func (a *app) connect(cfg *schema.Config, f *configFlags) (*session, error) {
 	pool, err := host.NewPool(observe.Targets(cfg), host.Options{
 		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
 		Helper:    os.Getenv("RQ_HELPER"),
-		Zstd:      repository.Unzstd,
+		Zstd:      archive.Unzstd,
 	})
 	if err != nil {
 		return nil, err

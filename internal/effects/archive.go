@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -52,9 +53,9 @@ func noLock(name string, err error) error {
 	switch {
 	case errors.As(err, &locked):
 		return &ports.HeldError{Repository: name, Lock: locked.Lock, Age: locked.Age}
-	case errors.Is(err, repository.ErrNoConditionalWrites):
+	case errors.Is(err, repoerr.ErrNoConditionalWrites):
 		return fmt.Errorf("%w: %w", ports.ErrNoRepositoryLock, err)
-	case errors.Is(err, repository.ErrNoSpace):
+	case errors.Is(err, repoerr.ErrNoSpace):
 		return fmt.Errorf("%w: %w", ports.ErrRepositoryFull, err)
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: %w", ports.ErrRepositoryReadOnly, err)
@@ -91,7 +92,7 @@ func (w *World) Find(ctx context.Context, name, id string) (state.Backup, bool, 
 	defer repo.Close()
 	b, err := repo.Get(ctx, id)
 	switch {
-	case errors.Is(err, repository.ErrNotFound), errors.Is(err, repository.ErrManifest):
+	case errors.Is(err, repoerr.ErrNotFound), errors.Is(err, repoerr.ErrManifest):
 		return state.Backup{}, false, nil
 	case err != nil:
 		return state.Backup{}, false, err

@@ -11,8 +11,10 @@ import (
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -82,7 +84,7 @@ func openSwarm(ctx context.Context, repo *repository.Repository, b state.Backup,
 func isSwarm(object string) bool { return strings.HasPrefix(object, "swarm.tar") }
 
 func openObjects(ctx context.Context, repo *repository.Repository, b state.Backup, objects []state.StoredObject, unlockKey []byte, also func(dir string) error) (report state.RaftReport, err error) {
-	private, err := repository.NewPrivate(ctx, "check")
+	private, err := privatedir.New(ctx, "check")
 	if err != nil {
 		return report, err
 	}
@@ -130,7 +132,7 @@ func unpack(ctx context.Context, repo *repository.Repository, id, object, dir st
 		return err
 	}
 	defer func() { err = errors.Join(err, stream.Close()) }()
-	_, err = repository.ExtractTar(stream, dir)
+	_, err = archive.ExtractTar(stream, dir)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -56,7 +57,7 @@ func TestContentsReadTheSwarmsArchiveAlone(t *testing.T) {
 	if list, _, err := Contents(t.Context(), repo, b, nil, nil); err != nil || len(list) == 0 {
 		t.Errorf("%d objects are told (%v)", len(list), err)
 	}
-	if done, err := Check(t.Context(), repo, b, true, nil); !errors.Is(err, repository.ErrDigest) || done.Level != "" {
+	if done, err := Check(t.Context(), repo, b, true, nil); !errors.Is(err, repoerr.ErrDigest) || done.Level != "" {
 		t.Errorf("it proved %q (%v)", done.Level, err)
 	}
 	if o := Open(t.Context(), repo, b, nil); o.Store == nil || o.Problem != nil {

@@ -16,6 +16,8 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -181,7 +183,9 @@ func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dat
 	if err != nil {
 		return out, err
 	}
-	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) { o.SideBySide, o.Measure = req.SideBySide, measure(h, place.path, len(d.Exclude) > 0) })
+	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) {
+		o.SideBySide, o.Measure = req.SideBySide, measure(h, place.path, len(d.Exclude) > 0)
+	})
 	if err != nil {
 		return out, err
 	}
@@ -246,7 +250,7 @@ func newListing(src io.Reader) *listing {
 	l := &listing{src: src, pipe: w, done: make(chan struct{})}
 	go func() {
 		defer close(l.done)
-		l.entries, l.err = repository.ListTar(r)
+		l.entries, l.err = archive.ListTar(r)
 		_, _ = io.Copy(io.Discard, r)
 	}()
 	return l
@@ -301,11 +305,11 @@ func (w *World) putData(ctx context.Context, writer *repository.Writer, manifest
 	if err != nil {
 		return err
 	}
-	var archive bytes.Buffer
-	if err := repository.WriteTar(&archive, []repository.File{{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600}}); err != nil {
+	var packed bytes.Buffer
+	if err := archive.WriteTar(&packed, []archive.File{{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600}}); err != nil {
 		return err
 	}
-	stored, err := writer.Put(ctx, state.DataObject, &archive, nil)
+	stored, err := writer.Put(ctx, state.DataObject, &packed, nil)
 	manifest.Stored = append(manifest.Stored, stored)
 	return err
 }
@@ -316,7 +320,7 @@ func begun(ctx context.Context, repo *repository.Repository, id string, data []p
 		return repo.Create(ctx, id)
 	}
 	writer, err := repo.Continue(ctx, id, ahead(data))
-	if errors.Is(err, repository.ErrDigest) { // everything is to be read anew
+	if errors.Is(err, repoerr.ErrDigest) { // everything is to be read anew
 		err = &ports.UnreadableError{Err: err}
 	}
 	return writer, occupied(err)
@@ -324,7 +328,7 @@ func begun(ctx context.Context, repo *repository.Repository, id string, data []p
 
 // occupied tells of a place whose storage keeps what a cut try left there.
 func occupied(err error) error {
-	if errors.Is(err, repository.ErrRetained) {
+	if errors.Is(err, repoerr.ErrRetained) {
 		return &ports.OccupiedError{Err: err}
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -28,7 +29,7 @@ func listData(ctx context.Context, repo *repository.Repository, b state.Backup, 
 		return err
 	}
 	defer func() { err = errors.Join(err, stream.Close()) }()
-	entries, err := repository.ListTar(stream)
+	entries, err := archive.ListTar(stream)
 	if err != nil {
 		return fmt.Errorf("%s of backup %s: %w", object, b.ID, err)
 	}

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,7 +43,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 	data := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
 	var volume, swarm bytes.Buffer
-	if err := repository.WriteTar(&volume, []repository.File{{Name: "rows", Data: data, Mode: 0o600}}); err != nil {
+	if err := archive.WriteTar(&volume, []archive.File{{Name: "rows", Data: data, Mode: 0o600}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := writeDirectory(&swarm, dir); err != nil {
@@ -80,7 +82,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 	for _, c := range []struct {
 		serves, comesAlong, want bool
 	}{{false, true, false}, {true, true, true}, {true, false, false}} {
-		private, err := repository.NewPrivate(t.Context(), "test")
+		private, err := privatedir.New(t.Context(), "test")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,8 +13,9 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -63,17 +64,17 @@ func (w *World) Drill(ctx context.Context, b state.Backup, repo, node string, co
 // drillStored boots a backup of a repository.
 func (w *World) drillStored(ctx context.Context, repo string, b state.Backup, node string, progress func(ports.StoreProgress)) (d state.Drill, err error) {
 	began := w.o.Now()
-	if _, err := repository.SweepPrivate(); err != nil {
+	if _, err := privatedir.Sweep(); err != nil {
 		return d, err
 	}
-	private, err := repository.NewPrivate(ctx, "drill")
+	private, err := privatedir.New(ctx, "drill")
 	if err != nil {
 		return d, err
 	}
 	defer func() { err = errors.Join(err, private.Close()) }()
 	op := ports.Operation{Node: node, Repository: repo, Backup: b.ID}
 	source, err := w.source(ctx, private, op, progress)
-	if errors.Is(err, repository.ErrDigest) {
+	if errors.Is(err, repoerr.ErrDigest) {
 		if _, there, unknown := w.Find(ctx, repo, b.ID); there && unknown == nil { // else somebody has removed it meanwhile
 			return state.Drill{At: began.UTC().Truncate(time.Second), Node: node, Problem: Damage(err), Damaged: true}, nil
 		}
@@ -94,7 +95,7 @@ func (w *World) drillStored(ctx context.Context, repo string, b state.Backup, no
 
 // Damage says in a clause what is wrong with a stored object.
 func Damage(err error) string {
-	var told *repository.Error
+	var told *repoerr.Error
 	if errors.As(err, &told) {
 		return told.What
 	}

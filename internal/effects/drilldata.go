@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -136,7 +136,7 @@ func unread(ctx context.Context, out *state.DrillData, err error) (damaged bool)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	if errors.Is(err, repository.ErrDigest) || errors.Is(err, repository.ErrArchive) {
+	if errors.Is(err, repoerr.ErrDigest) || errors.Is(err, repoerr.ErrArchive) {
 		out.Problem = Damage(err)
 		return true
 	}

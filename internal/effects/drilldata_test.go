@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -49,12 +49,12 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 		"no room":       {"echo 'requeen: 5 bytes are free' >&2; exit 104", whole, 1, "", "5 bytes are free", state.DrillData{Files: 1}},
 		"another one":   {takes + "echo unpacked", whole, 7, "holds 1 entries, and the manifest says 7", "", state.DrillData{Files: 1}},
 		"damaged": {takes, func() (io.ReadCloser, error) {
-			return io.NopCloser(iotest.ErrReader(fmt.Errorf("%w: its bytes changed", repository.ErrDigest))), nil
+			return io.NopCloser(iotest.ErrReader(fmt.Errorf("%w: its bytes changed", repoerr.ErrDigest))), nil
 		}, 1, "its bytes changed", "", state.DrillData{}},
 		"out of reach": {takes, func() (io.ReadCloser, error) {
 			return io.NopCloser(iotest.ErrReader(errors.New("the line is cut"))), nil
 		}, 1, "", "the line is cut", state.DrillData{}},
-		"no identity": {takes, func() (io.ReadCloser, error) { return nil, repository.ErrNoIdentity }, 1, "", "no identity", state.DrillData{}},
+		"no identity": {takes, func() (io.ReadCloser, error) { return nil, repoerr.ErrNoIdentity }, 1, "", "no identity", state.DrillData{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bin := t.TempDir()

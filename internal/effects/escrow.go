@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -24,12 +25,12 @@ func (w *World) putKey(ctx context.Context, writer *repository.Writer, manifest 
 }
 
 func storeKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
-	var archive bytes.Buffer
-	err := repository.WriteTar(&archive, []repository.File{{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600}})
+	var packed bytes.Buffer
+	err := archive.WriteTar(&packed, []archive.File{{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600}})
 	if err != nil {
 		return err
 	}
-	stored, err := writer.Put(ctx, state.EscrowObject, &archive, nil)
+	stored, err := writer.Put(ctx, state.EscrowObject, &packed, nil)
 	manifest.Stored = append(manifest.Stored, stored)
 	return err
 }
@@ -53,7 +54,7 @@ func escrowedKey(ctx context.Context, repo *repository.Repository, b state.Backu
 	if err != nil {
 		return nil, err
 	}
-	files, err := repository.ReadTar(stream)
+	files, err := archive.ReadTar(stream)
 	if err = errors.Join(err, stream.Close()); err != nil {
 		return nil, err
 	}

@@ -8,8 +8,9 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -17,7 +18,7 @@ import (
 // on its target tells now: managers may have joined since the newest backup, and one that
 // is away must not be taken for a member when it returns (safety rule 1). This only adds
 // caution, so that a log which can't be read holds no restore up.
-func (w *World) everSeen(ctx context.Context, private *repository.Private, op ports.Operation) ports.Operation {
+func (w *World) everSeen(ctx context.Context, private *privatedir.Directory, op ports.Operation) ports.Operation {
 	if d := op.Host.SwarmDir; !d.HasRaft || d.ClusterID != op.SwarmID || private.EnsureRoom(2*d.Bytes) != nil {
 		return op
 	}
@@ -28,7 +29,7 @@ func (w *World) everSeen(ctx context.Context, private *repository.Private, op po
 			return err
 		}
 		dir := filepath.Join(private.Dir(), "target")
-		_, err = repository.ExtractTar(stream, dir)
+		_, err = archive.ExtractTar(stream, dir)
 		if err = errors.Join(err, stream.Close()); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -74,7 +75,7 @@ func (w *World) sealKey(repo string, key []byte) ([]byte, error) {
 	if len(recipients) == 0 {
 		return nil, nil
 	}
-	return repository.EncryptSmall(recipients, key)
+	return encryption.EncryptSmall(recipients, key)
 }
 
 // RunStatus asks the host how far the detached run is.

@@ -15,18 +15,20 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // savedImage is an archive with a configuration, one layer and the manifest.
 func savedImage(t *testing.T, manifest string) []byte {
 	t.Helper()
-	var archive bytes.Buffer
-	if err := repository.WriteTar(&archive, []repository.File{{Name: "config", Data: []byte("{}"), Mode: 0o600},
+	var packed bytes.Buffer
+	if err := archive.WriteTar(&packed, []archive.File{{Name: "config", Data: []byte("{}"), Mode: 0o600},
 		{Name: "layer", Data: make([]byte, 100_000), Mode: 0o600}, {Name: "manifest.json", Data: []byte(manifest), Mode: 0o600}}); err != nil {
 		t.Fatal(err)
 	}
-	return archive.Bytes()
+	return packed.Bytes()
 }
 
 const wholeImage = `[{"Config":"config","Layers":["layer"]}]`
@@ -75,8 +77,8 @@ func TestLoadCountsOnlyWhenTheDigestHolds(t *testing.T) {
 	}{
 		"whole":                       {1 << 20, io.EOF, nil, nil},
 		"answered early":              {10, io.EOF, nil, nil},
-		"answered early, and damaged": {10, repository.ErrDigest, nil, repository.ErrDigest},
-		"refused for the damage":      {1 << 20, repository.ErrDigest, refusal, repository.ErrDigest},
+		"answered early, and damaged": {10, repoerr.ErrDigest, nil, repoerr.ErrDigest},
+		"refused for the damage":      {1 << 20, repoerr.ErrDigest, refusal, repoerr.ErrDigest},
 		"refused early":               {10, io.EOF, refusal, refusal},
 	} {
 		archive := io.MultiReader(bytes.NewReader(make([]byte, 100_000)), iotest.ErrReader(c.end))

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -86,7 +86,7 @@ func (w *World) laterKeys(ctx context.Context, run ports.Run) ([][]byte, error) 
 	if err != nil || len(sealed) == 0 {
 		return keys, errors.Join(asked, err)
 	}
-	key, err := repository.DecryptSmall(identity, sealed)
+	key, err := encryption.DecryptSmall(identity, sealed)
 	if err != nil {
 		return keys, errors.Join(asked, err)
 	}

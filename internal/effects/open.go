@@ -7,8 +7,10 @@ import (
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -23,7 +25,7 @@ func Open(ctx context.Context, repo *repository.Repository, b state.Backup, unlo
 
 // OpenContents is Open, and tells what the backup holds, as Contents does.
 func OpenContents(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) (*state.Opening, []state.Spec) {
-	if _, err := repository.SweepPrivate(); err != nil {
+	if _, err := privatedir.Sweep(); err != nil {
 		return notOpened(err), nil
 	}
 	unlockKey, err := keyOf(ctx, repo, b, unlockKey)
@@ -58,8 +60,8 @@ func OpenContents(ctx context.Context, repo *repository.Repository, b state.Back
 // untried are the reasons for which a backup could not be tried at all: they say
 // nothing of it, and neither does an error that nobody has put into words. What was
 // stored and does not open is damaged.
-var untried = []error{context.Canceled, context.DeadlineExceeded, repository.ErrURL, repository.ErrUnavailable, repository.ErrNoIdentity,
-	repository.ErrEncryptedIdentity, repository.ErrNoPrivate, repository.ErrNoRoom, repository.ErrNoSpace,
+var untried = []error{context.Canceled, context.DeadlineExceeded, repoerr.ErrURL, repoerr.ErrUnavailable, repoerr.ErrNoIdentity,
+	repoerr.ErrEncryptedIdentity, repoerr.ErrNoPrivate, repoerr.ErrNoRoom, repoerr.ErrNoSpace,
 	syscall.ENOSPC, syscall.EDQUOT, raftdir.ErrUnreadable}
 
 func notOpened(err error) *state.Opening {
@@ -68,7 +70,7 @@ func notOpened(err error) *state.Opening {
 	var ofCopy *raftdir.Error
 	inWords := errors.As(err, &told)
 	switch {
-	case errors.Is(err, repository.ErrWrongIdentity):
+	case errors.Is(err, repoerr.ErrWrongIdentity):
 		o.Problem.Code = diag.BackupUnfit
 	case errors.Is(err, raftdir.ErrWrongUnlockKey), errors.Is(err, raftdir.ErrLocked):
 		o.Problem.Code = diag.NoUnlockKey

@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
 func TestMain(m *testing.M) {
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	os.Exit(m.Run())
 }
 
@@ -129,14 +131,14 @@ func TestTooLittleMemoryIsNoDamage(t *testing.T) {
 		err     error
 		damaged bool
 	}{
-		"no room to unpack":        {&repository.Error{Kind: repository.ErrNoSpace, What: "the archive can't be unpacked", Cause: syscall.ENOSPC}, false},
+		"no room to unpack":        {&repoerr.Error{Kind: repoerr.ErrNoSpace, What: "the archive can't be unpacked", Cause: syscall.ENOSPC}, false},
 		"no room for a copy":       {fmt.Errorf("scratch copy of raft: %w", syscall.ENOSPC), false},
 		"no room for the loader":   {&raftdir.Error{Kind: raftdir.ErrLoader, Err: syscall.ENOSPC}, false},
 		"too many open files":      {fmt.Errorf("no scratch directory: %w", syscall.EMFILE), false},
 		"what the loader refuses":  {&raftdir.Error{Kind: raftdir.ErrLoader}, true},
-		"what can't be unpacked":   {&repository.Error{Kind: repository.ErrArchive}, true},
+		"what can't be unpacked":   {&repoerr.Error{Kind: repoerr.ErrArchive}, true},
 		"what is another's":        {sameAsManifest(state.RaftReport{}, state.Backup{SwarmID: "one"}), true},
-		"what was stored has gone": {&repository.Error{Kind: repository.ErrDigest}, true},
+		"what was stored has gone": {&repoerr.Error{Kind: repoerr.ErrDigest}, true},
 	} {
 		if o := notOpened(c.err); o.Damaged != c.damaged || o.Problem == nil || o.Problem.Text == "" {
 			t.Errorf("%s: damaged %v, %+v", name, o.Damaged, o.Problem)

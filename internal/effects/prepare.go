@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -25,12 +26,12 @@ import (
 // Prepare makes the new swarm directory in private storage and lays it beside the
 // old one on the host.
 func (w *World) Prepare(ctx context.Context, op ports.Operation, progress func(ports.StoreProgress)) (seen string, err error) {
-	if _, err := repository.SweepPrivate(); err != nil {
+	if _, err := privatedir.Sweep(); err != nil {
 		return "", err
 	}
 	private, source, err := w.survivorRead(op)
 	if private == nil && err == nil {
-		private, err = repository.NewPrivate(ctx, "recovery")
+		private, err = privatedir.New(ctx, "recovery")
 	}
 	if err != nil {
 		return "", err
@@ -59,7 +60,7 @@ func (w *World) Prepare(ctx context.Context, op ports.Operation, progress func(p
 
 // source brings the swarm directory that the new one is made of into private
 // storage: the backup's, or what the held host holds.
-func (w *World) source(ctx context.Context, private *repository.Private, op ports.Operation, progress func(ports.StoreProgress)) (string, error) {
+func (w *World) source(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (string, error) {
 	if op.Backup == "" {
 		copied, err := w.fetchHeld(ctx, private, op, progress)
 		return filepath.Join(copied.dir, "swarm"), err
@@ -136,7 +137,7 @@ func damaged(backup, why string) error {
 }
 
 // fetchHeld copies a held host's swarm directory into private storage.
-func (w *World) fetchHeld(ctx context.Context, private *repository.Private, op ports.Operation, progress func(ports.StoreProgress)) (privateCopy, error) {
+func (w *World) fetchHeld(ctx context.Context, private *privatedir.Directory, op ports.Operation, progress func(ports.StoreProgress)) (privateCopy, error) {
 	c := privateCopy{tar: filepath.Join(private.Dir(), "swarm.tar"), dir: filepath.Join(private.Dir(), "extracted")}
 	if err := private.EnsureRoom(2*op.Host.SwarmDir.Bytes + loaderRoom); err != nil {
 		return c, err
@@ -332,7 +333,7 @@ func (w *World) Save(ctx context.Context, op ports.Operation, progress func(port
 		return b, err
 	}
 	defer repo.Close()
-	private, err := repository.NewPrivate(ctx, "safety")
+	private, err := privatedir.New(ctx, "safety")
 	if err != nil {
 		return b, err
 	}

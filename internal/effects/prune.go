@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -30,8 +31,8 @@ func (w *World) Remove(ctx context.Context, q ports.Removal) (bool, error) {
 	}
 	b, err := repo.Get(ctx, q.ID)
 	switch {
-	case errors.Is(err, repository.ErrNotFound):
-		if err := repo.RemoveIncomplete(ctx, q.ID); !errors.Is(err, repository.ErrRetained) {
+	case errors.Is(err, repoerr.ErrNotFound):
+		if err := repo.RemoveIncomplete(ctx, q.ID); !errors.Is(err, repoerr.ErrRetained) {
 			return false, err
 		}
 		return false, nil
@@ -59,9 +60,9 @@ func stays(ctx context.Context, repo *repository.Repository, q ports.Removal, id
 	b, err := repo.Get(ctx, id)
 	reason := ""
 	switch {
-	case errors.Is(err, repository.ErrNotFound):
+	case errors.Is(err, repoerr.ErrNotFound):
 		reason = "it is not there"
-	case errors.Is(err, repository.ErrManifest):
+	case errors.Is(err, repoerr.ErrManifest):
 		reason = err.Error()
 	case err != nil:
 		return err

@@ -15,8 +15,10 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -45,10 +47,10 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		return state.Backup{}, err
 	}
 	// What a killed run and its janitor left of plaintext goes first.
-	if _, err := repository.SweepPrivate(); err != nil {
+	if _, err := privatedir.Sweep(); err != nil {
 		return state.Backup{}, err
 	}
-	private, err := repository.NewPrivate(ctx, "backup")
+	private, err := privatedir.New(ctx, "backup")
 	if err != nil {
 		return state.Backup{}, err
 	}
@@ -142,7 +144,7 @@ type privateCopy struct {
 	size     int64
 }
 
-func (w *World) fetch(ctx context.Context, private *repository.Private, req ports.StoreRequest, progress func(ports.StoreProgress)) (privateCopy, error) {
+func (w *World) fetch(ctx context.Context, private *privatedir.Directory, req ports.StoreRequest, progress func(ports.StoreProgress)) (privateCopy, error) {
 	c := privateCopy{tar: filepath.Join(private.Dir(), "swarm.tar"), dir: filepath.Join(private.Dir(), "extracted")}
 	if err := private.EnsureRoom(2*req.Status.CopyBytes + loaderRoom); err != nil {
 		return c, err
@@ -179,7 +181,7 @@ func settle(ctx context.Context, c privateCopy, req ports.StoreRequest) error {
 	if err != nil {
 		return errors.Join(err, packed.Close())
 	}
-	_, _, err = repository.CopySparse(file, packed)
+	_, _, err = archive.CopySparse(file, packed)
 	return errors.Join(err, packed.Close(), file.Close())
 }
 
@@ -191,7 +193,7 @@ func (w *World) take(c privateCopy, stream io.Closer, node string, counted io.Re
 		stream.Close()
 		return c, err
 	}
-	c.size, _, err = repository.CopySparse(file, counted)
+	c.size, _, err = archive.CopySparse(file, counted)
 	if err = errors.Join(err, stream.Close(), file.Close()); err != nil {
 		return c, fmt.Errorf("%s: reading the copy of the swarm directory: %w", node, err)
 	}
@@ -207,7 +209,7 @@ func extract(c privateCopy) error {
 	if err := os.Mkdir(c.dir, 0o700); err != nil {
 		return err
 	}
-	_, err = repository.ExtractTar(file, c.dir)
+	_, err = archive.ExtractTar(file, c.dir)
 	return err
 }
 
@@ -325,7 +327,7 @@ func (w *World) put(ctx context.Context, repo *repository.Repository, c privateC
 	}
 	manifest.Stored = append(manifest.Stored, stored)
 	var config bytes.Buffer
-	if err := repository.WriteTar(&config, w.configFiles(key)); err != nil {
+	if err := archive.WriteTar(&config, w.configFiles(key)); err != nil {
 		return state.Backup{}, err
 	}
 	if stored, err = writer.Put(ctx, "config.tar", &config, nil); err != nil {
@@ -344,14 +346,14 @@ func (w *World) put(ctx context.Context, repo *repository.Repository, c privateC
 
 // configFiles are the configuration's files as a backup keeps them; key is the unlock key of its
 // swarm, nil where that has none.
-func (w *World) configFiles(key []byte) []repository.File {
-	var files []repository.File
+func (w *World) configFiles(key []byte) []archive.File {
+	var files []archive.File
 	for _, f := range w.o.Files {
 		data := f.Bytes
 		if len(key) > 0 && w.o.WithheldKey != "" {
 			data = bytes.ReplaceAll(data, []byte(w.o.WithheldKey), bytes.TrimSpace(key))
 		}
-		files = append(files, repository.File{Name: configName(f.Name), Data: data, Mode: 0o600})
+		files = append(files, archive.File{Name: configName(f.Name), Data: data, Mode: 0o600})
 	}
 	return files
 }

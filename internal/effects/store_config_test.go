@@ -4,18 +4,18 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 )
 
 // A variable file from elsewhere must not keep a backup from being stored, which
 // would be noticed only after the manager was stopped.
 func TestConfigFilesFromElsewhere(t *testing.T) {
 	w := New(Options{Files: []File{{Name: "prod.rq.hcl"}, {Name: "../shared/x.rqvars"}, {Name: "../../y.rqvars"}, {Name: "a../z.rqvars"}}})
-	var archive bytes.Buffer
-	if err := repository.WriteTar(&archive, w.configFiles(nil)); err != nil {
+	var packed bytes.Buffer
+	if err := archive.WriteTar(&packed, w.configFiles(nil)); err != nil {
 		t.Fatal(err)
 	}
-	files, err := repository.ReadTar(&archive)
+	files, err := archive.ReadTar(&packed)
 	if err != nil {
 		t.Fatal(err)
 	}

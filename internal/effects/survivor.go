@@ -6,19 +6,19 @@ import (
 	"path/filepath"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/privatedir"
 )
 
 // survivor is what a held host holds, in private storage. The safety copy is made of it, and then
 // the directory that replaces it: its engine is down in between, so it is read once.
 type survivor struct {
-	private *repository.Private
+	private *privatedir.Directory
 	copied  privateCopy
 }
 
 // keepSurvivor leaves a copy that was stored for survivorRead. Where that never comes, private
 // storage ends with the process.
-func (w *World) keepSurvivor(op ports.Operation, private *repository.Private, copied privateCopy) bool {
+func (w *World) keepSurvivor(op ports.Operation, private *privatedir.Directory, copied privateCopy) bool {
 	if os.Remove(copied.tar) != nil { // its room is for what is made of the copy
 		return false
 	}
@@ -30,7 +30,7 @@ func (w *World) keepSurvivor(op ports.Operation, private *repository.Private, co
 
 // survivorRead gives what keepSurvivor left, once, and the swarm directory there; nil where this
 // process has read nothing of the host yet.
-func (w *World) survivorRead(op ports.Operation) (private *repository.Private, source string, err error) {
+func (w *World) survivorRead(op ports.Operation) (private *privatedir.Directory, source string, err error) {
 	w.mu.Lock()
 	s, ok := w.survivors[op.ID+" "+op.Node]
 	delete(w.survivors, op.ID+" "+op.Node)

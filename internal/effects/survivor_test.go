@@ -9,8 +9,8 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
-	"github.com/requeen/requeen/internal/repository"
 )
 
 // TestASafetyCopyIsCalledVerifiedOnlyIfItIs: what a killed manager leaves may end in
@@ -53,7 +53,7 @@ func TestASurvivorIsReadOnce(t *testing.T) {
 	}
 	defer pool.Close()
 	w := New(Options{Now: time.Now, Pool: pool})
-	private, err := repository.NewPrivate(t.Context(), "safety")
+	private, err := privatedir.New(t.Context(), "safety")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,11 +4,11 @@ import (
 	"os"
 	"testing"
 
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/privatedir"
 )
 
 // TestMain lets this program be the process that removes private directories.
 func TestMain(m *testing.M) {
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	os.Exit(m.Run())
 }

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -62,7 +62,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 }
 
 func repositoryProblem(err error) *state.Problem {
-	if own := (*repository.Error)(nil); errors.As(err, &own) {
+	if own := (*repoerr.Error)(nil); errors.As(err, &own) {
 		bare := *own
 		bare.URL = "" // who tells of it names the repository
 		err = &bare

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -100,7 +100,7 @@ func TestRepositoryProblems(t *testing.T) {
 
 // Who tells of a repository's problem names the repository.
 func TestRepositoryProblemsNameNoRepository(t *testing.T) {
-	p := repositoryProblem(&repository.Error{Kind: repository.ErrNotMounted, URL: "file:///mnt/nas", What: "nothing is mounted at /mnt",
+	p := repositoryProblem(&repoerr.Error{Kind: repoerr.ErrNotMounted, URL: "file:///mnt/nas", What: "nothing is mounted at /mnt",
 		Why: "New backups would end up on the wrong disk", Remedy: "Mount it."})
 	if p.Text != "nothing is mounted at /mnt. New backups would end up on the wrong disk." {
 		t.Errorf("%+v", p)

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -80,7 +81,7 @@ type surveyedLog struct {
 
 // surveyHost is the survey port: it takes a copy of what is there and reads it.
 func surveyHost(ctx context.Context, m machine, swarmDir string, key []byte) (read surveyedLog, err error) {
-	private, err := repository.NewPrivate(ctx, "survey")
+	private, err := privatedir.New(ctx, "survey")
 	if err != nil {
 		return read, err
 	}
@@ -90,7 +91,7 @@ func surveyHost(ctx context.Context, m machine, swarmDir string, key []byte) (re
 		return read, err
 	}
 	dir := filepath.Join(private.Dir(), "copy")
-	_, err = repository.ExtractTar(stream, dir)
+	_, err = archive.ExtractTar(stream, dir)
 	if err = errors.Join(err, stream.Close()); err != nil {
 		return read, err
 	}

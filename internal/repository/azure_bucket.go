@@ -14,6 +14,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob/driver"
 	"gocloud.dev/gcerrors"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // azureBucket is a container as a store needs it. The blob library's own bucket would bring all of
@@ -77,7 +79,7 @@ func (b *azureBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*dr
 
 // errNoAzureListing keeps a portal's page from being taken for a container without objects
 // (safety rule 4).
-var errNoAzureListing = &trouble{"the server's answer is no listing", "look whether this machine reaches Azure Blob Storage, and no proxy or portal in between", nil}
+var errNoAzureListing = repoerr.Plain("the server's answer is no listing", "look whether this machine reaches Azure Blob Storage, and no proxy or portal in between", nil)
 
 // given is what a pointer leads to; nothing where the service left it out.
 func given[T any](p *T) (value T) {

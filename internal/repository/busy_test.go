@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // TestAStorageThatIsBusyForSomeSecondsIsAskedAgain: a storage throttles, or its server starts anew, for some seconds.
@@ -25,7 +27,7 @@ func TestAStorageThatIsBusyForSomeSecondsIsAskedAgain(t *testing.T) {
 	})
 	bare(r.store).(*objectStore).insists = true // as Options.Patient has it
 	began := time.Now()
-	if _, err := r.Get(ctx, "20260301T030000Z-0a1b2c"); !errors.Is(err, ErrNotFound) {
+	if _, err := r.Get(ctx, "20260301T030000Z-0a1b2c"); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Errorf("after %d requests in %s: %v", asked.Load(), time.Since(began).Round(100*time.Millisecond), err)
 	}
 }

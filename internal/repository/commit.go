@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,18 +23,18 @@ func (w *Writer) Commit(ctx context.Context, manifest state.Backup) error {
 	defer w.mu.Unlock()
 	r := w.repo
 	if w.done || len(w.busy) > 0 {
-		return r.refuse(ErrManifest, "backup "+w.id+" can't be committed: it is already, or an object is still being stored", "", "report this as a bug", nil)
+		return r.refuse(repoerr.ErrManifest, "backup "+w.id+" can't be committed: it is already, or an object is still being stored", "", "report this as a bug", nil)
 	}
-	key, err := signer(r.opts)
+	key, err := r.opts.signer()
 	if err != nil {
 		return err
 	}
 	data, err := w.manifest(manifest, key)
 	if err != nil {
-		return r.refuse(ErrManifest, "the manifest of backup "+w.id+" is not complete", "A backup that can't be told apart from others is none", "report this as a bug", err)
+		return r.refuse(repoerr.ErrManifest, "the manifest of backup "+w.id+" is not complete", "A backup that can't be told apart from others is none", "report this as a bug", err)
 	}
 	if err := w.commit(ctx, data); err != nil {
-		return failed(r.url, "writing the manifest of backup "+w.id+" failed", "The backup does not exist",
+		return repoerr.Failed(r.url, "writing the manifest of backup "+w.id+" failed", "The backup does not exist",
 			"fix what the message names, then run it again", err)
 	}
 	w.done = true
@@ -65,7 +66,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 		return nil
 	}
 	if stays := w.drop(ctx, key); stays != nil {
-		return failed(r.url, "writing the manifest of backup "+w.id+" failed, and it can't be removed either: "+stays.Error(),
+		return repoerr.Failed(r.url, "writing the manifest of backup "+w.id+" failed, and it can't be removed either: "+stays.Error(),
 			"Whether the backup exists is not known; if requeen backup list shows it, all of it is there", "fix what the message names, then plan again", err)
 	}
 	return err
@@ -89,11 +90,11 @@ func (w *Writer) complete(ctx context.Context) error {
 		return err
 	}
 	if problem != nil {
-		return r.refuse(ErrDigest, problem.Text, "Something else changes the repository", problem.Remedy, nil)
+		return r.refuse(repoerr.ErrDigest, problem.Text, "Something else changes the repository", problem.Remedy, nil)
 	}
 	own := len(w.stored) - len(sharedOf(w.stored))
 	if objects = ownObjects(r.backupPrefix(w.id), objects); len(objects) != own {
-		return r.refuse(ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, own),
+		return r.refuse(repoerr.ErrIncomplete, fmt.Sprintf("%d objects lie under %s, %d were stored by this run", len(objects), w.id, own),
 			"Something else writes there", "find out what it is; requeen apply uploads anew", nil)
 	}
 	return nil
@@ -125,7 +126,7 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, formatOf(w.stored)
 	m.TakenAt = m.TakenAt.UTC()
 	m.UploadedAt = w.repo.clock.now().UTC()
-	m.PlainStored, m.Recipients = w.repo.sealer.plaintext, w.repo.sealer.texts
+	m.PlainStored, m.Recipients = w.repo.opts.Plaintext, w.repo.recipients.Texts
 	m.Stored = w.stored
 	return sign(m, key)
 }

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io/fs"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // probeName is the object by which is found out whether a storage creates objects
@@ -28,7 +30,7 @@ func (r *Repository) NoConditionalWrites(ctx context.Context) (bool, error) {
 	}
 	locks, err := r.lookLocks(ctx)
 	if err != nil {
-		return false, failed(r.url, "its locks can't be listed", "Whether it can hold one is unknown", "fix what the message names", err)
+		return false, repoerr.Failed(r.url, "its locks can't be listed", "Whether it can hold one is unknown", "fix what the message names", err)
 	}
 	if locks.highest > 0 {
 		return false, nil
@@ -55,7 +57,7 @@ func (r *Repository) tryCondition(ctx context.Context) (lacking bool) {
 			r.dropProbe(ctx)
 		}
 	}
-	return errors.Is(err, ErrNoConditionalWrites)
+	return errors.Is(err, repoerr.ErrNoConditionalWrites)
 }
 
 func (r *Repository) dropProbe(ctx context.Context) {
@@ -80,8 +82,8 @@ func (r *Repository) TryStore(ctx context.Context) error {
 	} else if err = r.store.createOnce(ctx, r.probeKey(), []byte(nonce())); err == nil {
 		r.dropProbe(ctx)
 	}
-	if err == nil || errors.Is(err, fs.ErrExist) || errors.Is(err, ErrNoConditionalWrites) {
+	if err == nil || errors.Is(err, fs.ErrExist) || errors.Is(err, repoerr.ErrNoConditionalWrites) {
 		return ctx.Err()
 	}
-	return failed(r.url, "nothing can be stored there", "Backups that are there can be restored, and no new one can be made", "fix what the message names", err)
+	return repoerr.Failed(r.url, "nothing can be stored there", "Backups that are there can be restored, and no new one can be made", "fix what the message names", err)
 }

@@ -15,6 +15,8 @@ import (
 
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // stores are the kinds of store, each of which must keep the contract.
@@ -119,7 +121,7 @@ func contractRoundTrip(t *testing.T, s store) {
 	if err != nil || !bytes.Equal(got, data[1:]) {
 		t.Errorf("it reads back otherwise: %v", err)
 	}
-	if _, err := readAll(ctx, s, "prod/a/x", 10); !errors.Is(err, errTooLong) {
+	if _, err := readAll(ctx, s, "prod/a/x", 10); !errors.Is(err, repoerr.ErrTooLong) {
 		t.Errorf("a limit: %v", err)
 	}
 	objects, err := s.list(ctx, "prod/")
@@ -234,7 +236,7 @@ func TestFileStoreTellsWhatItCannotList(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if list, err := r.List(ctx); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), root) {
+	if list, err := r.List(ctx); !errors.Is(err, repoerr.ErrUnavailable) || !strings.Contains(err.Error(), root) {
 		t.Errorf("a file in the place of a directory: %v, %v", list, err)
 	}
 	loop := filepath.Join(root, "loop")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -42,7 +43,7 @@ func (r *Repository) Copy(ctx context.Context, from *Repository, id string, prog
 			return there, err
 		}
 		return r.pinnedAs(ctx, b.Pinned, there)
-	} else if !errors.Is(err, ErrNotFound) {
+	} else if !errors.Is(err, repoerr.ErrNotFound) {
 		return state.Backup{}, err
 	}
 	w, err := r.copier(ctx, id)
@@ -78,14 +79,14 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 		return b, nil, err
 	}
 	if b.Problem != nil {
-		return b, nil, from.refuse(ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text, "A copy of it would be, too", "copy another one", nil)
+		return b, nil, from.refuse(repoerr.ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text, "A copy of it would be, too", "copy another one", nil)
 	}
 	if b.Cluster != r.cluster {
-		return b, nil, r.refuse(ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
+		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
 	}
 	raw, err := readAll(ctx, from.store, from.key(id, manifestName), manifestLimit)
 	if err != nil {
-		return b, nil, failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied", "fix what the message names", err)
+		return b, nil, repoerr.Failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied", "fix what the message names", err)
 	}
 	if raw, err = withChecks(raw, checksOfCopy(b.Checked)); err != nil {
 		return b, nil, err
@@ -137,7 +138,7 @@ func (r *Repository) vouched(from *Repository, b state.Backup, raw []byte) (stat
 		signed.Problem = notSigned(forged)
 		return b, from.trusted(signed)
 	}
-	return b, &Error{Kind: ErrSignature, Code: diag.BackupNotSigned, URL: from.url,
+	return b, &repoerr.Error{Kind: repoerr.ErrSignature, Code: diag.BackupNotSigned, URL: from.url,
 		What:   fmt.Sprintf("backup %s can't be copied into repository %s: %s", b.ID, r.name, forged),
 		Why:    "That repository has a verify_key, and a backup that no key vouches for is never signed afterwards",
 		Remedy: "if it was signed, set verify_key in the repository that it comes from; else take a new backup into the one that it goes to"}
@@ -146,12 +147,12 @@ func (r *Repository) vouched(from *Repository, b state.Backup, raw []byte) (stat
 // takesAsIs tells whether the stored objects of a backup serve here as they are.
 func (r *Repository) takesAsIs(b state.Backup) bool {
 	switch {
-	case r.sealer == nil:
+	case r.isReadOnly():
 		return true
-	case b.PlainStored || r.sealer.plaintext:
-		return b.PlainStored && r.sealer.plaintext
+	case b.PlainStored || r.opts.Plaintext:
+		return b.PlainStored && r.opts.Plaintext
 	}
-	return recipients.Same(b.Recipients, r.sealer.texts)
+	return recipients.Same(b.Recipients, r.recipients.Texts)
 }
 
 // copied judges what is there under the ID already.
@@ -161,10 +162,10 @@ func (r *Repository) copied(b, there state.Backup) (state.Backup, error) {
 	}
 	switch {
 	case there.Problem != nil:
-		return there, r.refuse(ErrExists, "backup "+b.ID+" is there already, and damaged: "+there.Problem.Text, "Nothing is written over, and what is left of it may be of use",
+		return there, r.refuse(repoerr.ErrExists, "backup "+b.ID+" is there already, and damaged: "+there.Problem.Text, "Nothing is written over, and what is left of it may be of use",
 			"move its directory away by hand, then copy it again", nil)
 	case !there.SameAs(&b):
-		return there, r.refuse(ErrExists, "another backup is there under the ID "+b.ID, "Nothing is written over", "find out what changed the repository", nil)
+		return there, r.refuse(repoerr.ErrExists, "another backup is there under the ID "+b.ID, "Nothing is written over", "find out what changed the repository", nil)
 	}
 	return there, nil
 }
@@ -173,7 +174,7 @@ func (r *Repository) copied(b, there state.Backup) (state.Backup, error) {
 // cut copy left goes first; where its storage keeps it, it is used as far as it is whole.
 func (r *Repository) copier(ctx context.Context, id string) (*Writer, error) {
 	err := r.RemoveIncomplete(ctx, id)
-	if err != nil && !errors.Is(err, ErrRetained) {
+	if err != nil && !errors.Is(err, repoerr.ErrRetained) {
 		return nil, err
 	}
 	_, locked, _ := r.lockedBy(ctx)
@@ -188,14 +189,14 @@ func (w *Writer) copyAsIs(ctx context.Context, from *Repository, b state.Backup,
 	}
 	for _, o := range b.Stored {
 		if err := w.putAsIs(ctx, from, o, progress); err != nil {
-			return failed(w.repo.url, "copying "+o.Name+" of backup "+w.id+" failed", "The copy does not exist; the backup that it is of stays as it is",
+			return repoerr.Failed(w.repo.url, "copying "+o.Name+" of backup "+w.id+" failed", "The copy does not exist; the backup that it is of stays as it is",
 				"fix what the message names, then run it again", err)
 		}
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.commit(ctx, data); err != nil {
-		return failed(w.repo.url, "writing the manifest of backup "+w.id+" failed", "The copy does not exist", "fix what the message names, then run it again", err)
+		return repoerr.Failed(w.repo.url, "writing the manifest of backup "+w.id+" failed", "The copy does not exist", "fix what the message names, then run it again", err)
 	}
 	w.done = true
 	return nil
@@ -210,7 +211,7 @@ func (w *Writer) manifestAsIs(b state.Backup, raw []byte) ([]byte, error) {
 	if _, forged, err := w.repo.decodeManifest(raw); err != nil || forged == "" {
 		return raw, err
 	}
-	key, err := signer(w.repo.opts)
+	key, err := w.repo.opts.signer()
 	if err != nil {
 		return nil, err
 	}
@@ -272,11 +273,11 @@ func (w *Writer) include(o state.StoredObject) {
 
 // copyAnew opens every object and stores it as this repository's own are.
 func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup, progress func(CopyProgress)) error {
-	if _, err := signer(w.repo.opts); err != nil {
+	if _, err := w.repo.opts.signer(); err != nil {
 		return err
 	}
-	if w.repo.sealer.plaintext && b.KeyEscrowed() {
-		return w.repo.refuse(ErrRecipients, "backup "+w.id+" has the unlock key beside it, and this repository stores in clear",
+	if w.repo.opts.Plaintext && b.KeyEscrowed() {
+		return w.repo.refuse(repoerr.ErrRecipients, "backup "+w.id+" has the unlock key beside it, and this repository stores in clear",
 			"The key would lie beside what it opens, for whoever reads the repository", "copy it into a repository with recipients", nil)
 	}
 	b.Data = slices.Clone(b.Data)

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -102,7 +104,7 @@ func TestCopyAnew(t *testing.T) {
 	to, root := beside(t, from, func(o *Options) { o.Recipients, o.IdentityFile = []string{recipient}, file })
 	closed, _ := beside(t, from, nil)
 	closed.store, closed.identity = from.store, ""
-	if _, err := to.Copy(ctx, closed, testID, nil); !errors.Is(err, ErrNoIdentity) {
+	if _, err := to.Copy(ctx, closed, testID, nil); !errors.Is(err, repoerr.ErrNoIdentity) {
 		t.Errorf("without an identity: %v", err)
 	}
 	if !absent(filepath.Join(root, "prod", testID)) {
@@ -205,7 +207,7 @@ func TestCopyRefused(t *testing.T) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := to.Copy(ctx, from, testID, nil); !errors.Is(err, ErrDigest) || !absent(filepath.Join(root, "prod", testID)) {
+	if _, err := to.Copy(ctx, from, testID, nil); !errors.Is(err, repoerr.ErrDigest) || !absent(filepath.Join(root, "prod", testID)) {
 		t.Errorf("a changed byte: %v", err)
 	}
 	other := manifest()
@@ -220,7 +222,7 @@ func TestCopyRefused(t *testing.T) {
 	if err := w.Commit(ctx, other); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := to.Copy(ctx, from, testID, nil); !errors.Is(err, ErrExists) {
+	if _, err := to.Copy(ctx, from, testID, nil); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("over another backup: %v", err)
 	}
 }
@@ -228,13 +230,13 @@ func TestCopyRefused(t *testing.T) {
 // A signature goes with its manifest; what nobody signed is never signed afterwards.
 func TestCopySigned(t *testing.T) {
 	file, recipient := keyPair(t)
-	private, public, err := NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
 	open := func(name string, verify ...string) *Repository {
 		r, err := Open(ctx, Options{Name: name, URL: "file://" + filepath.Join(t.TempDir(), name), Cluster: "prod",
-			Recipients: []string{recipient}, IdentityFile: file, VerifyKeys: verify, SignKey: SignKey{Text: func() string { return private }}})
+			Recipients: []string{recipient}, IdentityFile: file, VerifyKeys: verify, SignKey: encryption.SignKey{Text: func() string { return private }}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -245,12 +247,12 @@ func TestCopySigned(t *testing.T) {
 	b := storedIn(t, signed)
 	storedIn(t, plain)
 	to := open("nas", public)
-	to.opts.SignKey = SignKey{}
+	to.opts.SignKey = encryption.SignKey{}
 	copied, err := to.Copy(ctx, signed, testID, nil)
 	if err != nil || copied.Problem != nil || copied.Signature == nil || *copied.Signature != *b.Signature {
 		t.Errorf("signed: %+v, %v", copied.Signature, err)
 	}
-	if _, err := open("late", public).Copy(ctx, plain, testID, nil); !errors.Is(err, ErrSignature) {
+	if _, err := open("late", public).Copy(ctx, plain, testID, nil); !errors.Is(err, repoerr.ErrSignature) {
 		t.Errorf("a backup that nobody signed: %v", err)
 	}
 }
@@ -260,7 +262,7 @@ func TestEveryFaultWhileCopying(t *testing.T) {
 	from, _ := newRepository(t)
 	storedIn(t, from)
 	everyFault(t, faultKinds, func(t *testing.T, f *faulty, to *Repository) {
-		to.sealer = from.sealer
+		to.recipients = from.recipients
 		_, err := to.Copy(ctx, from, testID, nil)
 		to.store = f.store
 		b, found := to.Get(ctx, testID)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,7 +17,7 @@ import (
 func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	stored, err := unlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
 	if err != nil {
-		return stored, failed(r.url, "storing "+name+" of backup "+id+" failed", "The backup does not exist", "fix what the message names, then run it again", err)
+		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "The backup does not exist", "fix what the message names, then run it again", err)
 	}
 	return stored, nil
 }
@@ -27,7 +28,7 @@ func (r *Repository) putAhead(ctx context.Context, id, name string, src io.Reade
 		return state.StoredObject{}, err
 	}
 	w.later = true
-	key := r.key(id, storedName(name, r.sealer.plaintext))
+	key := r.key(id, storedName(name, r.opts.Plaintext))
 	for _, o := range there {
 		if o.key == key {
 			if err := r.store.remove(ctx, key); err != nil {
@@ -52,17 +53,17 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 	}
 	problem, err := r.missing(ctx, id, ahead, there)
 	if err != nil {
-		return nil, failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
 	}
 	if problem != nil {
-		return nil, r.refuse(ErrDigest, problem.Text, "What was read of the applications is not there any more", problem.Remedy, nil)
+		return nil, r.refuse(repoerr.ErrDigest, problem.Text, "What was read of the applications is not there any more", problem.Remedy, nil)
 	}
 	for _, o := range ahead {
 		if o.Shared { // PutImage or FindImage has read it back
 			continue
 		}
 		if err := r.checkStored(ctx, id, o); err != nil {
-			return nil, failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
+			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
 		}
 	}
 	return w, nil
@@ -71,24 +72,27 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 // writer is one of a backup that has no manifest, with what lies under its ID.
 func (r *Repository) writer(ctx context.Context, id string) (*Writer, []object, error) {
 	if _, err := ParseID(id); err != nil {
-		return nil, nil, r.refuse(ErrManifest, "a backup can't be stored under this ID", "", "use an ID that requeen made", err)
+		return nil, nil, r.refuse(repoerr.ErrManifest, "a backup can't be stored under this ID", "", "use an ID that requeen made", err)
 	}
-	if r.sealer == nil {
-		return nil, nil, r.refuse(ErrRecipients, "neither recipients nor plaintext is set",
+	if r.isReadOnly() {
+		return nil, nil, r.refuse(repoerr.ErrRecipients, "neither recipients nor plaintext is set",
 			"requeen never stores a cluster's keys in clear unless told so", "set recipients in the repository block", nil)
 	}
-	if _, err := signer(r.opts); err != nil {
+	if _, err := r.opts.signer(); err != nil {
 		return nil, nil, err
 	}
 	there, err := r.store.list(ctx, r.backupPrefix(id))
 	if err != nil {
-		return nil, nil, failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
+		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
 	}
 	if hasManifest(r.backupPrefix(id), there) {
 		return nil, nil, r.occupied(id, there)
 	}
-	w, err := r.begin(ctx, id)
-	return w, there, err
+	_, locked, err := r.lockedBy(ctx)
+	if err != nil {
+		return nil, nil, repoerr.Failed(r.url, "its lock can't be looked at", "Another run may store the same backup", "fix what the message names, then run it again", err)
+	}
+	return &Writer{repo: r, id: id, busy: map[string]bool{}, locked: locked}, there, nil
 }
 
 // removeOthers removes what lies under the ID and was not stored ahead.

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"math"
 	"os"
 	"strings"
 	"syscall"
@@ -29,4 +30,13 @@ func mounts() []string {
 		}
 	}
 	return list
+}
+
+// diskRoom returns how many bytes a user may still write. A file system without a limit reports no blocks.
+func diskRoom(dir string) (int64, error) {
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(dir, &fs); err != nil || fs.Blocks == 0 {
+		return math.MaxInt64, err
+	}
+	return int64(fs.Bavail) * int64(fs.Bsize), nil //nolint:unconvert // widths differ between architectures
 }

@@ -8,4 +8,4 @@ func automounting(string) bool { return false }
 
 func mounts() []string { return nil }
 
-func freeBytes(string) (int64, error) { return math.MaxInt64, nil }
+func diskRoom(string) (int64, error) { return math.MaxInt64, nil }

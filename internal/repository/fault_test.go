@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // faulty is a store in which one operation fails, or all from one on.
@@ -165,7 +167,7 @@ func TestEveryFaultWhileStoring(t *testing.T) {
 		if err == nil {
 			t.Fatalf("%s failed, and nobody noticed", f.failed)
 		}
-		if errors.Is(f.err, syscall.ENOSPC) != errors.Is(err, ErrNoSpace) {
+		if errors.Is(f.err, syscall.ENOSPC) != errors.Is(err, repoerr.ErrNoSpace) {
 			t.Errorf("%s: the error is %v", f.failed, err)
 		}
 		left := keys(t, healthy, "prod/")
@@ -251,7 +253,7 @@ func TestEveryFaultWhileLocking(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if other, err := r.Acquire(ctx, LockOptions{Run: "two"}); !errors.Is(err, ErrLocked) {
+		if other, err := r.Acquire(ctx, LockOptions{Run: "two"}); !errors.Is(err, repoerr.ErrLocked) {
 			t.Fatalf("a second run: %v, %v", other, err)
 		}
 		if err := h.Release(ctx); err != nil && f.failed == "" {

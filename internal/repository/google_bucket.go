@@ -16,6 +16,8 @@ import (
 
 	"gocloud.dev/blob/driver"
 	"gocloud.dev/gcerrors"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // googleBucket speaks the JSON interface of Google Cloud Storage, as far as a store needs it.
@@ -178,7 +180,7 @@ func (b *googleBucket) ListPaged(ctx context.Context, o *driver.ListOptions) (*d
 
 // errNoGoogleListing keeps a portal's page from being taken for a bucket without objects
 // (safety rule 4).
-var errNoGoogleListing = &trouble{"the server's answer is no listing", "look whether this machine reaches Google Cloud Storage, and no proxy or portal in between", nil}
+var errNoGoogleListing = repoerr.Plain("the server's answer is no listing", "look whether this machine reaches Google Cloud Storage, and no proxy or portal in between", nil)
 
 // noGoogleBucket makes plain what is not there where no object was asked for.
 func noGoogleBucket(err error) error {

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // Held is the lock in this run's hands.
@@ -59,10 +61,10 @@ func (h *Held) Check(ctx context.Context) error {
 	case err = <-looked:
 	case <-h.lost:
 	}
-	if err == nil || errors.Is(err, ErrLocked) {
+	if err == nil || errors.Is(err, repoerr.ErrLocked) {
 		return h.Err()
 	}
-	return failed(h.repo.url, "its lock can't be looked at", "Another run may hold it by now", "fix what the message names", err)
+	return repoerr.Failed(h.repo.url, "its lock can't be looked at", "Another run may hold it by now", "fix what the message names", err)
 }
 
 // holds looks once; what it gives is ErrLocked only when the lock is lost.
@@ -104,7 +106,7 @@ func (h *Held) lose(why string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.cause == nil {
-		h.cause = h.repo.refuse(ErrLocked, fmt.Sprintf("this run has lost lock number %d: %s", h.Number(), why),
+		h.cause = h.repo.refuse(repoerr.ErrLocked, fmt.Sprintf("this run has lost lock number %d: %s", h.Number(), why),
 			"Another run may be changing the cluster", "plan again when the other run has ended", nil)
 		close(h.lost)
 	}
@@ -227,7 +229,7 @@ func (h *Held) Release(ctx context.Context) error {
 	defer cancel()
 	_, err := unlessHung(ctx, func() (bool, error) { return true, h.release(ctx) }, nil)
 	if err != nil {
-		return failed(h.repo.url, fmt.Sprintf("lock number %d can't be released", h.Number()),
+		return repoerr.Failed(h.repo.url, fmt.Sprintf("lock number %d can't be released", h.Number()),
 			"Others wait until its heartbeat stood still for a minute", "nothing, or requeen force-unlock", err)
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // lateAnswers is a storage whose answer about a heartbeat is on its way for a while, as on a line that is gone for a
@@ -51,7 +53,7 @@ func TestALateAnswerMakesNobodyDead(t *testing.T) {
 	if other != nil {
 		t.Errorf("a run that lives has lost its lock to %s: %v", other.record.Owner, h.beat(ctx))
 		_ = other.Release(ctx)
-	} else if !errors.Is(err, ErrLocked) {
+	} else if !errors.Is(err, repoerr.ErrLocked) {
 		t.Error(err)
 	}
 	_ = h.Release(ctx)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -26,7 +27,7 @@ const manifestLimit = 8 << 20
 func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 	objects, err := r.store.list(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
 	}
 	if len(objects) == 0 {
 		if err := r.outside(ctx); err != nil {
@@ -63,7 +64,7 @@ func (r *Repository) byPlace(objects []object) (places map[string][]object, shar
 const manifestsAtOnce = 8
 
 // errNoTime is why the last manifests of a long list are not read.
-var errNoTime = &unread{&trouble{"the storage did not give the manifests of all backups in time, the newest first", "Let a keep block remove old backups, or look at the line to the storage.", nil}}
+var errNoTime = &unread{repoerr.Plain("the storage did not give the manifests of all backups in time, the newest first", "Let a keep block remove old backups, or look at the line to the storage.", nil)}
 
 // inTime ends before its context does: what was read until then is a list already.
 func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -125,7 +126,7 @@ func unreadable(id, cluster string, err error) state.Backup {
 		row, _ := diag.Lookup(diag.BackupUnread)
 		taken, _ := ParseID(id)
 		return state.Backup{ID: id, Cluster: cluster, TakenAt: taken, Problem: &state.Problem{
-			Code: diag.BackupUnread, Text: "its manifest can't be read now: " + err.Error(), Remedy: remedyOf(err, row.Remedy),
+			Code: diag.BackupUnread, Text: "its manifest can't be read now: " + err.Error(), Remedy: repoerr.RemedyOf(err, row.Remedy),
 		}}
 	}
 	return state.Backup{ID: id, Cluster: cluster, Problem: &state.Problem{
@@ -138,14 +139,14 @@ func unreadable(id, cluster string, err error) state.Backup {
 // ErrNotFound, one that can't be read ErrManifest.
 func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 	missing := func() error {
-		return r.refuse(ErrNotFound, "there is no backup "+id+" of cluster "+r.cluster, "", "requeen backup list shows what there is", nil)
+		return r.refuse(repoerr.ErrNotFound, "there is no backup "+id+" of cluster "+r.cluster, "", "requeen backup list shows what there is", nil)
 	}
 	if _, err := ParseID(id); err != nil {
 		return state.Backup{}, missing()
 	}
 	there, err := r.store.list(ctx, r.backupPrefix(id))
 	if err != nil {
-		return state.Backup{}, failed(r.url, "backup "+id+" can't be listed", "Whether it is there is unknown", "fix what the message names", err)
+		return state.Backup{}, repoerr.Failed(r.url, "backup "+id+" can't be listed", "Whether it is there is unknown", "fix what the message names", err)
 	}
 	if !hasManifest(r.backupPrefix(id), there) {
 		return state.Backup{}, missing()
@@ -156,10 +157,10 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 	}
 	var silent *unread
 	if errors.As(err, &silent) {
-		return state.Backup{}, failed(r.url, "the manifest of backup "+id+" can't be read", "What the backup holds is unknown, which is not the same as damaged", "fix what the message names", silent.error)
+		return state.Backup{}, repoerr.Failed(r.url, "the manifest of backup "+id+" can't be read", "What the backup holds is unknown, which is not the same as damaged", "fix what the message names", silent.error)
 	}
 	if err != nil {
-		return state.Backup{}, r.refuse(ErrManifest, "the manifest of backup "+id+" can't be read",
+		return state.Backup{}, r.refuse(repoerr.ErrManifest, "the manifest of backup "+id+" can't be read",
 			"It tells what the backup holds, and without it nothing is verified", "use another backup; the objects may still open by hand", err)
 	}
 	return b, nil
@@ -174,7 +175,7 @@ func (u *unread) Unwrap() error { return u.error }
 // manifest names a shared object.
 func (r *Repository) read(ctx context.Context, id string, there []object, listShared func() ([]object, error)) (state.Backup, error) {
 	data, err := readAll(ctx, r.store, r.key(id, manifestName), manifestLimit)
-	if err != nil && !errors.Is(err, errTooLong) && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !errors.Is(err, repoerr.ErrTooLong) && !errors.Is(err, fs.ErrNotExist) {
 		err = &unread{err}
 	}
 	if err != nil {

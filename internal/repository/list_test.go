@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // dayID is the ID of the backup of a day in March.
@@ -97,7 +98,7 @@ func TestListOrderAndProblems(t *testing.T) {
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
-	if _, err := r.Get(ctx, dayID(2)); !errors.Is(err, ErrManifest) {
+	if _, err := r.Get(ctx, dayID(2)); !errors.Is(err, repoerr.ErrManifest) {
 		t.Errorf("Get of what can't be read: %v", err)
 	}
 	if b, err := r.Get(ctx, dayID(3)); err != nil || b.Problem == nil {
@@ -110,7 +111,7 @@ func TestListOrderAndProblems(t *testing.T) {
 		t.Errorf("%v, %v", clusters, err)
 	}
 	for _, within := range []string{"/prod", "/prod/", "/prod/" + dayID(1)} {
-		var e *Error
+		var e *repoerr.Error
 		if _, err := Clusters(ctx, "file://"+root+within); !errors.As(err, &e) || e.Remedy != "use file://"+root {
 			t.Errorf("%s within a repository: %v", within, err)
 		}
@@ -118,7 +119,7 @@ func TestListOrderAndProblems(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := inner.Create(ctx, dayID(9)); !errors.As(err, &e) || e.Kind != ErrURL {
+		if _, err := inner.Create(ctx, dayID(9)); !errors.As(err, &e) || e.Kind != repoerr.ErrURL {
 			t.Errorf("a backup can be stored in %s, within a repository: %v", within, err)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/process"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -93,11 +94,11 @@ func (r *Repository) acquire(ctx context.Context, o LockOptions) (*Held, error) 
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if errors.Is(err, ErrNoConditionalWrites) {
+		if errors.Is(err, repoerr.ErrNoConditionalWrites) {
 			r.noteUnconditional(ctx)
 		}
 		if err != nil {
-			return nil, failed(r.url, "its lock can't be taken", "Without it two runs could change the cluster at once",
+			return nil, repoerr.Failed(r.url, "its lock can't be taken", "Without it two runs could change the cluster at once",
 				"fix what the message names, then run it again", err)
 		}
 		if current != nil && !r.clock.now().Before(deadline) && (!o.FindDead || seen.alive) {
@@ -106,7 +107,7 @@ func (r *Repository) acquire(ctx context.Context, o LockOptions) (*Held, error) 
 		pause := min(o.HeartbeatEvery/2, time.Second)
 		if current == nil { // beaten, and nobody holds it now: at once, but not in step with others
 			if beaten++; beaten > 100 {
-				return nil, r.refuse(ErrLockUntrusted, "a lock object that was created there is never seen as it was created",
+				return nil, r.refuse(repoerr.ErrLockUntrusted, "a lock object that was created there is never seen as it was created",
 					"A lock that can't be read back holds nobody off", "look at what kind of storage this is, and move the repository to one that keeps what is written", nil)
 			}
 			pause = jitter()
@@ -236,7 +237,7 @@ func (h *Held) selfTest(ctx context.Context) error {
 	err := r.store.createOnce(ctx, r.lockKey(h.Number(), lockSuffix), other)
 	if err == nil {
 		h.data = other // what is there now, to be withdrawn
-		return r.refuse(ErrNoConditionalWrites, "it let the same lock object be created twice",
+		return r.refuse(repoerr.ErrNoConditionalWrites, "it let the same lock object be created twice",
 			"Two runs would both believe that they hold the lock", lockRemedy, nil)
 	}
 	if !errors.Is(err, fs.ErrExist) {
@@ -301,7 +302,7 @@ func (r *Repository) ReadLock(ctx context.Context) (*state.Lock, error) {
 			continue // released meanwhile
 		}
 		if err != nil {
-			return nil, failed(r.url, "its lock can't be read", "Whether another run is at work is unknown", "fix what the message names", err)
+			return nil, repoerr.Failed(r.url, "its lock can't be read", "Whether another run is at work is unknown", "fix what the message names", err)
 		}
 		held := record.held()
 		return &held, nil
@@ -321,11 +322,11 @@ func (r *Repository) ForceUnlock(ctx context.Context, number uint64) error {
 		if current != nil {
 			have = fmt.Sprintf("the lock that is held is number %d, of %s", current.Number, current.Owner)
 		}
-		return r.refuse(ErrNotFound, fmt.Sprintf("lock number %d is not held", number),
+		return r.refuse(repoerr.ErrNotFound, fmt.Sprintf("lock number %d is not held", number),
 			"Only the lock that was looked at may be ended", "look again", errors.New(have))
 	}
 	if err := r.endForced(ctx, number); err != nil {
-		return failed(r.url, fmt.Sprintf("lock number %d can't be ended", number), "It still holds", "fix what the message names", err)
+		return repoerr.Failed(r.url, fmt.Sprintf("lock number %d can't be ended", number), "It still holds", "fix what the message names", err)
 	}
 	return nil
 }

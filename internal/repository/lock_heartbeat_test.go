@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // A holder that can't write its heartbeat gives up before others may take it
@@ -19,11 +21,11 @@ func TestLockIsLostWithoutHeartbeat(t *testing.T) {
 	if h.judge(h.beat(ctx)); isLost(h) {
 		t.Error("lost after 40 s")
 	}
-	if err := h.Check(ctx); err == nil || errors.Is(err, ErrLocked) {
+	if err := h.Check(ctx); err == nil || errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("a guard that could not look: %v", err)
 	}
 	f.at = f.at.Add(10 * time.Second)
-	if h.judge(h.beat(ctx)); !isLost(h) || !errors.Is(h.Err(), ErrLocked) {
+	if h.judge(h.beat(ctx)); !isLost(h) || !errors.Is(h.Err(), repoerr.ErrLocked) {
 		t.Error("still held after 50 s")
 	}
 }
@@ -123,7 +125,7 @@ func TestALockOnAShareThatHangs(t *testing.T) {
 	s.until = make(chan struct{})
 	h.opts.HeartbeatEvery, h.opts.StaleAfter = 5*time.Millisecond, 100*time.Millisecond
 	h.start()
-	if err := h.Check(ctx); !errors.Is(err, ErrLocked) {
+	if err := h.Check(ctx); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("checked: %v", err)
 	}
 	call, cancel := context.WithCancel(ctx)

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 func init() { roles["racer"] = racer }
@@ -43,7 +45,7 @@ func racer() {
 		switch {
 		case err == nil:
 			fmt.Println("won", held.Number())
-		case errors.Is(err, ErrLocked):
+		case errors.Is(err, repoerr.ErrLocked):
 			fmt.Println("lost")
 		default:
 			fmt.Println("error", err)
@@ -208,7 +210,7 @@ func TestLockRaceOfGoroutines(t *testing.T) {
 					return
 				}
 				h, err := r.Acquire(ctx, LockOptions{Run: "r"})
-				if err != nil && !errors.Is(err, ErrLocked) {
+				if err != nil && !errors.Is(err, repoerr.ErrLocked) {
 					t.Error(err)
 				}
 				if h != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // fakeTime is a clock that goes on only when somebody sleeps; asleep runs then.
@@ -74,7 +75,7 @@ func TestLockAndRelease(t *testing.T) {
 	f.at = f.at.Add(90 * time.Second)
 	_, err = b.Acquire(ctx, LockOptions{Run: "sha256:two"})
 	var locked *LockedError
-	if !errors.As(err, &locked) || !errors.Is(err, ErrLocked) || locked.Lock.Number != 1 || locked.Age != 90*time.Second {
+	if !errors.As(err, &locked) || !errors.Is(err, repoerr.ErrLocked) || locked.Lock.Number != 1 || locked.Age != 90*time.Second {
 		t.Fatalf("a second run: %v", err)
 	}
 	for _, want := range []string{"ops@laptop 77", "1m30s", "force-unlock", a.URL()} {
@@ -127,7 +128,7 @@ func TestLockExceedsHostsTokens(t *testing.T) {
 func TestLockStaleHolderIsSuperseded(t *testing.T) {
 	a, b, f := twoRuns(t)
 	old := acquire(t, a, LockOptions{Run: "one"})
-	if _, err := b.Acquire(ctx, LockOptions{Run: "two", Wait: 50 * time.Second}); !errors.Is(err, ErrLocked) {
+	if _, err := b.Acquire(ctx, LockOptions{Run: "two", Wait: 50 * time.Second}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Fatalf("after 50 s: %v", err)
 	}
 	start := f.at
@@ -138,10 +139,10 @@ func TestLockStaleHolderIsSuperseded(t *testing.T) {
 	if isLost(old) {
 		t.Error("the old holder knows before it looked")
 	}
-	if err := old.beat(ctx); !errors.Is(err, ErrLocked) || !isLost(old) || old.Err() == nil {
+	if err := old.beat(ctx); !errors.Is(err, repoerr.ErrLocked) || !isLost(old) || old.Err() == nil {
 		t.Errorf("the old holder's heartbeat: %v", err)
 	}
-	if err := old.Check(ctx); !errors.Is(err, ErrLocked) {
+	if err := old.Check(ctx); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("the old holder's guard: %v", err)
 	}
 	if err := old.Release(ctx); err != nil {
@@ -170,7 +171,7 @@ func TestLockLiveHolderIsWaitedFor(t *testing.T) {
 			}
 		}
 	}
-	if _, err := b.Acquire(ctx, LockOptions{Run: "two", Wait: 10 * time.Minute}); !errors.Is(err, ErrLocked) {
+	if _, err := b.Acquire(ctx, LockOptions{Run: "two", Wait: 10 * time.Minute}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Fatal(err)
 	}
 	f.asleep = func() {
@@ -196,7 +197,7 @@ func TestLockFindDead(t *testing.T) {
 			}
 		}
 	}
-	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true}); !errors.Is(err, ErrLocked) || f.at.Sub(start) > 12*time.Second {
+	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.at.Sub(start) > 12*time.Second {
 		t.Errorf("one that lives is named after %s: %v", f.at.Sub(start), err)
 	}
 	start, f.asleep = f.at, nil
@@ -230,7 +231,7 @@ func TestLockSeenBefore(t *testing.T) {
 	if again := look(second); second == first || again != second {
 		t.Errorf("it is seen as %+v, after a heartbeat %+v, and later %+v", first, second, again)
 	}
-	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true, Seen: first}); !errors.Is(err, ErrLocked) {
+	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true, Seen: first}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("one that showed life since it was first seen: %v", err)
 	}
 	start := f.at
@@ -248,7 +249,7 @@ func TestLockUnreadableObjectHolds(t *testing.T) {
 	if l, err := b.ReadLock(ctx); err != nil || l.Number != 7 {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if _, err := b.Acquire(ctx, LockOptions{}); !errors.Is(err, ErrLocked) {
+	if _, err := b.Acquire(ctx, LockOptions{}); !errors.Is(err, repoerr.ErrLocked) {
 		t.Error(err)
 	}
 	if h := acquire(t, b, LockOptions{Wait: 2 * time.Minute}); h.Number() != 8 {
@@ -258,11 +259,11 @@ func TestLockUnreadableObjectHolds(t *testing.T) {
 
 func TestForceUnlock(t *testing.T) {
 	a, b, _ := twoRuns(t)
-	if err := b.ForceUnlock(ctx, 1); !errors.Is(err, ErrNotFound) {
+	if err := b.ForceUnlock(ctx, 1); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Errorf("nothing is locked: %v", err)
 	}
 	h := acquire(t, a, LockOptions{Run: "one"})
-	if err := b.ForceUnlock(ctx, 2); !errors.Is(err, ErrNotFound) || !strings.Contains(err.Error(), "number 1") {
+	if err := b.ForceUnlock(ctx, 2); !errors.Is(err, repoerr.ErrNotFound) || !strings.Contains(err.Error(), "number 1") {
 		t.Errorf("another number: %v", err)
 	}
 	if err := b.ForceUnlock(ctx, 1); err != nil {
@@ -271,7 +272,7 @@ func TestForceUnlock(t *testing.T) {
 	if l, err := b.ReadLock(ctx); l != nil || err != nil {
 		t.Errorf("%v, %v", l, err)
 	}
-	if err := h.Check(ctx); !errors.Is(err, ErrLocked) || !isLost(h) {
+	if err := h.Check(ctx); !errors.Is(err, repoerr.ErrLocked) || !isLost(h) {
 		t.Errorf("the holder's guard: %v", err)
 	}
 	if next := acquire(t, b, LockOptions{Run: "two"}); next.Number() != 2 {
@@ -297,14 +298,14 @@ func TestLockIsTestedBeforeItIsTrusted(t *testing.T) {
 	a, _, _ := twoRuns(t)
 	honest := a.store
 	a.store = overwriting{honest}
-	if _, err := a.Acquire(ctx, LockOptions{}); !errors.Is(err, ErrNoConditionalWrites) {
+	if _, err := a.Acquire(ctx, LockOptions{}); !errors.Is(err, repoerr.ErrNoConditionalWrites) {
 		t.Errorf("a store that lets two create: %v", err)
 	}
 	if got := keys(t, honest, "prod/"); got != "" {
 		t.Errorf("left: %s", got)
 	}
 	a.store = muddling{honest}
-	if _, err := a.Acquire(ctx, LockOptions{Run: "one"}); !errors.Is(err, ErrLockUntrusted) && !errors.Is(err, ErrLocked) {
+	if _, err := a.Acquire(ctx, LockOptions{Run: "one"}); !errors.Is(err, repoerr.ErrLockUntrusted) && !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("a store that keeps something else: %v", err)
 	}
 }
@@ -344,7 +345,7 @@ func TestLockWithdraws(t *testing.T) {
 			}
 		}}
 		h, err := a.Acquire(ctx, LockOptions{MinNumber: 5})
-		if c.number == 0 && !errors.Is(err, ErrLocked) || c.number > 0 && (err != nil || h.Number() != c.number) {
+		if c.number == 0 && !errors.Is(err, repoerr.ErrLocked) || c.number > 0 && (err != nil || h.Number() != c.number) {
 			t.Errorf("%s: %v, %v", name, h, err)
 		}
 		if _, err := honest.open(ctx, a.lockKey(6, lockSuffix)); !errors.Is(err, fs.ErrNotExist) {

@@ -11,6 +11,7 @@ import (
 	"gocloud.dev/gcerrors"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // createOnce is a conditional write: the server refuses it when the object is
@@ -55,7 +56,7 @@ func (s *objectStore) whose(ctx context.Context, key string, data []byte) error 
 	switch {
 	case err == nil && bytes.Equal(got, data):
 		return nil
-	case err == nil, errors.Is(err, errTooLong), errors.Is(err, fs.ErrNotExist): // the last was removed meanwhile
+	case err == nil, errors.Is(err, repoerr.ErrTooLong), errors.Is(err, fs.ErrNotExist): // the last was removed meanwhile
 		return fmt.Errorf("%s: %w", key, fs.ErrExist)
 	}
 	return err
@@ -64,8 +65,8 @@ func (s *objectStore) whose(ctx context.Context, key string, data []byte) error 
 // untrusted is for a server that does not know conditional writes and says so;
 // one that silently ignores them is found out by the lock's self-test.
 func (s *objectStore) untrusted(cause error) error {
-	return &Error{
-		Kind: ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.service.url,
+	return &repoerr.Error{
+		Kind: repoerr.ErrNoConditionalWrites, Code: diag.RepositoryUnusable, URL: s.service.url,
 		What:   "it does not know conditional writes (If-None-Match: *)",
 		Why:    "Two runs would both believe that they hold the lock",
 		Remedy: lockRemedy, Cause: s.service.explain(cause),

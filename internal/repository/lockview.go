@@ -15,6 +15,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/process"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -140,7 +141,7 @@ func (e *LockedError) Error() string {
 }
 
 // Unwrap gives ErrLocked.
-func (e *LockedError) Unwrap() error { return ErrLocked }
+func (e *LockedError) Unwrap() error { return repoerr.ErrLocked }
 
 // As makes it a diagnostic.
 func (e *LockedError) As(target any) bool {

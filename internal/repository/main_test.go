@@ -40,7 +40,6 @@ func rounds(n int) int {
 }
 
 func TestMain(m *testing.M) {
-	RunJanitorIfAsked()
 	if name := os.Getenv(roleVar); name != "" {
 		role, ok := roles[name]
 		if !ok {

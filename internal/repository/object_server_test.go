@@ -14,6 +14,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // s3Server gives a repository at an S3 server whose answers are the test's.
@@ -73,7 +75,7 @@ func TestMisleadingServers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			r := s3Server(t, c.answer)
 			list, err := r.List(ctx)
-			if !errors.Is(err, ErrUnavailable) || len(list) > 0 {
+			if !errors.Is(err, repoerr.ErrUnavailable) || len(list) > 0 {
 				t.Fatalf("listed: %v, %v", list, err)
 			}
 			for _, words := range append(c.words, "s3://bucket/place") {
@@ -118,7 +120,7 @@ func TestUnreachableServers(t *testing.T) {
 	gone.Close()
 	for words, endpoint := range map[string]string{"the server was silent": silent.URL, "connection refused": gone.URL} {
 		r := s3At(t, endpoint)
-		if list, err := r.List(ctx); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), words) {
+		if list, err := r.List(ctx); !errors.Is(err, repoerr.ErrUnavailable) || !strings.Contains(err.Error(), words) {
 			t.Errorf("%s: %v, %v", words, list, err)
 		}
 	}
@@ -146,7 +148,7 @@ func TestNoConditionalWrites(t *testing.T) {
 				}
 			})
 			_, err := r.Acquire(ctx, LockOptions{Run: "one"})
-			if !errors.Is(err, ErrNoConditionalWrites) || !errors.Is(err, ErrLockUntrusted) || !strings.Contains(err.Error(), "conditional") || !strings.Contains(err.Error(), "once a manager answers") {
+			if !errors.Is(err, repoerr.ErrNoConditionalWrites) || !errors.Is(err, repoerr.ErrLockUntrusted) || !strings.Contains(err.Error(), "conditional") || !strings.Contains(err.Error(), "once a manager answers") {
 				t.Error(err)
 			}
 		})
@@ -252,7 +254,7 @@ func TestNoCredentials(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := r.List(context.Background()); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), words) {
+		if _, err := r.List(context.Background()); !errors.Is(err, repoerr.ErrUnavailable) || !strings.Contains(err.Error(), words) {
 			t.Errorf("%s: %v", url, err)
 		}
 	}

@@ -13,11 +13,12 @@ import (
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/state"
 )
-
-var errTooLong = errors.New("longer than it may be")
 
 // Options say which repository to open and how.
 type Options struct {
@@ -37,7 +38,7 @@ type Options struct {
 	// signature; with none nothing is signed or compared. SignKey is where the
 	// private key is; read when a backup is made.
 	VerifyKeys []string
-	SignKey    SignKey
+	SignKey    encryption.SignKey
 
 	// Seen is the directory in which this machine notes which file:// repositories it has
 	// seen, so that one whose disk is not mounted is not taken for a new one; "" notes none.
@@ -66,15 +67,16 @@ type Options struct {
 // Repository is one cluster's part of a repository. Its methods may be called
 // from several goroutines.
 type Repository struct {
-	name     string
-	url      string // for people: without credentials
-	cluster  string
-	opts     Options
-	store    store
-	sealer   *sealer // nil when nothing can be written
-	clock    clock
-	identity string
-	verify   []ed25519.PublicKey
+	name        string
+	url         string // for people: without credentials
+	cluster     string
+	opts        Options
+	store       store
+	recipients  encryption.Recipients // none where backups are stored in clear, or not at all
+	compressors int
+	clock       clock
+	identity    string
+	verify      []ed25519.PublicKey
 }
 
 // Open checks the options and gives the repository. It contacts and creates
@@ -92,27 +94,33 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 	}
 	r := &Repository{
 		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: logs(s, o.Name),
-		clock: realClock, identity: o.IdentityFile,
+		compressors: archive.Compressors(), clock: realClock, identity: o.IdentityFile,
 	}
 	if err := checkCluster(o.Cluster); err != nil {
-		return nil, r.refuse(ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
+		return nil, r.refuse(repoerr.ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
 	}
-	if r.verify, err = parseVerifyKeys(o.VerifyKeys); err != nil {
+	if r.verify, err = encryption.ParseVerifyKeys(o.VerifyKeys); err != nil {
 		return nil, err
 	}
 	if o.Plaintext && len(o.Recipients) > 0 {
-		return nil, r.refuse(ErrRecipients, "both recipients and plaintext are set",
+		return nil, r.refuse(repoerr.ErrRecipients, "both recipients and plaintext are set",
 			"It can't be both, and guessing could store the cluster's keys in clear", "remove one of the two", nil)
 	}
-	if o.Plaintext || len(o.Recipients) > 0 {
-		if r.sealer, err = newSealer(o.Recipients, o.Plaintext); err != nil {
+	if len(o.Recipients) > 0 {
+		to, err := encryption.ParseRecipients(o.Recipients)
+		if err != nil {
 			return nil, err
 		}
-		_, bucket := s.(*objectStore)
-		r.sealer.lean = o.SideBySide || bucket // a bucket's line is slower than one compressor, and its parts take memory
+		r.recipients = *to
+	}
+	if _, bucket := s.(*objectStore); bucket || o.SideBySide { // a bucket's line is slower than one compressor, and its parts take memory
+		r.compressors = 1
 	}
 	return r, nil
 }
+
+// isReadOnly reports whether the options name no form in which backups are stored.
+func (r *Repository) isReadOnly() bool { return !r.opts.Plaintext && len(r.opts.Recipients) == 0 }
 
 // Name is the repository block's label.
 func (r *Repository) Name() string { return r.name }
@@ -129,7 +137,7 @@ func (r *Repository) FirstUse() (*state.FirstUse, error) {
 	}
 	first, err := files.firstUse()
 	if err != nil {
-		return nil, failed(r.url, "it can't be looked at", "Whether it was used before is unknown", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "it can't be looked at", "Whether it was used before is unknown", "fix what the message names", err)
 	}
 	return first, nil
 }
@@ -160,7 +168,7 @@ func Clusters(ctx context.Context, raw string) ([]string, error) {
 	s = logs(s, redact(raw))
 	all, err := s.names(ctx, "")
 	if err != nil {
-		return nil, failed(redact(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
+		return nil, repoerr.Failed(redact(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
 	}
 	if err := notTop(redact(raw), all); err != nil {
 		return nil, err
@@ -205,7 +213,7 @@ func notTop(shown string, names []string) error {
 	if u.Host != "" && u.Path == "/" { // a bucket
 		u.Path = ""
 	}
-	return &Error{Kind: ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
+	return &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
 		Why: "Backups are found from the repository's own directory on", Remedy: "use " + u.String()}
 }
 
@@ -216,7 +224,7 @@ func openStore(raw string) (store, error) {
 	u, wrong := repourl.Parse(raw)
 	for _, p := range wrong {
 		if !p.Untidy && !p.Odd { // a path that is typed may have // or ..
-			return nil, &Error{Kind: ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:], URL: redact(raw),
+			return nil, &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:], URL: redact(raw),
 				Why: "Backups can be neither stored there nor found", Remedy: p.Remedy}
 		}
 	}
@@ -243,8 +251,8 @@ func redact(raw string) string {
 
 func (r *Repository) refuse(kind error, what, why, remedy string, cause error) error {
 	code := diag.RepositoryUnusable
-	if errors.Is(kind, ErrDigest) || errors.Is(kind, ErrManifest) {
+	if errors.Is(kind, repoerr.ErrDigest) || errors.Is(kind, repoerr.ErrManifest) {
 		code = diag.BackupDamaged
 	}
-	return &Error{Kind: kind, Code: code, URL: r.url, What: what, Why: why, Remedy: remedy, Cause: cause}
+	return &repoerr.Error{Kind: kind, Code: code, URL: r.url, What: what, Why: why, Remedy: remedy, Cause: cause}
 }

@@ -15,6 +15,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob"
 	"github.com/Azure/azure-sdk-for-go/sdk/storage/azblob/container"
 	"gocloud.dev/blob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 const azureLogin = "AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_CONNECTION_STRING, or az login, or the machine's managed identity"
@@ -56,7 +58,7 @@ func azureAddress(account, container string) (string, error) {
 	domain := cmp.Or(os.Getenv("AZURE_STORAGE_DOMAIN"), "blob.core.windows.net")
 	u := url.URL{Scheme: cmp.Or(os.Getenv("AZURE_STORAGE_PROTOCOL"), inConnection("DefaultEndpointsProtocol"), "https"), RawQuery: strings.TrimPrefix(os.Getenv("AZURE_STORAGE_SAS_TOKEN"), "?")}
 	if u.Scheme != "https" && u.Scheme != "http" {
-		return "", &trouble{"AZURE_STORAGE_PROTOCOL is neither https nor http", "leave it out", nil}
+		return "", repoerr.Plain("AZURE_STORAGE_PROTOCOL is neither https nor http", "leave it out", nil)
 	}
 	switch {
 	case strings.HasPrefix(domain, "127.0.0.1") || strings.HasPrefix(domain, "localhost") || isSet("AZURE_STORAGE_IS_LOCAL_EMULATOR"):
@@ -81,13 +83,13 @@ func azureClient(p place) (*container.Client, error) {
 	if key == "" && signature == "" && azureConnection() != "" { // it has the address, with or without an account's name
 		made, err := container.NewClientFromConnectionString(azureConnection(), p.bucket, options)
 		if err != nil {
-			return nil, &trouble{"the connection string can't be read", "set AZURE_STORAGE_CONNECTION_STRING as Azure shows it", nil}
+			return nil, repoerr.Plain("the connection string can't be read", "set AZURE_STORAGE_CONNECTION_STRING as Azure shows it", nil)
 		}
 		return made, nil
 	}
 	account := cmp.Or(p.query.Get("storage_account"), os.Getenv("AZURE_STORAGE_ACCOUNT"), inConnection("AccountName"))
 	if account == "" {
-		return nil, &trouble{"the storage account is not known", "write it into the repository's url, ?storage_account=…, or set AZURE_STORAGE_ACCOUNT", nil}
+		return nil, repoerr.Plain("the storage account is not known", "write it into the repository's url, ?storage_account=…, or set AZURE_STORAGE_ACCOUNT", nil)
 	}
 	address, err := azureAddress(account, p.bucket)
 	if err != nil {
@@ -97,7 +99,7 @@ func azureClient(p place) (*container.Client, error) {
 	case key != "":
 		shared, err := azblob.NewSharedKeyCredential(account, key)
 		if err != nil {
-			return nil, &trouble{"the storage account's key can't be read", "set AZURE_STORAGE_KEY as Azure shows it", nil}
+			return nil, repoerr.Plain("the storage account's key can't be read", "set AZURE_STORAGE_KEY as Azure shows it", nil)
 		}
 		return container.NewClientWithSharedKeyCredential(address, shared, options)
 	case signature != "":
@@ -105,7 +107,7 @@ func azureClient(p place) (*container.Client, error) {
 	}
 	found, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{ClientOptions: client})
 	if err != nil {
-		return nil, &trouble{"no credentials were found", "set them: " + azureLogin, nil}
+		return nil, repoerr.Plain("no credentials were found", "set them: "+azureLogin, nil)
 	}
 	return container.NewClient(address, found, options)
 }

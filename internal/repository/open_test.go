@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 func TestURLs(t *testing.T) {
@@ -17,7 +19,7 @@ func TestURLs(t *testing.T) {
 		"file:///srv#x", "file://user:hush@/srv", "s3://AKIA:hush@bucket?secret=hush", "http://[::1", "file:///srv%00x", "mem://",
 	} {
 		err := CheckURL(bad)
-		if !errors.Is(err, ErrURL) || strings.Contains(err.Error(), "hush") {
+		if !errors.Is(err, repoerr.ErrURL) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
@@ -30,14 +32,14 @@ func TestOpenRefuses(t *testing.T) {
 		o    Options
 		want error
 	}{
-		"no cluster":         {Options{URL: url, Plaintext: true}, ErrURL},
-		"cluster leads out":  {Options{URL: url, Cluster: "..", Plaintext: true}, ErrURL},
-		"cluster is a path":  {Options{URL: url, Cluster: "a/b", Plaintext: true}, ErrURL},
-		"both forms":         {Options{URL: url, Cluster: "prod", Plaintext: true, Recipients: []string{good}}, ErrRecipients},
-		"recipient no good":  {Options{URL: url, Cluster: "prod", Recipients: []string{"x"}}, ErrRecipients},
-		"scheme not built":   {Options{URL: "ftp://b", Cluster: "prod"}, ErrURL},
-		"no repository":      {Options{Cluster: "prod"}, ErrURL},
-		"unfinished's label": {Options{URL: url, Cluster: "a.1f.tmp"}, ErrURL},
+		"no cluster":         {Options{URL: url, Plaintext: true}, repoerr.ErrURL},
+		"cluster leads out":  {Options{URL: url, Cluster: "..", Plaintext: true}, repoerr.ErrURL},
+		"cluster is a path":  {Options{URL: url, Cluster: "a/b", Plaintext: true}, repoerr.ErrURL},
+		"both forms":         {Options{URL: url, Cluster: "prod", Plaintext: true, Recipients: []string{good}}, repoerr.ErrRecipients},
+		"recipient no good":  {Options{URL: url, Cluster: "prod", Recipients: []string{"x"}}, repoerr.ErrRecipients},
+		"scheme not built":   {Options{URL: "ftp://b", Cluster: "prod"}, repoerr.ErrURL},
+		"no repository":      {Options{Cluster: "prod"}, repoerr.ErrURL},
+		"unfinished's label": {Options{URL: url, Cluster: "a.1f.tmp"}, repoerr.ErrURL},
 	} {
 		r, err := Open(ctx, c.o)
 		if !errors.Is(err, c.want) || r != nil {

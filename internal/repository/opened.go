@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -97,7 +98,7 @@ func encodeManifest(m state.Backup) ([]byte, error) {
 		return nil, err
 	}
 	if out.Len() > manifestLimit {
-		return nil, errTooLong
+		return nil, repoerr.ErrTooLong
 	}
 	return out.Bytes(), nil
 }

@@ -179,7 +179,7 @@ func TestPageLoadsAnImage(t *testing.T) {
 	}
 }
 
-func tarOf(t *testing.T, name string) io.Reader {
+func tarOf(t *testing.T, name string) *bytes.Buffer {
 	t.Helper()
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)

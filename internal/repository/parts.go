@@ -10,6 +10,8 @@ import (
 
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 	"gocloud.dev/blob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // The parts of one upload are of one size, as Cloudflare R2 requires. So that size is chosen when the
@@ -95,6 +97,6 @@ func isOutOfParts(err error) bool {
 }
 
 func outOfParts(err error) error {
-	return &trouble{"the archive has more parts than the storage takes, since it is larger than expected",
-		"write a larger size of parts, in MiB, into the repository's url: ?part_size=64 is enough for 62 GiB in 1,000 parts", err}
+	return repoerr.Plain("the archive has more parts than the storage takes, since it is larger than expected",
+		"write a larger size of parts, in MiB, into the repository's url: ?part_size=64 is enough for 62 GiB in 1,000 parts", err)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // limitedS3 is an S3 server that takes a limited number of parts. It lists one earlier archive if last is set.
@@ -147,7 +148,7 @@ func TestUploadThatIsOutOfParts(t *testing.T) {
 		"Azure's blocks": {&azcore.ResponseError{StatusCode: 400, ErrorCode: "BlockListTooLong"}, true},
 	} {
 		var d diag.Diagnostic
-		err := failed("s3://b", "storing it failed", "", "fix it", service{}.explain(c.said))
+		err := repoerr.Failed("s3://b", "storing it failed", "", "fix it", service{}.explain(c.said))
 		if !errors.As(err, &d) || strings.Contains(d.Remedy, "part_size") != c.is {
 			t.Errorf("%s: %v; %+v", name, err, d)
 		}

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -79,7 +80,7 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		return err
 	}
 	wrong := func(err error) error {
-		return failed(r.url, "whether backup "+id+" is pinned can't be changed there", "The backup stays as it is, and its pin as it was", "fix what the message names, then run it again", err)
+		return repoerr.Failed(r.url, "whether backup "+id+" is pinned can't be changed there", "The backup stays as it is, and its pin as it was", "fix what the message names, then run it again", err)
 	}
 	there, err := r.store.list(ctx, r.backupPrefix(id))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -23,7 +24,7 @@ func pinIn(t *testing.T, r *Repository) *state.Pin {
 func TestPin(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
-	if err := r.Pin(ctx, testID, upgrade); !errors.Is(err, ErrNotFound) {
+	if err := r.Pin(ctx, testID, upgrade); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Errorf("a backup that is not there was pinned: %v", err)
 	}
 	b := storedIn(t, r)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -99,7 +100,7 @@ func TouchCommand(dir string) string {
 // elsewhere is an error of a directory that is not the repository. Otherwise is what else can be done than
 // to mount its disk: nothing, for whoever looks for backups where none are.
 func (s *fileStore) elsewhere(what, mount, otherwise string) error {
-	e := &Error{Kind: ErrNotMounted, Code: diag.RepositoryElsewhere, URL: "file://" + s.root, What: what,
+	e := &repoerr.Error{Kind: repoerr.ErrNotMounted, Code: diag.RepositoryElsewhere, URL: "file://" + s.root, What: what,
 		Why: "New backups would end up on the wrong disk", Remedy: mount + otherwise}
 	if s.noNewBackups {
 		e.Why = "The backups are probably on the missing disk or share"

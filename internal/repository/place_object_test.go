@@ -12,6 +12,8 @@ import (
 
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // TestNoRepositoryWithinABucketsRepository: its backups would be found by nobody who looks in the right place.
@@ -35,8 +37,8 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 			"listed":  func() error { _, err := r.List(ctx); return err },
 			"written": func() error { _, err := r.Acquire(ctx, LockOptions{}); return err },
 		} {
-			var e *Error
-			if err := do(); !errors.As(err, &e) || e.Kind != ErrURL || e.Remedy != "use s3://bucket" {
+			var e *repoerr.Error
+			if err := do(); !errors.As(err, &e) || e.Kind != repoerr.ErrURL || e.Remedy != "use s3://bucket" {
 				t.Errorf("s3://bucket%s can be %s: %v", within, name, err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // onDisk is a repository in a directory that stands for a mounted disk, on a machine of
@@ -61,7 +62,7 @@ func (d onDisk) refuses(what string, words ...string) {
 	} {
 		err := do(d.open())
 		var told diag.Diagnostic
-		if !errors.Is(err, ErrNotMounted) || !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrNotFound) || !errors.As(err, &told) || told.Code != diag.RepositoryElsewhere {
+		if !errors.Is(err, repoerr.ErrNotMounted) || !errors.Is(err, repoerr.ErrUnavailable) || errors.Is(err, repoerr.ErrNotFound) || !errors.As(err, &told) || told.Code != diag.RepositoryElsewhere {
 			d.t.Errorf("%s, %s: %v", what, name, err)
 			continue
 		}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // Who has several identity files is told whose the one is that was tried, and whose is needed.
@@ -24,7 +26,7 @@ func TestWrongIdentityNamesPublicKeys(t *testing.T) {
 	edKey, rsaKey := sshKeys(t)
 	edFile, edLine := sshPair(t, edKey, "")
 	rsaFile, rsaLine := sshPair(t, rsaKey, "")
-	identity, ageLine, err := NewIdentity()
+	identity, ageLine, err := encryption.NewIdentity()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +37,7 @@ func TestWrongIdentityNamesPublicKeys(t *testing.T) {
 	for file, public := range map[string]string{bare: ageLine, edFile: recipients.Key(edLine), rsaFile: recipients.Key(rsaLine)} {
 		r.identity = file
 		_, err := r.OpenObject(ctx, testID, "swarm.tar")
-		if !errors.Is(err, ErrWrongIdentity) || !strings.Contains(err.Error(), "opens what is encrypted to "+public+". The backup is encrypted to "+wanted) {
+		if !errors.Is(err, repoerr.ErrWrongIdentity) || !strings.Contains(err.Error(), "opens what is encrypted to "+public+". The backup is encrypted to "+wanted) {
 			t.Errorf("%s: %v", public, err)
 		}
 		if err != nil && (strings.Contains(err.Error(), "SECRET") || strings.Contains(err.Error(), "PRIVATE")) {

@@ -7,10 +7,10 @@ import (
 	"io"
 	"io/fs"
 
-	"filippo.io/age"
-	"github.com/klauspost/compress/zstd"
-
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -36,20 +36,20 @@ func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCl
 	}
 	object, ok := find(b, name)
 	if !ok {
-		return nil, r.refuse(ErrNotFound, "backup "+id+" has no "+plainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
+		return nil, r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+plainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
 	}
 	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
 }
 
 // OpenAhead is OpenObject of what PutAhead has stored of a backup that is still to be made.
 func (r *Repository) OpenAhead(ctx context.Context, id string, object state.StoredObject) (io.ReadCloser, error) {
-	return r.openObject(ctx, id, object, r.sealer != nil && r.sealer.plaintext, r.opts.Recipients)
+	return r.openObject(ctx, id, object, r.opts.Plaintext, r.opts.Recipients)
 }
 
 func (r *Repository) openObject(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
-	var ids []age.Identity
+	var ids *encryption.Identities
 	if !plain {
-		if ids, err = loadIdentity(r.identity); err != nil {
+		if ids, err = encryption.LoadIdentities(r.identity); err != nil {
 			return nil, err
 		}
 	}
@@ -78,10 +78,10 @@ func find(b state.Backup, name string) (state.StoredObject, bool) {
 func (r *Repository) openStored(ctx context.Context, id string, o state.StoredObject) (io.ReadCloser, error) {
 	in, err := r.store.open(ctx, r.objectKey(id, o))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, r.refuse(ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)
+		return nil, r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)
 	}
 	if err != nil {
-		return nil, failed(r.url, o.Name+" of backup "+id+" can't be opened", "The backup can't be read", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be opened", "The backup can't be read", "fix what the message names", err)
 	}
 	return in, nil
 }
@@ -95,7 +95,7 @@ type objectReader struct {
 	in         io.Closer
 	raw        io.Reader // stored bytes, summed
 	sum        *summing
-	zstd       *zstd.Decoder
+	zstd       io.ReadCloser
 	end        error // what every further Read gives
 }
 
@@ -117,15 +117,15 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (o *objectReader) open(ids []age.Identity) error {
+func (o *objectReader) open(ids *encryption.Identities) error {
 	plain := o.raw
 	if ids != nil {
 		var err error
-		if plain, err = age.Decrypt(o.raw, ids...); err != nil {
+		if plain, err = ids.Decrypt(o.raw); err != nil {
 			return o.notOpened(ids, err)
 		}
 	}
-	z, err := zstd.NewReader(plain, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	z, err := archive.Decompress(plain, maxWindow)
 	if err != nil {
 		return o.damaged(err)
 	}
@@ -134,14 +134,14 @@ func (o *objectReader) open(ids []age.Identity) error {
 }
 
 // notOpened tells a wrong identity from a damaged header, which looks alike.
-func (o *objectReader) notOpened(ids []age.Identity, err error) error {
-	var none *age.NoIdentityMatchError
-	if !errors.As(err, &none) || o.want.Size <= checkFirst {
+func (o *objectReader) notOpened(ids *encryption.Identities, err error) error {
+	err = ids.Explain(err, o.recipients)
+	if !errors.Is(err, repoerr.ErrWrongIdentity) || o.want.Size <= checkFirst {
 		if damage := o.drain(); damage != nil {
 			return damage
 		}
 	}
-	return decryptError(o.repo.identity, ids, o.recipients, err)
+	return err
 }
 
 func (o *objectReader) Read(p []byte) (int, error) {
@@ -177,8 +177,8 @@ func (o *objectReader) damaged(err error) error {
 	if damage := o.drain(); damage != nil {
 		return damage
 	}
-	return &Error{
-		Kind: ErrDigest, Code: diag.BackupDamaged, URL: o.repo.url, Cause: err,
+	return &repoerr.Error{
+		Kind: repoerr.ErrDigest, Code: diag.BackupDamaged, URL: o.repo.url, Cause: err,
 		What:   o.want.Name + " of backup " + o.id + " does not decode",
 		Why:    "Its bytes are those that were stored, so it was damaged before",
 		Remedy: "use another backup, and report this as a bug",
@@ -186,12 +186,12 @@ func (o *objectReader) damaged(err error) error {
 }
 
 func (o *objectReader) unread(err error) error {
-	return failed(o.repo.url, o.want.Name+" of backup "+o.id+" can't be read to its end", "The backup can't be used until it can", "fix what the message names", err)
+	return repoerr.Failed(o.repo.url, o.want.Name+" of backup "+o.id+" can't be read to its end", "The backup can't be used until it can", "fix what the message names", err)
 }
 
 func (o *objectReader) Close() error {
 	if o.zstd != nil {
-		o.zstd.Close()
+		_ = o.zstd.Close()
 	}
 	if o.end == nil {
 		o.end = fs.ErrClosed
@@ -224,7 +224,7 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 			_, err = r.openStored(ctx, id, o)
 		}
 		if err != nil {
-			faults = append(faults, failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))
+			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))
 		}
 	}
 	return errors.Join(faults...)

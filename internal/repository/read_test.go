@@ -18,6 +18,8 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 func storedPath(root, name string) string { return filepath.Join(root, "prod", testID, name) }
@@ -38,7 +40,7 @@ func spoil(t *testing.T, path string, change func([]byte) []byte) {
 // it.
 func TestStoredFormatOpensByHand(t *testing.T) {
 	r, root := newRepository(t)
-	for _, data := range [][]byte{archive(t, member{name: "a", kind: '0', data: "content"}), {}} {
+	for _, data := range [][]byte{tarOf(t, "a").Bytes(), {}} {
 		store1(t, r, testID, map[string][]byte{"swarm.tar": data})
 		text, err := os.ReadFile(r.identity)
 		if err != nil {
@@ -93,7 +95,7 @@ func TestPlaintextRepository(t *testing.T) {
 	if b, err := again.Get(ctx, testID); err != nil || !b.PlainStored || b.Recipients != nil {
 		t.Errorf("%+v, %v", b, err)
 	}
-	if _, err := again.Create(ctx, "20260301T040506Z-ffffff"); !errors.Is(err, ErrRecipients) {
+	if _, err := again.Create(ctx, "20260301T040506Z-ffffff"); !errors.Is(err, repoerr.ErrRecipients) {
 		t.Errorf("storing in clear without having been told so: %v", err)
 	}
 }
@@ -115,7 +117,7 @@ func TestAlteredBytesAreNoticed(t *testing.T) {
 			r, root := newRepository(t)
 			object := "swarm.tar.zst.age"
 			if plaintext {
-				r.sealer, object = &sealer{plaintext: true}, "swarm.tar.zst"
+				r.opts.Plaintext, r.recipients, object = true, encryption.Recipients{}, "swarm.tar.zst"
 			}
 			store1(t, r, testID, map[string][]byte{"swarm.tar": content(9, 300_000)})
 			spoil(t, storedPath(root, object), change)
@@ -127,10 +129,10 @@ func TestAlteredBytesAreNoticed(t *testing.T) {
 				}
 				in.Close()
 			}
-			if !errors.Is(err, ErrDigest) || diag.From(err)[0].Code != diag.BackupDamaged {
+			if !errors.Is(err, repoerr.ErrDigest) || diag.From(err)[0].Code != diag.BackupDamaged {
 				t.Errorf("%s, plaintext %v: read: %v", name, plaintext, err)
 			}
-			if err := r.VerifyObjects(ctx, testID); !errors.Is(err, ErrDigest) {
+			if err := r.VerifyObjects(ctx, testID); !errors.Is(err, repoerr.ErrDigest) {
 				t.Errorf("%s, plaintext %v: verified: %v", name, plaintext, err)
 			}
 		}
@@ -143,7 +145,7 @@ func TestOtherBytesThatDecode(t *testing.T) {
 	r, root := newRepository(t)
 	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("this one")})
 	var other bytes.Buffer
-	if err := r.sealer.copy(&other, strings.NewReader("that one")); err != nil {
+	if err := r.seal(&other, strings.NewReader("that one")); err != nil {
 		t.Fatal(err)
 	}
 	spoil(t, storedPath(root, "swarm.tar.zst.age"), func([]byte) []byte { return other.Bytes() })
@@ -152,7 +154,7 @@ func TestOtherBytesThatDecode(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer in.Close()
-	if got, err := io.ReadAll(in); !errors.Is(err, ErrDigest) {
+	if got, err := io.ReadAll(in); !errors.Is(err, repoerr.ErrDigest) {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -160,21 +162,21 @@ func TestOtherBytesThatDecode(t *testing.T) {
 func TestMissingThings(t *testing.T) {
 	r, root := newRepository(t)
 	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x"), "config.tar": []byte("y")})
-	if _, err := r.OpenObject(ctx, testID, "volume.tar"); !errors.Is(err, ErrNotFound) {
+	if _, err := r.OpenObject(ctx, testID, "volume.tar"); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Error(err)
 	}
 	for _, id := range []string{"20260301T040506Z-000000", "nonsense", "../prod", ""} {
-		if _, err := r.Get(ctx, id); !errors.Is(err, ErrNotFound) {
+		if _, err := r.Get(ctx, id); !errors.Is(err, repoerr.ErrNotFound) {
 			t.Errorf("%q: %v", id, err)
 		}
 	}
 	if err := os.Remove(storedPath(root, "config.tar.zst.age")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := r.OpenObject(ctx, testID, "config.tar"); !errors.Is(err, ErrDigest) {
+	if _, err := r.OpenObject(ctx, testID, "config.tar"); !errors.Is(err, repoerr.ErrDigest) {
 		t.Error(err)
 	}
-	if err := r.VerifyObjects(ctx, testID); !errors.Is(err, ErrDigest) || !strings.Contains(err.Error(), "config.tar.zst.age") {
+	if err := r.VerifyObjects(ctx, testID); !errors.Is(err, repoerr.ErrDigest) || !strings.Contains(err.Error(), "config.tar.zst.age") {
 		t.Error(err)
 	}
 	if got := readObject(t, r, testID, "swarm.tar"); string(got) != "x" {
@@ -242,7 +244,7 @@ func TestIdentities(t *testing.T) {
 	if b, err := r.Get(ctx, testID); err != nil || len(b.Recipients) != 3 || strings.Contains(strings.Join(b.Recipients, ""), "somebody") {
 		t.Errorf("recipients in the manifest: %v, %v", b.Recipients, err)
 	}
-	small, err := EncryptSmall([]string{ageLine, edLine, rsaLine}, []byte("SWMKEY"))
+	small, err := encryption.EncryptSmall([]string{ageLine, edLine, rsaLine}, []byte("SWMKEY"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,8 +253,8 @@ func TestIdentities(t *testing.T) {
 		want error
 	}{
 		{ageFile, nil}, {edFile, nil}, {rsaFile, nil},
-		{"", ErrNoIdentity}, {filepath.Join(root, "none"), ErrNoIdentity}, {root, ErrNoIdentity}, {junk, ErrNoIdentity},
-		{strange, ErrWrongIdentity}, {lockedFile, ErrEncryptedIdentity},
+		{"", repoerr.ErrNoIdentity}, {filepath.Join(root, "none"), repoerr.ErrNoIdentity}, {root, repoerr.ErrNoIdentity}, {junk, repoerr.ErrNoIdentity},
+		{strange, repoerr.ErrWrongIdentity}, {lockedFile, repoerr.ErrEncryptedIdentity},
 	} {
 		r.identity = c.file
 		in, err := r.OpenObject(ctx, testID, "swarm.tar")
@@ -265,7 +267,7 @@ func TestIdentities(t *testing.T) {
 			}
 			in.Close()
 		}
-		got, err := DecryptSmall(c.file, small)
+		got, err := encryption.DecryptSmall(c.file, small)
 		if !errors.Is(err, c.want) || (err == nil && string(got) != "SWMKEY") {
 			t.Errorf("%s: small: %q, %v", c.file, got, err)
 		}
@@ -274,19 +276,19 @@ func TestIdentities(t *testing.T) {
 		}
 	}
 	small[len(small)-1] ^= 1
-	if _, err := DecryptSmall(ageFile, small); !errors.Is(err, ErrDigest) {
+	if _, err := encryption.DecryptSmall(ageFile, small); !errors.Is(err, repoerr.ErrDigest) {
 		t.Errorf("an altered key: %v", err)
 	}
 }
 
 func TestRecipients(t *testing.T) {
 	_, good := keyPair(t)
-	if err := ParseRecipients([]string{good, " " + strings.Repeat(" ", 2)}); err == nil {
+	if _, err := encryption.ParseRecipients([]string{good, " " + strings.Repeat(" ", 2)}); err == nil {
 		t.Error("an empty one is accepted")
 	}
 	secret := "AGE-SECRET-KEY-1QQPQQQQ"
-	err := ParseRecipients([]string{good, good, secret, "age1nonsense", "ssh-rsa AAAA", "ecdsa-sha2-nistp256 AAAA", "age1pq1qqqq", "age1yubikey1qqqq", "age1…"})
-	if !errors.Is(err, ErrRecipients) {
+	_, err := encryption.ParseRecipients([]string{good, good, secret, "age1nonsense", "ssh-rsa AAAA", "ecdsa-sha2-nistp256 AAAA", "age1pq1qqqq", "age1yubikey1qqqq", "age1…"})
+	if !errors.Is(err, repoerr.ErrRecipients) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"number 2: it is the same as number 1", "number 3: it is a private key", "number 4", "number 5", "number 6", "number 7", "number 8", "number 9: the dots stand for the rest of the key"} {
@@ -297,14 +299,14 @@ func TestRecipients(t *testing.T) {
 	if strings.Contains(err.Error(), secret) {
 		t.Error("a private key is repeated in an error")
 	}
-	if err := ParseRecipients(nil); !errors.Is(err, ErrRecipients) {
+	if _, err := encryption.ParseRecipients(nil); !errors.Is(err, repoerr.ErrRecipients) {
 		t.Error(err)
 	}
 	const dotsInComment = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAABAgMEBQYHCAkKCwwNDg8QERITFBUWFxgZGhscHR4f jane… laptop"
-	if err := ParseRecipients([]string{good, dotsInComment}); err != nil {
+	if _, err := encryption.ParseRecipients([]string{good, dotsInComment}); err != nil {
 		t.Error(err)
 	}
-	if _, err := EncryptSmall(nil, []byte("x")); !errors.Is(err, ErrRecipients) {
+	if _, err := encryption.EncryptSmall(nil, []byte("x")); !errors.Is(err, repoerr.ErrRecipients) {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -33,7 +34,7 @@ func (r *Repository) record(ctx context.Context, id string, change func(*state.B
 		return nil
 	}
 	w.takeBack(ctx)
-	return failed(r.url, "the manifest of backup "+id+" can't be changed", "It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
+	return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be changed", "It is as it was, and status does not know the result", "fix what the message names, then verify it again", err)
 }
 
 // recorder is a change of what a manifest says of later looks.

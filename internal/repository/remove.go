@@ -3,6 +3,8 @@ package repository
 import (
 	"context"
 	"errors"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // Remove removes a backup. Its manifest goes first, and durably: what a cut leaves is
@@ -33,7 +35,7 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o LockOpt
 		} else {
 			err = held.Err()
 		}
-		if err != nil && !errors.Is(err, ErrNoSpace) {
+		if err != nil && !errors.Is(err, repoerr.ErrNoSpace) {
 			return err
 		}
 		return r.store.remove(ctx, key)
@@ -45,7 +47,7 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o LockOpt
 func (r *Repository) removeWith(ctx context.Context, id string, remove remover) error {
 	b, _ := r.Get(ctx, id) // the shared objects of a manifest that can't be read go with a Sweep
 	err := r.removeAll(ctx, id, remove)
-	if err != nil && !errors.Is(err, ErrExists) {
+	if err != nil && !errors.Is(err, repoerr.ErrExists) {
 		return err
 	}
 	if there, unlisted := r.store.list(ctx, r.backupPrefix(id)); unlisted == nil && hasManifest(r.backupPrefix(id), there) {
@@ -59,12 +61,12 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {
 	if _, err := ParseID(id); err != nil {
-		return r.refuse(ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
+		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
 	}
 	prefix := r.backupPrefix(id)
 	there, err := r.store.list(ctx, prefix)
 	if err != nil {
-		return failed(r.url, "backup "+id+" can't be listed", "It stays as it is", "fix what the message names, then run it again", err)
+		return repoerr.Failed(r.url, "backup "+id+" can't be listed", "It stays as it is", "fix what the message names, then run it again", err)
 	}
 	if hasManifest(prefix, there) {
 		err := remove(ctx, prefix+manifestName)
@@ -79,12 +81,12 @@ func (r *Repository) removeAll(ctx context.Context, id string, remove remover) e
 			return &RetainedError{URL: r.url, ID: id, Until: until, Cause: err}
 		}
 		if err != nil {
-			return failed(r.url, "the manifest of backup "+id+" can't be removed", "Its objects stay, so that the backup is whole where the manifest is still there",
+			return repoerr.Failed(r.url, "the manifest of backup "+id+" can't be removed", "Its objects stay, so that the backup is whole where the manifest is still there",
 				"fix what the message names, then run it again", err)
 		}
 	}
 	_, err = r.removeIncomplete(ctx, id, remove)
-	if errors.Is(err, ErrRetained) {
+	if errors.Is(err, repoerr.ErrRetained) {
 		return nil // what was stored beside the manifest later goes with a Sweep
 	}
 	return err

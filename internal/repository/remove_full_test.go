@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // fullStore has no room for anything new until enough was removed.
@@ -49,7 +51,7 @@ func TestRemoveWithoutRoom(t *testing.T) {
 		store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x"), "config.tar": []byte("y")})
 		full := &fullStore{store: r.store, lacks: lacks}
 		r.store = full
-		if _, err := r.Acquire(ctx, LockOptions{}); !errors.Is(err, ErrNoSpace) {
+		if _, err := r.Acquire(ctx, LockOptions{}); !errors.Is(err, repoerr.ErrNoSpace) {
 			t.Fatalf("a lock was to be had: %v", err)
 		}
 		if err := r.RemoveWithoutRoom(ctx, testID, LockOptions{Run: "removal"}); err != nil {
@@ -81,7 +83,7 @@ func TestRemoveWithoutRoomBeaten(t *testing.T) {
 	}
 	r.store = full
 	err := r.RemoveWithoutRoom(ctx, testID, LockOptions{})
-	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "bob@ci pid 7") {
+	if !errors.Is(err, repoerr.ErrLocked) || !strings.Contains(err.Error(), "bob@ci pid 7") {
 		t.Errorf("it says %v", err)
 	}
 	if !slices.Equal(full.removed, []string{manifestName}) {

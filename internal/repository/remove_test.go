@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 const otherID = "20260301T000009Z-00000f"
@@ -26,7 +28,7 @@ func TestRemove(t *testing.T) {
 	if names, err := r.store.names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
 		t.Errorf("left: %v, %v", names, err)
 	}
-	if err := r.Remove(ctx, "../prod"); !errors.Is(err, ErrNotFound) {
+	if err := r.Remove(ctx, "../prod"); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Error(err)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"path"
 	"testing"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // removing is a store in which a backup is removed right after a listing has shown it.
@@ -30,7 +32,7 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 			if err != nil || len(list) != 1 || list[0].ID != otherID {
 				t.Errorf("listed are %+v, %v", list, err)
 			}
-			return ErrNotFound
+			return repoerr.ErrNotFound
 		},
 		"looked at": func(r *Repository) error {
 			_, err := r.Get(ctx, testID)
@@ -46,7 +48,7 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 				t.Error(err)
 			}
 		}}
-		if err := look(r); !errors.Is(err, ErrNotFound) || errors.Is(err, ErrManifest) {
+		if err := look(r); !errors.Is(err, repoerr.ErrNotFound) || errors.Is(err, repoerr.ErrManifest) {
 			t.Errorf("%s: %v", how, err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"gocloud.dev/blob"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // A bucket with a retention policy takes new objects and gives none of the old ones away
@@ -39,7 +40,7 @@ func (e *RetainedError) Error() string {
 }
 
 // Unwrap gives ErrRetained and the cause.
-func (e *RetainedError) Unwrap() []error { return []error{ErrRetained, e.Cause} }
+func (e *RetainedError) Unwrap() []error { return []error{repoerr.ErrRetained, e.Cause} }
 
 // As makes it a diagnostic.
 func (e *RetainedError) As(target any) bool {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -91,7 +92,7 @@ func TestLockWithoutRewrites(t *testing.T) {
 			}
 		}
 	}
-	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true}); !errors.Is(err, ErrLocked) || f.at.Sub(start) > 30*time.Second {
+	if _, err := b.Acquire(ctx, LockOptions{Run: "two", FindDead: true}); !errors.Is(err, repoerr.ErrLocked) || f.at.Sub(start) > 30*time.Second {
 		t.Errorf("one that lives is named after %s: %v", f.at.Sub(start), err)
 	}
 	f.asleep = nil
@@ -143,10 +144,10 @@ func TestLockWithoutRewritesIsSuperseded(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.at = f.at.Add(20 * time.Second)
-	if err := h.beatInRow(ctx); !errors.Is(err, ErrLocked) {
+	if err := h.beatInRow(ctx); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("it goes on beside the new holder: %v", err)
 	}
-	if err := h.Check(ctx); !errors.Is(err, ErrLocked) || !isLost(h) {
+	if err := h.Check(ctx); !errors.Is(err, repoerr.ErrLocked) || !isLost(h) {
 		t.Error(err)
 	}
 }
@@ -167,7 +168,7 @@ func TestForceUnlockWithoutRewrites(t *testing.T) {
 	if l, err := b.ReadLock(ctx); l != nil || err != nil {
 		t.Errorf("%+v, %v", l, err)
 	}
-	if err := h.Check(ctx); !errors.Is(err, ErrLocked) {
+	if err := h.Check(ctx); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("the holder's guard: %v", err)
 	}
 }
@@ -179,7 +180,7 @@ func TestRemoveWhatIsRetained(t *testing.T) {
 	storedIn(t, a)
 	err := a.Remove(ctx, testID)
 	var kept *RetainedError
-	if !errors.Is(err, ErrRetained) || !errors.As(err, &kept) || kept.ID != testID || !strings.Contains(fmt.Sprint(err), "retention policy") {
+	if !errors.Is(err, repoerr.ErrRetained) || !errors.As(err, &kept) || kept.ID != testID || !strings.Contains(fmt.Sprint(err), "retention policy") {
 		t.Errorf("%v", err)
 	}
 	if err := a.VerifyObjects(ctx, testID); err != nil {
@@ -198,7 +199,7 @@ func TestARefusedRemovalIsKnownEverywhere(t *testing.T) {
 	a, b, f := retainedRuns(t)
 	storedIn(t, a)
 	f.at = f.at.Add(12 * time.Hour)
-	if err := a.Remove(ctx, testID); !errors.Is(err, ErrRetained) {
+	if err := a.Remove(ctx, testID); !errors.Is(err, repoerr.ErrRetained) {
 		t.Fatal(err)
 	}
 	list, err := b.List(ctx)
@@ -293,7 +294,7 @@ func TestLeftoversOfWhatIsRetained(t *testing.T) {
 	if removed, err := a.Sweep(ctx, nil, 0, time.Now().Add(time.Hour)); err != nil || len(removed) > 0 {
 		t.Errorf("removed %v: %v", removed, err)
 	}
-	if err := a.RemoveIncomplete(ctx, testID); !errors.Is(err, ErrRetained) {
+	if err := a.RemoveIncomplete(ctx, testID); !errors.Is(err, repoerr.ErrRetained) {
 		t.Errorf("%v", err)
 	}
 	f.at = f.at.Add(25 * time.Hour)

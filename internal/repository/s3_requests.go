@@ -11,9 +11,11 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/middleware"
 	"gocloud.dev/blob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-var errNoListing = &trouble{"the server's answer is no listing", "look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil}
+var errNoListing = repoerr.Plain("the server's answer is no listing", "look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
 
 // s3Listing looks at what a listing was decoded from: the library takes an
 // answer without content for a bucket without objects (safety rule 4).

@@ -16,6 +16,8 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/aws/smithy-go"
 	smithyhttp "github.com/aws/smithy-go/transport/http"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // service is an object storage as messages name it.
@@ -59,11 +61,11 @@ func (s service) explain(err error) error {
 	if err == nil {
 		return nil
 	}
-	var known *trouble
+	var known *repoerr.Trouble
 	if errors.As(err, &known) {
 		return known
 	}
-	var ours *Error
+	var ours *repoerr.Error
 	if errors.As(err, &ours) {
 		return ours
 	}
@@ -78,7 +80,7 @@ func (s service) explain(err error) error {
 }
 
 func (s service) noBucket(err error) error {
-	return &trouble{"there is no " + s.bucket, "make it, or correct the repository's url; requeen makes none, since where it lies is yours to decide", err}
+	return repoerr.Plain("there is no "+s.bucket, "make it, or correct the repository's url; requeen makes none, since where it lies is yours to decide", err)
 }
 
 func (s service) explainAnswer(a answer, err error) error {
@@ -98,31 +100,31 @@ func (s service) explainAnswer(a answer, err error) error {
 	case has("NoSuchBucket", "ContainerNotFound"):
 		return s.noBucket(err)
 	case has("NotFound", "notFound") || (a.status == http.StatusNotFound && a.code == ""):
-		return &trouble{fmt.Sprintf("the server says that it is not there (%s): the object, or the %s", said, s.bucket), "look whether the repository's url names the right place", err}
+		return repoerr.Plain(fmt.Sprintf("the server says that it is not there (%s): the object, or the %s", said, s.bucket), "look whether the repository's url names the right place", err)
 	case has("RequestTimeTooSkewed"):
-		return &trouble{"the server's clock and this machine's differ too much (" + said + ")", "set this machine's clock", err}
+		return repoerr.Plain("the server's clock and this machine's differ too much ("+said+")", "set this machine's clock", err)
 	case a.wantsChecksum():
-		return &trouble{"the bucket takes no object without a checksum (" + said + ")", "write ?request_checksum_calculation=when_supported into the repository's url", err}
+		return repoerr.Plain("the bucket takes no object without a checksum ("+said+")", "write ?request_checksum_calculation=when_supported into the repository's url", err)
 	case a.keeps():
-		return &trouble{"a retention policy keeps what is there as it is (" + said + ")", "wait until it lets go; requeen adds to such a bucket, and changes nothing in it", err}
+		return repoerr.Plain("a retention policy keeps what is there as it is ("+said+")", "wait until it lets go; requeen adds to such a bucket, and changes nothing in it", err)
 	case has("InvalidObjectState", "BlobArchived"):
-		return &trouble{"the object was moved to cold storage (" + said + ")", "have the storage bring it back (restore-object at S3, another access tier at Azure), then try again; let the rule that moved it leave manifest.json where it is", err}
+		return repoerr.Plain("the object was moved to cold storage ("+said+")", "have the storage bring it back (restore-object at S3, another access tier at Azure), then try again; let the rule that moved it leave manifest.json where it is", err)
 	case has("InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthenticationFailed", "InvalidAuthenticationInfo", "ExpiredToken", "InvalidToken", "UnrecognizedClientException", "InvalidClientTokenId", "TokenRefreshRequired", "NoAuthenticationInformation", "XAdminUserNotFound") || a.status == http.StatusUnauthorized:
-		return &trouble{"the credentials were refused (" + said + ")", "set valid ones: " + s.login, err}
+		return repoerr.Plain("the credentials were refused ("+said+")", "set valid ones: "+s.login, err)
 	case has("PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "TemporaryRedirect") || a.status == http.StatusMovedPermanently:
-		return &trouble{"the " + s.bucket + " is in another region (" + said + ")", "write its region into the repository's url: ?region=…", err}
+		return repoerr.Plain("the "+s.bucket+" is in another region ("+said+")", "write its region into the repository's url: ?region=…", err)
 	case has("QuotaExceeded", "XMinioAdminBucketQuotaExceeded", "XMinioStorageFull", "InsufficientAccountPermissions") || a.status == http.StatusInsufficientStorage:
-		return &trouble{"there is no room left (" + said + ")", "raise the quota there, then run it again; requeen never removes a good backup to make room", errors.Join(err, syscall.ENOSPC)}
+		return repoerr.Plain("there is no room left ("+said+")", "raise the quota there, then run it again; requeen never removes a good backup to make room", errors.Join(err, syscall.ENOSPC))
 	case has("AccessDenied", "AllAccessDisabled", "AuthorizationFailure", "AuthorizationPermissionMismatch", "Forbidden", "forbidden") || a.status == http.StatusForbidden:
 		return s.denied(said, err)
 	case has("SlowDown", "ServiceUnavailable", "ServerBusy", "Throttling", "ThrottlingException", "RequestLimitExceeded") || a.status == http.StatusServiceUnavailable || a.status == http.StatusTooManyRequests:
-		return &trouble{"the server is too busy (" + said + ")", "run it again later", err}
+		return repoerr.Plain("the server is too busy ("+said+")", "run it again later", err)
 	}
 	text := "the server answered " + said
 	if a.message != "" {
 		text += ": " + strings.TrimRight(clean(a.message), ".")
 	}
-	return &trouble{text, "", err}
+	return repoerr.Plain(text, "", err)
 }
 
 // denied explains a 403. Google has several causes for one, and only its message tells them apart.
@@ -135,7 +137,7 @@ func (s service) denied(said string, err error) error {
 			remedy = "the machine's access scopes limit its account, whatever its roles: stop the machine and give it the scope storage-rw, with gcloud compute instances set-service-account"
 		}
 	}
-	return &trouble{text, remedy, errors.Join(err, fs.ErrPermission)}
+	return repoerr.Plain(text, remedy, errors.Join(err, fs.ErrPermission))
 }
 
 // explainSilence is for what is no server's answer.
@@ -151,24 +153,24 @@ func (s service) explainSilence(err error) error {
 	var address *url.Error
 	switch {
 	case strings.Contains(text, "Missing Region"):
-		return &trouble{"its region is not known", "write it into the repository's url, ?region=eu-west-1, or set AWS_REGION", err}
+		return repoerr.Plain("its region is not known", "write it into the repository's url, ?region=eu-west-1, or set AWS_REGION", err)
 	case strings.Contains(err.Error(), errStalled{stallAfter}.Error()) && fetchesToken.MatchString(err.Error()):
-		return &trouble{"the credentials could not be fetched: " + errStalled{stallAfter}.Error(), "check the token server and the network, then run it again", err}
+		return repoerr.Plain("the credentials could not be fetched: "+errStalled{stallAfter}.Error(), "check the token server and the network, then run it again", err)
 	case strings.Contains(text, "get credentials"), strings.Contains(text, "could not find default credentials"),
 		strings.Contains(text, "DefaultAzureCredential"), strings.Contains(text, "failed to get shared config profile"):
-		return &trouble{"no credentials were found", "set them: " + s.login, err}
+		return repoerr.Plain("no credentials were found", "set them: "+s.login, err)
 	case errors.As(err, &silent):
-		return &trouble{silent.Error(), "run it again when the server or the line is well", err}
+		return repoerr.Plain(silent.Error(), "run it again when the server or the line is well", err)
 	case errors.As(err, &lookup):
-		return &trouble{"the server's name is not known: " + lookup.Error(), reach, err}
+		return repoerr.Plain("the server's name is not known: "+lookup.Error(), reach, err)
 	case certificate(err):
-		return &trouble{"the server's certificate is not accepted: " + deepest(err), "have it signed by an authority that this machine trusts, or name that authority's file in AWS_CA_BUNDLE (s3://) or SSL_CERT_FILE", err}
+		return repoerr.Plain("the server's certificate is not accepted: "+deepest(err), "have it signed by an authority that this machine trusts, or name that authority's file in AWS_CA_BUNDLE (s3://) or SSL_CERT_FILE", err)
 	case errors.As(err, &op):
-		return &trouble{"the server can't be reached: " + op.Error(), reach, err}
+		return repoerr.Plain("the server can't be reached: "+op.Error(), reach, err)
 	case errors.As(err, &address):
-		return &trouble{"the server can't be reached: " + clean(address.Err.Error()), reach, err}
+		return repoerr.Plain("the server can't be reached: "+clean(address.Err.Error()), reach, err)
 	}
-	return &trouble{text, "", err}
+	return repoerr.Plain(text, "", err)
 }
 
 // fetchesToken matches the errors of the three libraries that fetch credentials. They keep only the words of a cause.

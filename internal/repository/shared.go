@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -78,7 +79,7 @@ func (r *Repository) missing(ctx context.Context, id string, want []state.Stored
 func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error) {
 	objects, err := r.store.list(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, failed(r.url, "it can't be listed", "Which images it holds is unknown", "fix what the message names, then run it again", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown", "fix what the message names, then run it again", err)
 	}
 	places, shared := r.byPlace(objects)
 	ids := slices.Sorted(maps.Keys(places))
@@ -168,7 +169,7 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 	switch err := r.checkStored(ctx, id, o); {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
-	case !errors.Is(err, ErrDigest):
+	case !errors.Is(err, repoerr.ErrDigest):
 		return err == nil, err
 	}
 	all, err := r.backups(ctx)
@@ -177,7 +178,7 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 	}
 	for b := range all {
 		if other, ok := find(b, o.Name); ok && other.Shared && other != o {
-			return false, r.refuse(ErrExists, "backup "+b.ID+" has another image under the name "+o.Name, "Nothing is written over", "find out what changed the repository", nil)
+			return false, r.refuse(repoerr.ErrExists, "backup "+b.ID+" has another image under the name "+o.Name, "Nothing is written over", "find out what changed the repository", nil)
 		}
 	}
 	return false, ctx.Err()
@@ -204,7 +205,7 @@ func (r *Repository) removeUnnamed(ctx context.Context, objects []object, remove
 		if err := remove(ctx, key); err == nil {
 			removed = append(removed, key)
 		} else if !declined(err) {
-			return removed, failed(r.url, "an image that no backup needs can't be removed", "It takes room", "fix what the message names; requeen apply removes it later", err)
+			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It takes room", "fix what the message names; requeen apply removes it later", err)
 		}
 	}
 	return removed, nil

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -147,7 +148,7 @@ func TestImageIsStoredAnew(t *testing.T) {
 		},
 		"other recipients": func(t *testing.T, r *Repository, _ state.StoredObject) {
 			other, _ := newRepository(t)
-			r.sealer, r.identity = other.sealer, other.identity
+			r.recipients, r.identity = other.recipients, other.identity
 		},
 		"no signature": func(t *testing.T, r *Repository, _ state.StoredObject) {
 			signed, _, _, _ := signedRepository(t)
@@ -194,7 +195,7 @@ func TestSweepOfImages(t *testing.T) {
 		succeeds(t, writeAll(ctx, r.store, r.objectKey("", o)+".18a2b.tmp", []byte("unfinished")))
 		sweepLater(t, r)
 		holdsImages(t, r, 1)
-		if err := commitImage(r, night(1), d, o); !errors.Is(err, ErrDigest) {
+		if err := commitImage(r, night(1), d, o); !errors.Is(err, repoerr.ErrDigest) {
 			t.Errorf("a run that comes back commits without its image: %v", err)
 		}
 	})
@@ -230,7 +231,7 @@ func TestCommitNoticesThatAReusedImageIsGone(t *testing.T) {
 		w, err := r.Continue(ctx, night(2), []state.StoredObject{o})
 		succeeds(t, err)
 		succeeds(t, r.Remove(ctx, night(1)))
-		if err := w.Commit(ctx, manifest()); !errors.Is(err, ErrDigest) {
+		if err := w.Commit(ctx, manifest()); !errors.Is(err, repoerr.ErrDigest) {
 			t.Errorf("committed without its image: %v", err)
 		}
 	})
@@ -319,7 +320,7 @@ func TestCopyWritesOverNoOtherImage(t *testing.T) {
 	d.Object, o.Name = ours.Name, ours.Name
 	succeeds(t, writeAll(ctx, from.store, from.objectKey("", o), data))
 	succeeds(t, commitImage(from, night(2), d, o))
-	if _, err := to.Copy(ctx, from, night(2), nil); !errors.Is(err, ErrExists) {
+	if _, err := to.Copy(ctx, from, night(2), nil); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("copied: %v", err)
 	}
 	opensImage(t, to, night(1), 1)

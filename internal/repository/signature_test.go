@@ -11,13 +11,15 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // signedRepository is a repository of newRepository that signs, and its keys.
 func signedRepository(t *testing.T) (r *Repository, root, private, public string) {
 	t.Helper()
-	private, public, err := NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +30,7 @@ func signedRepository(t *testing.T) (r *Repository, root, private, public string
 func withKeys(t *testing.T, r *Repository, private string, public ...string) *Repository {
 	t.Helper()
 	o := r.opts
-	o.VerifyKeys, o.SignKey = public, SignKey{}
+	o.VerifyKeys, o.SignKey = public, encryption.SignKey{}
 	if private != "" {
 		o.SignKey.Text = func() string { return private }
 	}
@@ -66,7 +68,7 @@ func TestSignedBackup(t *testing.T) {
 		t.Error(err)
 	}
 	// Who reads needs the public key alone, and one of several.
-	_, other, _ := NewSignKey(rand.Reader)
+	_, other, _ := encryption.NewSignKey(rand.Reader)
 	if b, err := withKeys(t, r, "", other, public).Get(ctx, testID); err != nil || b.Problem != nil {
 		t.Errorf("%+v, %v", b.Problem, err)
 	}
@@ -80,7 +82,7 @@ func TestSignedBackup(t *testing.T) {
 // of it is opened, and the list says why.
 func TestForgedManifest(t *testing.T) {
 	t.Parallel()
-	_, foreign, _ := NewSignKey(rand.Reader)
+	_, foreign, _ := encryption.NewSignKey(rand.Reader)
 	edits := map[string]func(m map[string]any){
 		"another swarm":     func(m map[string]any) { m["swarm_id"] = "anotherswarmanotherswarm1" },
 		"another time":      func(m map[string]any) { m["taken_at"] = "2031-01-01T00:00:00Z" },
@@ -107,10 +109,10 @@ func TestForgedManifest(t *testing.T) {
 			if err != nil || len(list) != 1 || list[0].Problem == nil || list[0].Problem.Code != diag.BackupNotSigned {
 				t.Fatalf("%+v, %v", list, err)
 			}
-			if err := r.VerifyObjects(ctx, testID); !errors.Is(err, ErrSignature) {
+			if err := r.VerifyObjects(ctx, testID); !errors.Is(err, repoerr.ErrSignature) {
 				t.Errorf("verified: %v", err)
 			}
-			if _, err := r.OpenObject(ctx, testID, "swarm.tar"); !errors.Is(err, ErrSignature) {
+			if _, err := r.OpenObject(ctx, testID, "swarm.tar"); !errors.Is(err, repoerr.ErrSignature) {
 				t.Errorf("opened: %v", err)
 			}
 		})
@@ -193,12 +195,12 @@ func TestKeyThatStandsTwice(t *testing.T) {
 func TestNoKeyToSignWith(t *testing.T) {
 	t.Parallel()
 	signed, root, private, _ := signedRepository(t)
-	otherPrivate, _, _ := NewSignKey(rand.Reader)
+	otherPrivate, _, _ := encryption.NewSignKey(rand.Reader)
 	file := filepath.Join(filepath.Dir(root), "sign.key")
 	if err := os.WriteFile(file, []byte("# a comment\n"+private+"\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	for name, key := range map[string]SignKey{
+	for name, key := range map[string]encryption.SignKey{
 		"none":           {},
 		"another":        {Text: func() string { return otherPrivate }},
 		"no key":         {Text: func() string { return "secret" }},
@@ -217,7 +219,7 @@ func TestNoKeyToSignWith(t *testing.T) {
 		} else if strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), private[20:40]) {
 			t.Errorf("%s: the error tells the key", name)
 		}
-		if _, err := r.Create(ctx, testID); !errors.Is(err, ErrSignature) {
+		if _, err := r.Create(ctx, testID); !errors.Is(err, repoerr.ErrSignature) {
 			t.Errorf("%s: created: %v", name, err)
 		}
 	}
@@ -225,11 +227,11 @@ func TestNoKeyToSignWith(t *testing.T) {
 		t.Fatal(err)
 	}
 	o := signed.opts
-	o.SignKey = SignKey{File: file}
+	o.SignKey = encryption.SignKey{File: file}
 	if err := CanSign(o); err != nil {
 		t.Error(err)
 	}
-	o.VerifyKeys, o.SignKey = nil, SignKey{}
+	o.VerifyKeys, o.SignKey = nil, encryption.SignKey{}
 	if err := CanSign(o); err != nil {
 		t.Error(err)
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"io"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // store is what the rest of the package needs of a URL's scheme. Keys have
@@ -62,7 +64,7 @@ func readAll(ctx context.Context, s store, key string, limit int64) ([]byte, err
 		return nil, err
 	}
 	if int64(len(data)) > limit {
-		return nil, errTooLong
+		return nil, repoerr.ErrTooLong
 	}
 	return data, nil
 }

@@ -50,7 +50,7 @@ type fileStore struct {
 }
 
 func newFileStore(root string) *fileStore {
-	return &fileStore{root: root, disks: thisMachine, free: freeBytes}
+	return &fileStore{root: root, disks: thisMachine, free: diskRoom}
 }
 
 func (s *fileStore) path(key string) string {

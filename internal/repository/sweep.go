@@ -8,13 +8,15 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // RemoveIncomplete removes what lies under a backup's ID, and refuses when a
 // manifest is there.
 func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
 	if _, err := ParseID(id); err != nil {
-		return r.refuse(ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
+		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
 	}
 	_, err := r.removeIncomplete(ctx, id, r.store.remove)
 	return err
@@ -57,9 +59,9 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 // notRemoved is an ErrRetained where the storage keeps what is there.
 func (r *Repository) notRemoved(id string, err error) error {
 	if declined(err) {
-		return r.refuse(ErrRetained, "leftovers under "+id+" can't be removed, for the storage keeps them", "They take room, but count as no backup", "nothing: they go once the storage lets them", err)
+		return r.refuse(repoerr.ErrRetained, "leftovers under "+id+" can't be removed, for the storage keeps them", "They take room, but count as no backup", "nothing: they go once the storage lets them", err)
 	}
-	return failed(r.url, "leftovers under "+id+" can't be removed", "They take room, but count as no backup", "fix what the message names; requeen apply removes them later", err)
+	return repoerr.Failed(r.url, "leftovers under "+id+" can't be removed", "They take room, but count as no backup", "fix what the message names; requeen apply removes them later", err)
 }
 
 // Sweep removes the leftovers of uploads that were cut: places without a
@@ -74,7 +76,7 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 		found, err = r.store.names(ctx, r.clusterPrefix())
 	}
 	if err != nil {
-		return nil, failed(r.url, "it can't be listed", "Leftovers stay where they are", "fix what the message names", err)
+		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers stay where they are", "fix what the message names", err)
 	}
 	limit := now.Add(-olderThan)
 	places, newest := map[string][]object{}, map[string]time.Time{}
@@ -93,7 +95,7 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 	for place, there := range places {
 		gone, err := r.sweepPlace(ctx, place, there, newest[place].Before(limit), keep, limit)
 		removed = append(removed, gone...)
-		if err != nil && !errors.Is(err, ErrRetained) {
+		if err != nil && !errors.Is(err, repoerr.ErrRetained) {
 			return removed, err
 		}
 	}
@@ -132,7 +134,7 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
 	})
 	if err != nil {
-		return ended, failed(r.url, "uploads that were cut can't be ended", "Their parts take room, but count as no backup",
+		return ended, repoerr.Failed(r.url, "uploads that were cut can't be ended", "Their parts take room, but count as no backup",
 			"fix what the message names, or let the bucket's lifecycle rule end them", err)
 	}
 	return ended, nil

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // tokenCase is a repository whose credentials come from a server.
@@ -118,9 +120,9 @@ func TestWaitForATokenIsInterrupted(t *testing.T) {
 // More roles would change nothing on a machine whose scopes only let it read.
 func TestScopesAtGoogle(t *testing.T) {
 	for message, remedy := range map[string]string{"Provided scope(s) are not authorized": "storage-rw", "a@example.com does not have storage.objects.create access": "the right to list"} {
-		var said *trouble
+		var said *repoerr.Trouble
 		err := service{}.explain(&googleRefusal{answer{http.StatusForbidden, "forbidden", message}})
-		if !errors.As(err, &said) || !strings.Contains(err.Error(), message) || !strings.Contains(said.remedy, remedy) {
+		if !errors.As(err, &said) || !strings.Contains(err.Error(), message) || !strings.Contains(said.Remedy, remedy) {
 			t.Errorf("%+v", said)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -35,40 +37,18 @@ type Writer struct {
 // something lies already: a backup is never written over, and the leftovers of
 // an upload that was cut go by RemoveIncomplete first.
 func (r *Repository) Create(ctx context.Context, id string) (*Writer, error) {
-	if _, err := ParseID(id); err != nil {
-		return nil, r.refuse(ErrManifest, "a backup can't be stored under this ID", "", "use an ID that requeen made", err)
+	w, there, err := r.writer(ctx, id)
+	if there = ownObjects(r.backupPrefix(id), there); len(there) > 0 {
+		return nil, r.occupied(id, there)
 	}
-	if r.sealer == nil {
-		return nil, r.refuse(ErrRecipients, "neither recipients nor plaintext is set",
-			"requeen never stores a cluster's keys in clear unless told so", "set recipients in the repository block", nil)
-	}
-	if _, err := signer(r.opts); err != nil {
-		return nil, err
-	}
-	objects, err := r.store.list(ctx, r.backupPrefix(id))
-	if err != nil {
-		return nil, failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
-	}
-	if objects = ownObjects(r.backupPrefix(id), objects); len(objects) > 0 {
-		return nil, r.occupied(id, objects)
-	}
-	return r.begin(ctx, id)
-}
-
-// begin gives a Writer that knows whether this process has the lock.
-func (r *Repository) begin(ctx context.Context, id string) (*Writer, error) {
-	_, locked, err := r.lockedBy(ctx)
-	if err != nil {
-		return nil, failed(r.url, "its lock can't be looked at", "Another run may store the same backup", "fix what the message names, then run it again", err)
-	}
-	return &Writer{repo: r, id: id, busy: map[string]bool{}, locked: locked}, nil
+	return w, err
 }
 
 func (r *Repository) occupied(id string, objects []object) error {
 	if hasManifest(r.backupPrefix(id), objects) {
-		return r.refuse(ErrExists, "backup "+id+" exists already", "A backup is never written over", "plan again: nothing more needs to be done for this one", nil)
+		return r.refuse(repoerr.ErrExists, "backup "+id+" exists already", "A backup is never written over", "plan again: nothing more needs to be done for this one", nil)
 	}
-	return r.refuse(ErrIncomplete, "leftovers of a cut upload lie under "+id, "They are no backup, and must not become part of one", "run requeen apply again: it removes them and uploads anew", nil)
+	return r.refuse(repoerr.ErrIncomplete, "leftovers of a cut upload lie under "+id, "They are no backup, and must not become part of one", "run requeen apply again: it removes them and uploads anew", nil)
 }
 
 // Put stores an archive, name such as "swarm.tar": compressed, encrypted where
@@ -89,7 +69,7 @@ func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reade
 	defer w.mu.Unlock()
 	delete(w.busy, name)
 	if err != nil {
-		return state.StoredObject{}, failed(w.repo.url, "storing "+name+" of backup "+w.id+" failed",
+		return state.StoredObject{}, repoerr.Failed(w.repo.url, "storing "+name+" of backup "+w.id+" failed",
 			"The backup does not exist; what was written of this object is removed", "fix what the message names, then run it again", err)
 	}
 	w.stored = append(w.stored, object)
@@ -98,7 +78,7 @@ func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reade
 
 func (w *Writer) reserve(name string) error {
 	if err := checkObject(name); err != nil {
-		return w.repo.refuse(ErrManifest, "this object can't be part of a backup", "", "rename the volume or directory block", err)
+		return w.repo.refuse(repoerr.ErrManifest, "this object can't be part of a backup", "", "rename the volume or directory block", err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -107,7 +87,7 @@ func (w *Writer) reserve(name string) error {
 		taken = taken || plainName(o.Name) == name
 	}
 	if taken || w.done {
-		return w.repo.refuse(ErrExists, name+" of backup "+w.id+" was stored already", "", "give each archive a name of its own", nil)
+		return w.repo.refuse(repoerr.ErrExists, name+" of backup "+w.id+" was stored already", "", "give each archive a name of its own", nil)
 	}
 	w.busy[name] = true
 	return nil
@@ -115,14 +95,14 @@ func (w *Writer) reserve(name string) error {
 
 func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	r := w.repo
-	stored := state.StoredObject{Name: storedName(name, r.sealer.plaintext), Shared: shared}
+	stored := state.StoredObject{Name: storedName(name, r.opts.Plaintext), Shared: shared}
 	key := r.objectKey(w.id, stored)
 	out, err := r.store.create(withEstimate(ctx, r.estimateOf(stored.Name)), key)
 	if err != nil {
 		return stored, err
 	}
 	sum := &summing{w: out, hash: sha256.New()}
-	if err := r.sealer.copy(sum, &counting{ctx: ctx, r: src, tell: progress}); err != nil {
+	if err := r.seal(sum, &counting{ctx: ctx, r: src, tell: progress}); err != nil {
 		out.cancel()
 		return stored, err
 	}
@@ -281,7 +261,7 @@ func (r *Repository) compare(id string, want state.StoredObject, size int64, dig
 	if size == want.Size && digest == want.SHA256 {
 		return nil
 	}
-	return r.refuse(ErrDigest, fmt.Sprintf("%s of backup %s is damaged: %d bytes with SHA-256 %s were read, %d bytes with %s were written",
+	return r.refuse(repoerr.ErrDigest, fmt.Sprintf("%s of backup %s is damaged: %d bytes with SHA-256 %s were read, %d bytes with %s were written",
 		want.Name, id, size, digest, want.Size, want.SHA256),
 		"A cluster restored from it could be wrong without a sign", "use another backup or another copy, and look at the disk and memory of the repository's machine", nil)
 }
@@ -293,7 +273,22 @@ func (r *Repository) sameBytes(ctx context.Context, key string, want []byte) err
 		return err
 	}
 	if !bytes.Equal(got, want) {
-		return r.refuse(ErrDigest, "the manifest reads back otherwise than it was written", "The repository's storage can't be trusted", "look at the disk and memory of the repository's machine", nil)
+		return r.refuse(repoerr.ErrDigest, "the manifest reads back otherwise than it was written", "The repository's storage can't be trusted", "look at the disk and memory of the repository's machine", nil)
 	}
 	return nil
+}
+
+// seal writes the stored form of src to dst: zstd, then age where there are recipients.
+func (r *Repository) seal(dst io.Writer, src io.Reader) error {
+	if r.opts.Plaintext {
+		return archive.Compress(dst, src, r.compressors)
+	}
+	out, err := r.recipients.Encrypt(dst)
+	if err == nil {
+		err = archive.Compress(out, src, r.compressors)
+	}
+	if err != nil {
+		return err
+	}
+	return out.Close()
 }

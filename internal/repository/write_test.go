@@ -13,6 +13,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -43,7 +44,7 @@ func TestIDs(t *testing.T) {
 
 func TestCreateRefusesWhatIsThere(t *testing.T) {
 	r, _ := newRepository(t)
-	if _, err := r.Create(ctx, "latest"); !errors.Is(err, ErrManifest) {
+	if _, err := r.Create(ctx, "latest"); !errors.Is(err, repoerr.ErrManifest) {
 		t.Error(err)
 	}
 	w, err := r.Create(ctx, testID)
@@ -51,20 +52,20 @@ func TestCreateRefusesWhatIsThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, bad := range []string{"", "swarm", "../x.tar", "a/b.tar", ".tar", "manifest.json"} {
-		if _, err := w.Put(ctx, bad, strings.NewReader("x"), nil); !errors.Is(err, ErrManifest) {
+		if _, err := w.Put(ctx, bad, strings.NewReader("x"), nil); !errors.Is(err, repoerr.ErrManifest) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
-	if err := w.Commit(ctx, manifest()); !errors.Is(err, ErrManifest) {
+	if err := w.Commit(ctx, manifest()); !errors.Is(err, repoerr.ErrManifest) {
 		t.Errorf("a backup of nothing: %v", err)
 	}
 	if _, err := w.Put(ctx, "swarm.tar", strings.NewReader("x"), nil); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.Put(ctx, "swarm.tar", strings.NewReader("x"), nil); !errors.Is(err, ErrExists) {
+	if _, err := w.Put(ctx, "swarm.tar", strings.NewReader("x"), nil); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("the same object again: %v", err)
 	}
-	if _, err := r.Create(ctx, testID); !errors.Is(err, ErrIncomplete) {
+	if _, err := r.Create(ctx, testID); !errors.Is(err, repoerr.ErrIncomplete) {
 		t.Errorf("beside leftovers: %v", err)
 	}
 	for name, spoilt := range map[string]func(*state.Backup){
@@ -74,26 +75,26 @@ func TestCreateRefusesWhatIsThere(t *testing.T) {
 	} {
 		m := manifest()
 		spoilt(&m)
-		if err := w.Commit(ctx, m); !errors.Is(err, ErrManifest) {
+		if err := w.Commit(ctx, m); !errors.Is(err, repoerr.ErrManifest) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
 	if err := w.Commit(ctx, manifest()); err != nil {
 		t.Fatal(err)
 	}
-	if err := w.Commit(ctx, manifest()); !errors.Is(err, ErrManifest) {
+	if err := w.Commit(ctx, manifest()); !errors.Is(err, repoerr.ErrManifest) {
 		t.Errorf("a second Commit: %v", err)
 	}
-	if _, err := w.Put(ctx, "late.tar", strings.NewReader("x"), nil); !errors.Is(err, ErrExists) {
+	if _, err := w.Put(ctx, "late.tar", strings.NewReader("x"), nil); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("after the Commit: %v", err)
 	}
 	if err := w.Abort(ctx); err != nil {
 		t.Error(err)
 	}
-	if _, err := r.Create(ctx, testID); !errors.Is(err, ErrExists) {
+	if _, err := r.Create(ctx, testID); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("over a backup: %v", err)
 	}
-	if err := r.RemoveIncomplete(ctx, testID); !errors.Is(err, ErrExists) {
+	if err := r.RemoveIncomplete(ctx, testID); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("a backup counts as incomplete: %v", err)
 	}
 	if err := r.VerifyObjects(ctx, testID); err != nil {
@@ -146,7 +147,7 @@ func TestObjectsAreReadBack(t *testing.T) {
 	r, _ := newRepository(t)
 	honest := r.store
 	r.store = lying{honest}
-	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": []byte("x")}); !errors.Is(err, ErrDigest) {
+	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": []byte("x")}); !errors.Is(err, repoerr.ErrDigest) {
 		t.Errorf("an object that reads back otherwise: %v", err)
 	}
 	r.store = honest
@@ -158,7 +159,7 @@ func TestObjectsAreReadBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.store = lying{honest}
-	if err := w.Commit(ctx, manifest()); !errors.Is(err, ErrDigest) {
+	if err := w.Commit(ctx, manifest()); !errors.Is(err, repoerr.ErrDigest) {
 		t.Errorf("a manifest that reads back otherwise: %v", err)
 	}
 	r.store = honest
@@ -307,5 +308,31 @@ func TestTheManifestOfAnotherRunStays(t *testing.T) {
 	}
 	if _, err := r.Get(ctx, testID); err != nil {
 		t.Error(err)
+	}
+}
+
+// BenchmarkPut is the whole way of an archive into a directory: compressed,
+// encrypted, hashed, synced and read back.
+func BenchmarkPut(b *testing.B) {
+	root := b.TempDir()
+	r, err := Open(ctx, Options{Name: "offsite", URL: "file://" + root, Cluster: "prod",
+		Recipients: []string{"age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"}})
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer r.Close()
+	data := halfNoise(3, 64<<20)
+	b.SetBytes(int64(len(data)))
+	for b.Loop() {
+		w, err := r.Create(ctx, testID)
+		if err == nil {
+			_, err = w.Put(ctx, "swarm.tar", bytes.NewReader(data), nil)
+		}
+		if err == nil {
+			err = w.Abort(ctx)
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"filippo.io/age"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,7 +36,7 @@ func newSigned(t *testing.T) signed {
 	if err := os.WriteFile(s.identity, []byte(id.String()+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if s.private, s.public, err = repository.NewSignKey(rand.Reader); err != nil {
+	if s.private, s.public, err = encryption.NewSignKey(rand.Reader); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -43,7 +45,7 @@ func newSigned(t *testing.T) signed {
 func (s signed) at(t *testing.T, name, url string) *repository.Repository {
 	t.Helper()
 	r, err := repository.Open(t.Context(), repository.Options{Name: name, URL: url, Cluster: "prod", Recipients: []string{s.recipient},
-		IdentityFile: s.identity, VerifyKeys: []string{s.public}, SignKey: repository.SignKey{Text: func() string { return s.private }}})
+		IdentityFile: s.identity, VerifyKeys: []string{s.public}, SignKey: encryption.SignKey{Text: func() string { return s.private }}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,8 +148,8 @@ func TestForgedInServer(t *testing.T) {
 		forge func()
 		kind  error
 	}{
-		"a manifest that was edited":       {func() { write(manifestOf(backupID), edited(func(b *state.Backup) { b.Verified = "plan" })) }, repository.ErrSignature},
-		"a manifest without its signature": {func() { write(manifestOf(backupID), edited(func(b *state.Backup) { b.Signature = nil })) }, repository.ErrSignature},
+		"a manifest that was edited":       {func() { write(manifestOf(backupID), edited(func(b *state.Backup) { b.Verified = "plan" })) }, repoerr.ErrSignature},
+		"a manifest without its signature": {func() { write(manifestOf(backupID), edited(func(b *state.Backup) { b.Signature = nil })) }, repoerr.ErrSignature},
 		"a manifest of another key": {func() {
 			theirs := newSigned(t)
 			theirs.recipient = keys.recipient
@@ -157,9 +159,9 @@ func TestForgedInServer(t *testing.T) {
 			if err := store(t.Context(), theirs.at(t, "offsite", s.url()), backupID, strings.NewReader("their swarm")); err != nil {
 				t.Fatal(err)
 			}
-		}, repository.ErrSignature},
-		"an older manifest, replayed": {func() { write(manifestOf(backupID), read(manifestOf(other))) }, repository.ErrManifest},
-		"another backup's archive":    {func() { write(archive, read(filepath.Join(place, other, "swarm.tar.zst.age"))) }, repository.ErrDigest},
+		}, repoerr.ErrSignature},
+		"an older manifest, replayed": {func() { write(manifestOf(backupID), read(manifestOf(other))) }, repoerr.ErrManifest},
+		"another backup's archive":    {func() { write(archive, read(filepath.Join(place, other, "swarm.tar.zst.age"))) }, repoerr.ErrDigest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.forge()

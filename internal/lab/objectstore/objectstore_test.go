@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -106,7 +107,7 @@ func TestNoBucket(t *testing.T) {
 		"locked":  func() error { _, err := r.Acquire(t.Context(), repository.LockOptions{Run: "r"}); return err },
 		"removed": func() error { return r.RemoveIncomplete(t.Context(), backupID) },
 	} {
-		if err := do(); errors.Is(err, repository.ErrNotFound) || err == nil || !strings.Contains(err.Error(), "there is no bucket "+bucketName+"-gone") {
+		if err := do(); errors.Is(err, repoerr.ErrNotFound) || err == nil || !strings.Contains(err.Error(), "there is no bucket "+bucketName+"-gone") {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -118,7 +119,7 @@ func TestConditionIgnored(t *testing.T) {
 	s := newServer(t)
 	r := repositoryAt(t, urlAt(s.careless()))
 	_, err := r.Acquire(t.Context(), repository.LockOptions{Run: "r"})
-	if !errors.Is(err, repository.ErrLockUntrusted) {
+	if !errors.Is(err, repoerr.ErrLockUntrusted) {
 		t.Error(err)
 	}
 	says(t, err, "created twice", "once a manager answers")
@@ -156,7 +157,7 @@ func TestServerDies(t *testing.T) {
 	defer in.Close()
 	_, err = io.Copy(io.Discard, &trigger{r: in, at: 20 << 20, do: s.kill})
 	says(t, err, "can't be read to its end")
-	if errors.Is(err, repository.ErrDigest) {
+	if errors.Is(err, repoerr.ErrDigest) {
 		t.Errorf("taken for damage: %v", err)
 	}
 }

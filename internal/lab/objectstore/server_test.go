@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/repository"
 )
 
@@ -32,7 +33,7 @@ var roles = map[string]func(){}
 const roleVar = "REQUEEN_TEST_ROLE"
 
 func TestMain(m *testing.M) {
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	repository.TestOnlyShortOutages()
 	if role, ok := roles[os.Getenv(roleVar)]; ok {
 		role()

@@ -12,7 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/raftdir"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -120,7 +120,7 @@ func (s *swarm) holdsSince(load *aWriteLoad, id string) (dir string) {
 	dir = filepath.Join(s.t.TempDir(), fmt.Sprint("opened", id))
 	from, err := repo.OpenObject(s.ctx, id, "swarm.tar")
 	must(s.t, err)
-	_, err = repository.ExtractTar(from, dir)
+	_, err = archive.ExtractTar(from, dir)
 	must(s.t, err)
 	must(s.t, from.Close())
 	var key []byte

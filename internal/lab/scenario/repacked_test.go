@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,7 +42,7 @@ func (s *swarm) repacked(id string, later time.Duration, change func(dir string)
 		dir := filepath.Join(s.t.TempDir(), "opened")
 		from, err := repo.OpenObject(s.ctx, id, name)
 		must(s.t, err)
-		_, err = repository.ExtractTar(from, dir)
+		_, err = archive.ExtractTar(from, dir)
 		must(s.t, err)
 		must(s.t, from.Close())
 		if name == "swarm.tar" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
 // TestPageSignature verifies a signature by hand, as the page on the layout of backups
@@ -21,10 +22,10 @@ import (
 func TestPageSignature(t *testing.T) {
 	s := &swarm{t: t, ctx: context.Background(), dir: t.TempDir()}
 	must(t, lab.Install(s.ctx, map[string]string{"bash": "bash", "jq": "jq", "openssl": "openssl"}, func(line string) { t.Log(line) }))
-	private, public, err := repository.NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	must(t, err)
 	o := repository.Options{Name: "local", URL: "file://" + s.repository(), Cluster: "prod", Plaintext: true,
-		VerifyKeys: []string{public}, SignKey: repository.SignKey{Text: func() string { return private }}}
+		VerifyKeys: []string{public}, SignKey: encryption.SignKey{Text: func() string { return private }}}
 	id := threeBackups(t, o)[0]
 	r, err := repository.Open(t.Context(), o)
 	must(t, err)

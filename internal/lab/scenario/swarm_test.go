@@ -18,7 +18,7 @@ import (
 
 	"github.com/requeen/requeen/internal/forgetest"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/privatedir"
 )
 
 // program is the requeen under test, built once with the test hooks of the tag
@@ -26,7 +26,7 @@ import (
 var program string
 
 func TestMain(m *testing.M) {
-	repository.RunJanitorIfAsked()
+	privatedir.RunJanitorIfAsked()
 	if name := filepath.Base(os.Args[0]); slices.Contains(forgetest.Programs, name) {
 		os.Exit(forgetest.Main(name, os.Args[1:]))
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
 // kept is a swarm of three whose backups are signed and lie in a bucket of a real S3
@@ -54,7 +54,7 @@ func (s *swarm) keptTwice() *kept {
 	url, bucket := s.bucketAt(node.Address[:strings.LastIndex(node.Address, ".")] + ".1") // this machine, as the nodes see it
 	s.sharedRepository("m2")
 	k.url, k.bucket, k.nas = url, filepath.Join(bucket, s.lab.Name()), filepath.Join(s.lab.Disk("m2", "repository"), s.lab.Name())
-	private, public, err := repository.NewSignKey(rand.Reader)
+	private, public, err := encryption.NewSignKey(rand.Reader)
 	must(s.t, err)
 	must(s.t, os.WriteFile(filepath.Join(s.dir, "sign.key"), []byte(private+"\n"), 0o600))
 

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 )
 
 const (
@@ -227,7 +227,7 @@ func writeFile(to string, e entry, content io.Reader) error {
 	if err != nil {
 		return err
 	}
-	size, _, err := repository.CopySparse(f, io.LimitReader(content, mostFile))
+	size, _, err := archive.CopySparse(f, io.LimitReader(content, mostFile))
 	if err == nil && size < e.size {
 		err = io.ErrUnexpectedEOF
 	}

@@ -24,14 +24,14 @@ func main() {
 	url := flag.String("url", "", "`URL` of the repository")
 	recipient := flag.String("recipient", "", "public `KEY` to encrypt to")
 	flag.Parse()
-	if err := archive(context.Background(), *url, *recipient, os.Stdin); err != nil {
+	if err := store(context.Background(), *url, *recipient, os.Stdin); err != nil {
 		fmt.Fprintln(os.Stderr, "archiver:", err)
 		os.Exit(1)
 	}
 }
 
-// archive makes a backup of one archive.
-func archive(ctx context.Context, url, recipient string, src io.Reader) error {
+// store makes a backup of one archive.
+func store(ctx context.Context, url, recipient string, src io.Reader) error {
 	repo, err := repository.Open(ctx, repository.Options{Name: "bench", URL: url, Cluster: "bench", Recipients: []string{recipient}})
 	if err != nil {
 		return err

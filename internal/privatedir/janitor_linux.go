@@ -1,4 +1,4 @@
-package repository
+package privatedir
 
 import (
 	"context"
@@ -18,7 +18,7 @@ import (
 const janitorVar = "REQUEEN_JANITOR_REMOVES"
 
 // RunJanitorIfAsked turns this process into a janitor, and does not return,
-// when NewPrivate started it as one. Every program that uses NewPrivate calls
+// when New started it as one. Every program that uses New calls
 // it before anything else, as does TestMain in tests.
 func RunJanitorIfAsked() {
 	dir := os.Getenv(janitorVar)

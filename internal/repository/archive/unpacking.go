@@ -1,4 +1,4 @@
-package repository
+package archive
 
 import (
 	"errors"
@@ -31,7 +31,7 @@ func (e *LeftOutError) Error() string { return fmt.Sprintf("%q is left out: %s",
 
 // NewUnpacking makes the directory, unless it is there.
 func NewUnpacking(dir string) (*Unpacking, error) {
-	err := os.Mkdir(dir, dirMode)
+	err := os.Mkdir(dir, 0o700)
 	u := &Unpacking{dir: dir, own: err == nil, files: map[string]bool{}, dirs: map[string]Entry{}}
 	if err == nil || errors.Is(err, fs.ErrExist) {
 		u.root, err = os.OpenRoot(dir)
@@ -102,7 +102,7 @@ func (u *Unpacking) directory(name string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	if err := u.root.Mkdir(at, dirMode); err != nil {
+	if err := u.root.Mkdir(at, 0o700); err != nil {
 		return err
 	}
 	u.made, u.dirs[name] = append(u.made, name), Entry{}
@@ -111,7 +111,7 @@ func (u *Unpacking) directory(name string) error {
 
 func (u *Unpacking) file(e Entry, content io.Reader) error {
 	name := filepath.FromSlash(e.Name)
-	f, err := u.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
+	f, err := u.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (u *Unpacking) Finish() error {
 func (u *Unpacking) Undo() error {
 	var left error
 	for name := range u.dirs { // as Finish may have left it
-		_ = u.root.Chmod(filepath.FromSlash(name), dirMode)
+		_ = u.root.Chmod(filepath.FromSlash(name), 0o700)
 	}
 	for _, name := range slices.Backward(u.made) {
 		left = errors.Join(left, u.root.Remove(filepath.FromSlash(name)))

@@ -1,4 +1,4 @@
-package repository
+package archive
 
 import (
 	"errors"
@@ -21,13 +21,13 @@ const (
 	compressorsMax = 2
 )
 
-// compressors is how many pieces are compressed at once.
-func compressors() int { return min(runtime.GOMAXPROCS(0), compressorsMax) }
+// Compressors is how many pieces are compressed at once.
+func Compressors() int { return min(runtime.GOMAXPROCS(0), compressorsMax) }
 
-// compress writes what src gives to dst, compressed by n at once, from another goroutine
+// Compress writes what src gives to dst, compressed by n at once, from another goroutine
 // than the one that reads. When it returns no goroutine of it is left, and after a failure
 // nothing more was written: what stands in the queue is not worth a slow line's time.
-func compress(dst io.Writer, src io.Reader, n int) error {
+func Compress(dst io.Writer, src io.Reader, n int) error {
 	out := &gate{w: dst}
 	// WithZeroFrames: an empty stream must open with zstd -d as well. Services are
 	// down while their data is compressed: the fastest level (make bench, archive).
@@ -57,4 +57,16 @@ func (g *gate) Write(p []byte) (int, error) {
 		return 0, errShut
 	}
 	return g.w.Write(p)
+}
+
+// Unzstd is Decompress with no more memory than zstd's lower levels ask for.
+func Unzstd(r io.Reader) (io.ReadCloser, error) { return Decompress(r, 8<<20) }
+
+// Decompress reads what zstd has packed, and refuses a window above maxWindow bytes. Close frees its memory.
+func Decompress(r io.Reader, maxWindow uint64) (io.ReadCloser, error) {
+	z, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow))
+	if err != nil {
+		return nil, err
+	}
+	return z.IOReadCloser(), nil
 }

@@ -1,4 +1,6 @@
-package repository
+// Package repoerr holds the errors of a repository and its parts: their kinds, and a type that says
+// what failed and what to do.
+package repoerr
 
 import (
 	"errors"
@@ -31,6 +33,7 @@ var (
 	ErrArchive           = errors.New("archive not usable")
 	ErrRetained          = errors.New("kept by the storage's retention policy")
 	ErrNoPrivate         = errors.New("no private memory-backed directory")
+	ErrTooLong           = errors.New("longer than it may be")
 	ErrNoRoom            = errors.New("too little room in memory")
 )
 
@@ -106,29 +109,32 @@ func (e *Error) As(target any) bool {
 	return true
 }
 
-// trouble is a cause in plain words, which knows better than whoever meets it
+// Trouble is a cause in plain words, which knows better than whoever meets it
 // what helps. Foreign words, which could hold a key, are only in err.
-type trouble struct {
+type Trouble struct {
 	text   string
-	remedy string // "" when it is not known
+	Remedy string // "" when it is not known
 	err    error
 }
 
+// Plain returns err in plain words, with the remedy for it where one is known.
+func Plain(text, remedy string, err error) error { return &Trouble{text, remedy, err} }
+
 // Error gives the plain words.
-func (t *trouble) Error() string { return t.text }
+func (t *Trouble) Error() string { return t.text }
 
 // Unwrap gives what the library said.
-func (t *trouble) Unwrap() error { return t.err }
+func (t *Trouble) Unwrap() error { return t.err }
 
-// failed makes an error of the repository's: no space gets its own kind and
+// Failed makes an error of the repository's: no space gets its own kind and
 // remedy, an error that says its kind already stays as it is.
-func failed(url, what, why, remedy string, cause error) error {
+func Failed(url, what, why, remedy string, cause error) error {
 	var known *Error
 	if errors.As(cause, &known) {
 		return cause
 	}
-	remedy = remedyOf(cause, remedy)
-	if isFull(cause) {
+	remedy = RemedyOf(cause, remedy)
+	if IsFull(cause) {
 		return &Error{
 			Kind: ErrNoSpace, Code: diag.RepositoryUnusable, URL: url, What: what, Cause: cause,
 			Why:    "No backup was stored; what was written of it is removed",
@@ -141,15 +147,16 @@ func failed(url, what, why, remedy string, cause error) error {
 	}
 }
 
-// remedyOf is what helps against a cause, where it knows that better.
-func remedyOf(cause error, remedy string) string {
-	var told *trouble
-	if errors.As(cause, &told) && told.remedy != "" {
-		return told.remedy
+// RemedyOf is what helps against a cause, where it knows that better.
+func RemedyOf(cause error, remedy string) string {
+	var told *Trouble
+	if errors.As(cause, &told) && told.Remedy != "" {
+		return told.Remedy
 	}
 	return remedy
 }
 
-func isFull(err error) bool {
+// IsFull reports whether a disk or a quota has no room left.
+func IsFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

@@ -1,4 +1,4 @@
-package repository
+package privatedir
 
 import (
 	"bufio"
@@ -14,16 +14,25 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-func init() {
-	roles["private"] = holdPrivate
+const holdVar = "REQUEEN_TEST_HOLD"
+
+func TestMain(m *testing.M) {
+	RunJanitorIfAsked()
+	if os.Getenv(holdVar) != "" {
+		holdPrivate()
+		return
+	}
+	os.Exit(m.Run())
 }
 
 // holdPrivate makes a directory with something in it, tells where it and its
 // janitor are, and waits to be killed.
 func holdPrivate() {
-	p, err := NewPrivate(ctx, "test")
+	p, err := New(ctx, "test")
 	if err == nil {
 		err = os.WriteFile(filepath.Join(p.Dir(), "secret"), []byte("plaintext"), 0o600)
 	}
@@ -38,7 +47,7 @@ func holdPrivate() {
 func startPrivate(t *testing.T) (cmd *exec.Cmd, dir string, janitorPID int) {
 	t.Helper()
 	cmd = exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), roleVar+"=private")
+	cmd.Env = append(os.Environ(), holdVar+"=1")
 	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -68,7 +77,7 @@ func startPrivate(t *testing.T) (cmd *exec.Cmd, dir string, janitorPID int) {
 }
 
 func TestPrivateIsInMemoryAndGoneAfterClose(t *testing.T) {
-	p, err := NewPrivate(ctx, "test")
+	p, err := New(ctx, "test")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,10 +91,10 @@ func TestPrivateIsInMemoryAndGoneAfterClose(t *testing.T) {
 	if err := p.EnsureRoom(1 << 10); err != nil {
 		t.Error(err)
 	}
-	if err := p.EnsureRoom(math.MaxInt64 - 1); !errors.Is(err, ErrNoRoom) {
+	if err := p.EnsureRoom(math.MaxInt64 - 1); !errors.Is(err, repoerr.ErrNoRoom) {
 		t.Errorf("a demand that no machine meets: %v", err)
 	}
-	if removed, err := SweepPrivate(); err != nil {
+	if removed, err := Sweep(); err != nil {
 		t.Error(err)
 	} else if strings.Contains(strings.Join(removed, " "), p.dir) {
 		t.Error("a sweep removed a directory that is in use")
@@ -127,7 +136,7 @@ func TestSweepPrivateAfterJanitorWasKilled(t *testing.T) {
 	if err := syscall.Kill(janitorPID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := SweepPrivate(); err != nil {
+	if _, err := Sweep(); err != nil {
 		t.Fatal(err)
 	}
 	if absent(dir) {
@@ -138,7 +147,7 @@ func TestSweepPrivateAfterJanitorWasKilled(t *testing.T) {
 	}
 	_ = cmd.Wait()
 	eventually(t, "a sweep removes it", func() bool {
-		if _, err := SweepPrivate(); err != nil {
+		if _, err := Sweep(); err != nil {
 			t.Fatal(err)
 		}
 		return absent(dir)
@@ -158,7 +167,7 @@ func TestSweepPrivateLeavesOthersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer os.Remove(young)
-	if _, err := SweepPrivate(); err != nil {
+	if _, err := Sweep(); err != nil {
 		t.Fatal(err)
 	}
 	if absent(link) || absent(target) || absent(young) {
@@ -168,7 +177,7 @@ func TestSweepPrivateLeavesOthersAlone(t *testing.T) {
 	if err := os.Chtimes(young, old, old); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := SweepPrivate(); err != nil || !absent(young) {
+	if _, err := Sweep(); err != nil || !absent(young) {
 		t.Errorf("one that nobody finished making stays: %v", err)
 	}
 }
@@ -182,7 +191,7 @@ func TestPrivateRefusesDisks(t *testing.T) {
 	if err := usable(disk); err == nil {
 		t.Errorf("%s counts as memory", disk)
 	}
-	if _, err := NewPrivate(ctx, "../x"); !errors.Is(err, ErrNoPrivate) {
+	if _, err := New(ctx, "../x"); !errors.Is(err, repoerr.ErrNoPrivate) {
 		t.Errorf("a prefix that leads elsewhere: %v", err)
 	}
 }
@@ -191,7 +200,7 @@ func TestPrivateRefusesDisks(t *testing.T) {
 // copies of itself.
 func TestPrivateNeedsJanitor(t *testing.T) {
 	t.Setenv(janitorVar, "/dev/shm/"+privatePrefix+"none")
-	if _, err := NewPrivate(ctx, "test"); !errors.Is(err, ErrNoPrivate) {
+	if _, err := New(ctx, "test"); !errors.Is(err, repoerr.ErrNoPrivate) {
 		t.Errorf("inside something that should have become a janitor: %v", err)
 	}
 	if code := runJanitor("/"); code != 2 {
@@ -202,7 +211,7 @@ func TestPrivateNeedsJanitor(t *testing.T) {
 func TestPrivateEndsWithItsContext(t *testing.T) {
 	ended, cancel := context.WithCancel(ctx)
 	cancel()
-	p, err := NewPrivate(ended, "test")
+	p, err := New(ended, "test")
 	if err == nil { // it was quicker
 		p.Close()
 	} else if !errors.Is(err, context.Canceled) {

@@ -1,4 +1,4 @@
-package repository
+package archive
 
 import (
 	"archive/tar"
@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 type member struct {
@@ -96,7 +98,7 @@ func TestExtractTarStaysInside(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err := ExtractTar(bytes.NewReader(archive(t, members...)), filepath.Join(top, "out"))
-			if !errors.Is(err, ErrArchive) {
+			if !errors.Is(err, repoerr.ErrArchive) {
 				t.Errorf("accepted: %v", err)
 			}
 			entries, err := os.ReadDir(top)
@@ -112,14 +114,14 @@ func TestExtractTarWantsPrivateDirectory(t *testing.T) {
 	if err := os.Chmod(dir, 0o750); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ExtractTar(bytes.NewReader(archive(t)), dir); !errors.Is(err, ErrArchive) {
+	if _, err := ExtractTar(bytes.NewReader(archive(t)), dir); !errors.Is(err, repoerr.ErrArchive) {
 		t.Errorf("a directory that others may enter: %v", err)
 	}
 	link := filepath.Join(t.TempDir(), "link")
 	if err := os.Symlink(t.TempDir(), link); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := ExtractTar(bytes.NewReader(archive(t)), link); !errors.Is(err, ErrArchive) {
+	if _, err := ExtractTar(bytes.NewReader(archive(t)), link); !errors.Is(err, repoerr.ErrArchive) {
 		t.Errorf("a link: %v", err)
 	}
 }
@@ -127,7 +129,7 @@ func TestExtractTarWantsPrivateDirectory(t *testing.T) {
 func TestExtractTarNoticesCutArchive(t *testing.T) {
 	data := archive(t, member{name: "a", kind: tar.TypeReg, data: strings.Repeat("x", 5000)})
 	for _, n := range []int{100, 700, 3000, 5400} {
-		if _, err := ExtractTar(bytes.NewReader(data[:n]), filepath.Join(t.TempDir(), "out")); !errors.Is(err, ErrArchive) {
+		if _, err := ExtractTar(bytes.NewReader(data[:n]), filepath.Join(t.TempDir(), "out")); !errors.Is(err, repoerr.ErrArchive) {
 			t.Errorf("cut at %d: %v", n, err)
 		}
 	}
@@ -205,11 +207,11 @@ func TestWriteTarIsDeterministic(t *testing.T) {
 		t.Errorf("%v, %v", files, err)
 	}
 	for _, bad := range [][]File{{{Name: "../x"}}, {{Name: "/x"}}, {{Name: "a"}, {Name: "a"}}, {{Name: "a/"}}, {{Name: ""}}} {
-		if err := WriteTar(io.Discard, bad); !errors.Is(err, ErrArchive) {
+		if err := WriteTar(io.Discard, bad); !errors.Is(err, repoerr.ErrArchive) {
 			t.Errorf("%v: %v", bad, err)
 		}
 	}
-	if _, err := ReadTar(bytes.NewReader(archive(t, member{name: "a", kind: tar.TypeSymlink, link: "b"}))); !errors.Is(err, ErrArchive) {
+	if _, err := ReadTar(bytes.NewReader(archive(t, member{name: "a", kind: tar.TypeSymlink, link: "b"}))); !errors.Is(err, repoerr.ErrArchive) {
 		t.Errorf("a link among small files: %v", err)
 	}
 }

@@ -1,4 +1,4 @@
-package repository
+package privatedir
 
 import (
 	"bufio"
@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,10 +28,10 @@ const (
 
 var prefixForm = regexp.MustCompile(`^[A-Za-z0-9_-]{1,40}$`)
 
-// NewPrivate makes a directory in memory; prefix, such as a backup's name,
+// New makes a directory in memory; prefix, such as a backup's name,
 // shows in its path. Of the places there are, the one with the most room is
 // taken. ctx bounds the making only.
-func NewPrivate(ctx context.Context, prefix string) (*Private, error) {
+func New(ctx context.Context, prefix string) (*Directory, error) {
 	if !prefixForm.MatchString(prefix) {
 		return nil, noPrivate(fmt.Sprintf("%q can't be part of its name", prefix), nil)
 	}
@@ -45,9 +46,9 @@ func NewPrivate(ctx context.Context, prefix string) (*Private, error) {
 	if err != nil {
 		return nil, noPrivate("The directory can't be made", err)
 	}
-	p := &Private{dir: dir, owner: owner}
+	p := &Directory{dir: dir, owner: owner}
 	if p.janitor, err = startJanitor(ctx, dir); err == nil {
-		err = os.Mkdir(p.Dir(), dirMode)
+		err = os.Mkdir(p.Dir(), 0o700)
 	}
 	if err != nil {
 		_ = p.Close()
@@ -57,10 +58,10 @@ func NewPrivate(ctx context.Context, prefix string) (*Private, error) {
 }
 
 // Dir is the directory to use: empty at first, mode 0700.
-func (p *Private) Dir() string { return filepath.Join(p.dir, contentName) }
+func (p *Directory) Dir() string { return filepath.Join(p.dir, contentName) }
 
 // Close removes the directory and all that is in it.
-func (p *Private) Close() error {
+func (p *Directory) Close() error {
 	err := os.RemoveAll(p.dir)
 	if p.janitor != nil {
 		p.janitor.dismiss()
@@ -77,7 +78,7 @@ func (p *Private) Close() error {
 
 // EnsureRoom tells whether so many bytes more fit: in the file system, and in
 // the memory that it is made of.
-func (p *Private) EnsureRoom(bytes int64) error {
+func (p *Directory) EnsureRoom(bytes int64) error {
 	free, err := freeBytes(p.dir)
 	if err != nil {
 		return noPrivate("Its room can't be told", err)
@@ -209,7 +210,7 @@ var errOwned = errors.New("another process owns it")
 // process, however it ends.
 func lockOwner(dir string, flags int) (*os.File, error) {
 	path := filepath.Join(dir, ownerName)
-	f, err := os.OpenFile(path, os.O_RDWR|syscall.O_NOFOLLOW|flags, fileMode)
+	f, err := os.OpenFile(path, os.O_RDWR|syscall.O_NOFOLLOW|flags, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -232,4 +233,69 @@ func lockOwner(dir string, flags int) (*os.File, error) {
 		return nil, err
 	}
 	return f, nil
+}
+
+// halfMade is how long a directory may be without an owner file: New is
+// making it.
+const halfMade = time.Minute
+
+// Sweep removes this user's directories whose owner is gone, as when the
+// janitor was killed together with its parent. It gives what it removed, also
+// with an error.
+func Sweep() ([]string, error) {
+	var (
+		removed []string
+		faults  []error
+	)
+	for _, place := range places() {
+		entries, err := os.ReadDir(place)
+		if err != nil {
+			continue // then New can have made nothing there
+		}
+		for _, e := range entries {
+			dir := filepath.Join(place, e.Name())
+			if !strings.HasPrefix(e.Name(), privatePrefix) || !inMemory(place) || !ours(dir) {
+				continue
+			}
+			gone, err := removeAbandoned(dir)
+			if gone {
+				removed = append(removed, dir)
+			}
+			if err != nil {
+				faults = append(faults, noPrivate("Plaintext may be left in "+dir, err))
+			}
+		}
+	}
+	return removed, errors.Join(faults...)
+}
+
+// ours: a directory, not a link to one, that belongs to this user.
+func ours(dir string) bool {
+	info, err := os.Lstat(dir)
+	if err != nil || !info.IsDir() {
+		return false
+	}
+	stat, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(stat.Uid) == os.Geteuid()
+}
+
+func removeAbandoned(dir string) (bool, error) {
+	owner, err := lockOwner(dir, 0)
+	switch {
+	case err == nil:
+		defer owner.Close()
+	case errors.Is(err, errOwned):
+		return false, nil
+	case errors.Is(err, fs.ErrNotExist):
+		info, err := os.Lstat(dir)
+		if err != nil || time.Since(info.ModTime()) < halfMade {
+			return false, nil
+		}
+	default:
+		return false, err
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return false, err
+	}
+	return true, nil
 }

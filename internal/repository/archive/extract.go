@@ -1,4 +1,6 @@
-package repository
+// Package archive reads and writes tar archives, and compresses them with zstd. It knows no
+// repository, and writes nothing outside the directory that it is given.
+package archive
 
 import (
 	"archive/tar"
@@ -7,11 +9,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // ExtractTar unpacks a tar stream, GNU's sparse files too, into a directory
@@ -29,7 +34,7 @@ func ExtractTar(r io.Reader, dir string) (int64, error) {
 		return 0, badArchive("the directory to unpack into can't be used", err)
 	}
 	defer root.Close()
-	x := &extraction{root: root, dirs: map[string]fs.FileMode{".": dirMode}}
+	x := &extraction{root: root, dirs: map[string]fs.FileMode{".": 0o700}}
 	in := tar.NewReader(r)
 	for {
 		h, err := in.Next()
@@ -55,18 +60,18 @@ func ExtractTar(r io.Reader, dir string) (int64, error) {
 }
 
 func badArchive(what string, cause error) error {
-	var known *Error
+	var known *repoerr.Error
 	if errors.As(cause, &known) {
 		return cause
 	}
-	if isFull(cause) {
-		return &Error{Kind: ErrNoSpace, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "make room there, or use a larger memory-backed directory"}
+	if repoerr.IsFull(cause) {
+		return &repoerr.Error{Kind: repoerr.ErrNoSpace, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "make room there, or use a larger memory-backed directory"}
 	}
-	return &Error{Kind: ErrArchive, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "use another backup"}
+	return &repoerr.Error{Kind: repoerr.ErrArchive, What: what, Cause: cause, Why: "Nothing of it may be used", Remedy: "use another backup"}
 }
 
 func privateDir(dir string) error {
-	if err := os.Mkdir(dir, dirMode); err != nil && !errors.Is(err, fs.ErrExist) {
+	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
 	info, err := os.Lstat(dir)
@@ -122,10 +127,8 @@ func (x *extraction) entry(h *tar.Header, content io.Reader) error {
 
 // cleanName accepts "./raft/", "raft"; not "/raft", "a/../b", "..".
 func cleanName(name string) (string, error) {
-	for _, part := range strings.Split(name, "/") {
-		if part == ".." {
-			return "", fmt.Errorf("%q leads out of the archive", name)
-		}
+	if slices.Contains(strings.Split(name, "/"), "..") {
+		return "", fmt.Errorf("%q leads out of the archive", name)
 	}
 	if name == "" || strings.HasPrefix(name, "/") || strings.ContainsAny(name, "\x00\\") {
 		return "", fmt.Errorf("%q is no name that is unpacked", name)
@@ -160,15 +163,15 @@ func (x *extraction) directory(name string) error {
 	if err := x.directory(path.Dir(name)); err != nil {
 		return err
 	}
-	if err := x.root.Mkdir(filepath.FromSlash(name), dirMode); err != nil {
+	if err := x.root.Mkdir(filepath.FromSlash(name), 0o700); err != nil {
 		return err
 	}
-	x.dirs[name] = dirMode
+	x.dirs[name] = 0o700
 	return nil
 }
 
 func (x *extraction) file(name string, mode fs.FileMode, size int64, content io.Reader) error {
-	f, err := x.root.OpenFile(filepath.FromSlash(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
+	f, err := x.root.OpenFile(filepath.FromSlash(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -190,12 +193,7 @@ func (x *extraction) file(name string, mode fs.FileMode, size int64, content io.
 // to enter it.
 func (x *extraction) finish() error {
 	delete(x.dirs, ".")
-	list := make([]string, 0, len(x.dirs))
-	for name := range x.dirs {
-		list = append(list, name)
-	}
-	sort.Sort(sort.Reverse(sort.StringSlice(list)))
-	for _, name := range list {
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(x.dirs))) {
 		if err := x.root.Chmod(filepath.FromSlash(name), x.dirs[name]); err != nil {
 			return err
 		}

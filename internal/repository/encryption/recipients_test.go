@@ -1,4 +1,4 @@
-package repository
+package encryption
 
 import (
 	"crypto/ed25519"
@@ -62,7 +62,7 @@ func TestTheLanguageTakesWhatOpens(t *testing.T) {
 			refused = refused || d.Summary == "Not a recipient" || d.Summary == "Post-quantum keys beside others"
 		}
 		if refused {
-			if ParseRecipients(list) == nil {
+			if _, err := ParseRecipients(list); err == nil {
 				t.Errorf("%q opens a repository, and the language refuses it", list)
 			}
 			continue
@@ -71,7 +71,7 @@ func TestTheLanguageTakesWhatOpens(t *testing.T) {
 		if cfg == nil || len(cfg.Repositories) != 1 {
 			t.Fatalf("%q: no repository was read: %v", list, found)
 		}
-		if err := ParseRecipients(cfg.Repositories[0].Recipients); err != nil {
+		if _, err := ParseRecipients(cfg.Repositories[0].Recipients); err != nil {
 			t.Errorf("the language takes %q: %v", list, err)
 		}
 	}

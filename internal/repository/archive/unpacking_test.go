@@ -1,4 +1,4 @@
-package repository
+package archive
 
 import (
 	"bytes"
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
 // archived is a directory with all that a volume may hold, and its archive as a host makes it.
@@ -131,7 +133,7 @@ func TestUnpackingWhatWasCut(t *testing.T) {
 	to := filepath.Join(t.TempDir(), "new")
 	end := len(bytes.TrimRight(archive, "\x00"))
 	for n := 0; n < end+512; n += 256 {
-		if _, err := unpackAll(archive[:n], to); !errors.Is(err, ErrArchive) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := unpackAll(archive[:n], to); !errors.Is(err, repoerr.ErrArchive) && !errors.Is(err, io.ErrUnexpectedEOF) {
 			t.Errorf("cut after %d of %d bytes: %v", n, end, err)
 		}
 		if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {

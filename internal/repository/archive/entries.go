@@ -1,7 +1,8 @@
-package repository
+package archive
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -84,26 +85,42 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func (e *Entries) next() (Entry, error) {
 	pax := map[string]string{}
+	b, size, err := e.header(pax)
+	if err == io.EOF {
+		_, err = io.Copy(io.Discard, e.r) // so that the source checks itself
+		err = cmp.Or(err, io.EOF)
+	}
+	if err != nil {
+		return Entry{}, err
+	}
+	if strings.IndexByte("LKS", b[156]) >= 0 {
+		return Entry{}, errors.New("it is in a form that requeen does not write")
+	}
+	return e.entry(b, size, pax)
+}
+
+// header reads the next header, and into pax what describes its entry. It returns io.EOF at the end mark.
+func (e *Entries) header(pax map[string]string) (block []byte, size int64, err error) {
 	for {
 		if _, err := io.CopyN(io.Discard, e.r, e.left+e.pad); err != nil {
-			return Entry{}, early(err)
+			return nil, 0, early(err)
 		}
 		e.left, e.pad, e.file = 0, 0, nil
 		var b [tarBlock]byte
 		if _, err := io.ReadFull(e.r, b[:]); err != nil {
-			return Entry{}, early(err)
+			return nil, 0, early(err)
 		}
 		if bytes.Equal(b[:], zeroBlock) {
-			return Entry{}, e.end()
+			return nil, 0, e.end()
 		}
 		size, err := tarNumber(b[124:136])
 		if err != nil || size < 0 || size > 1<<60 || !tarSum(b[:]) {
-			return Entry{}, errors.New("a header is damaged")
+			return nil, 0, errors.New("a header is damaged")
 		}
-		switch kind := b[156]; kind {
+		switch b[156] {
 		case 'x':
 			if size > mostPax {
-				return Entry{}, fmt.Errorf("an entry is described in %d bytes", size)
+				return nil, 0, fmt.Errorf("an entry is described in %d bytes", size)
 			}
 			e.has(size)
 			text, err := io.ReadAll(readerFunc(e.stored))
@@ -111,28 +128,26 @@ func (e *Entries) next() (Entry, error) {
 				err = paxRecords(text, pax)
 			}
 			if err != nil {
-				return Entry{}, err
+				return nil, 0, err
 			}
 		case 'g':
 			e.has(size)
-		case 'L', 'K', 'S':
-			return Entry{}, errors.New("it is in a form that requeen does not write")
 		default:
-			return e.entry(b[:], size, pax)
+			return b[:], size, nil
 		}
 	}
 }
 
 func (e *Entries) has(size int64) { e.left, e.pad = size, (tarBlock-size%tarBlock)%tarBlock }
 
-// end reads the second block of the end mark and what follows, so that the source checks itself.
+// end reads the second block of the end mark, and returns io.EOF if it is one.
 func (e *Entries) end() error {
-	l := tarLister{r: e.r}
-	if err := l.end(); err != nil {
-		return err
+	var b [tarBlock]byte
+	if _, err := io.ReadFull(e.r, b[:]); err != nil {
+		return early(err)
 	}
-	if _, err := io.Copy(io.Discard, e.r); err != nil {
-		return err
+	if !bytes.Equal(b[:], zeroBlock) {
+		return errors.New("its end mark is damaged")
 	}
 	return io.EOF
 }
@@ -263,8 +278,8 @@ func (h *holed) Read(p []byte) (int, error) {
 	for len(h.list) > 0 && h.at == h.list[1] {
 		h.list = h.list[2:]
 	}
-	if len(h.list) == 0 || len(p) == 0 {
-		return 0, end(len(h.list) == 0)
+	if len(h.list) == 0 {
+		return 0, io.EOF
 	}
 	if from := h.list[0]; h.at < from {
 		n := int(min(int64(len(p)), from-h.at))
@@ -280,13 +295,6 @@ func (h *holed) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func end(is bool) error {
-	if is {
-		return io.EOF
-	}
-	return nil
-}
-
 // timeOf reads seconds since 1970 with a fraction, to the nanosecond.
 func timeOf(text string) (time.Time, bool) {
 	whole, fraction, _ := strings.Cut(text, ".")
@@ -299,4 +307,91 @@ func timeOf(text string) (time.Time, bool) {
 		nanos = -nanos
 	}
 	return time.Unix(seconds, nanos), true
+}
+
+// tarBlock is what a tar archive is made of; mostPax bounds what describes one entry.
+const (
+	tarBlock = 512
+	mostPax  = 16 << 20
+)
+
+// ListTar reads a tar archive to its end and counts its entries, of which it keeps
+// nothing: an archive that lists is one that can be unpacked. An end without its mark is
+// a cut. Where a file's holes are is not read: archive/tar refuses files with tens of
+// thousands of them, as databases and images of disks have.
+func ListTar(r io.Reader) (entries int64, err error) {
+	in := NewEntries(r)
+	for err = in.skip(); err == nil; err = in.skip() {
+		entries++
+	}
+	if err != io.EOF {
+		return entries, badArchive("the archive can't be read", err)
+	}
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return entries, badArchive("the archive can't be read to its end", err)
+	}
+	return entries, nil
+}
+
+// skip goes to the next entry, also in GNU's older forms, and reads no more of it than its size.
+func (e *Entries) skip() error {
+	pax := map[string]string{}
+	b, size, err := e.header(pax)
+	for err == nil && (b[156] == 'L' || b[156] == 'K') { // long names
+		e.has(size)
+		b, size, err = e.header(pax)
+	}
+	if err != nil || strings.IndexByte("123456", b[156]) >= 0 { // links, devices, directories and pipes have nothing stored
+		return err
+	}
+	if text, there := pax["size"]; there {
+		if size, err = strconv.ParseInt(text, 10, 64); err != nil || size < 0 || size > 1<<60 {
+			return errors.New("what describes an entry is damaged")
+		}
+	}
+	for more := b[156] == 'S' && b[482] != 0; more; more = b[504] != 0 { // an older form of holes
+		if _, err := io.ReadFull(e.r, b); err != nil {
+			return early(err)
+		}
+	}
+	e.has(size)
+	return nil
+}
+
+var zeroBlock = make([]byte, tarBlock)
+
+// early makes of an end that comes too early what it is.
+func early(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}
+
+// tarNumber reads a number of a header: octal digits, or a binary number where they do
+// not suffice.
+func tarNumber(field []byte) (int64, error) {
+	if field[0]&0x80 == 0 {
+		return strconv.ParseInt(string(bytes.Trim(field, " \x00")), 8, 64)
+	}
+	n := int64(field[0] & 0x7f)
+	for _, c := range field[1:] {
+		if n >= 1<<54 {
+			return 0, strconv.ErrRange
+		}
+		n = n<<8 | int64(c)
+	}
+	return n, nil
+}
+
+// tarSum tells whether a header's checksum holds.
+func tarSum(b []byte) bool {
+	want, err := tarNumber(b[148:156])
+	sum := int64(8 * ' ')
+	for i, c := range b {
+		if i < 148 || i >= 156 {
+			sum += int64(c)
+		}
+	}
+	return err == nil && sum == want
 }

@@ -1,14 +1,18 @@
-package repository
+// Package privatedir makes directories in memory for plaintext, and removes them however the
+// process ends. It never falls back to a disk.
+package privatedir
 
 import (
 	"fmt"
 	"strings"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// Private is a directory in memory for plaintext that must not reach a disk
+// Directory is a directory in memory for plaintext that must not reach a disk
 // (safety rule 23). It is gone after Close, and also when this process is
 // killed: a small child process, the janitor, waits for that.
-type Private struct {
+type Directory struct {
 	dir     string // what the owner file and the content are in
 	owner   ownerFile
 	janitor *janitor
@@ -18,15 +22,15 @@ type Private struct {
 const privatePrefix = "requeen-private-"
 
 func noPrivate(why string, cause error) error {
-	return &Error{
-		Kind: ErrNoPrivate, What: "no private directory in memory can be made", Cause: cause, Why: why,
+	return &repoerr.Error{
+		Kind: repoerr.ErrNoPrivate, What: "no private directory in memory can be made", Cause: cause, Why: why,
 		Remedy: "mount a tmpfs on /dev/shm (in a container: --tmpfs /dev/shm or --shm-size), or set XDG_RUNTIME_DIR to a directory on one; requeen never falls back to a disk",
 	}
 }
 
 func noRoom(dir string, want, have int64, where string) error {
-	return &Error{
-		Kind: ErrNoRoom,
+	return &repoerr.Error{
+		Kind: repoerr.ErrNoRoom,
 		What: fmt.Sprintf("%s has room for %s in %s, and %s are needed", dir, size(have), where, size(want)),
 		Why:  "Opening and verifying a backup needs its plaintext in memory, never on a disk",
 		Remedy: "mount -o remount,size=" + strings.ReplaceAll(size(2*want), " ", "") + " on that tmpfs, free memory, " +

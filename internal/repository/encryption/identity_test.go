@@ -1,4 +1,4 @@
-package repository
+package encryption
 
 import (
 	"crypto/rand"
@@ -82,7 +82,7 @@ func TestSignKeyOfNotepad(t *testing.T) {
 	if err := os.WriteFile(file, []byte("\ufeff"+private+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := CanSign(Options{VerifyKeys: []string{public}, SignKey: SignKey{File: file}}); err != nil {
+	if _, err := (SignKey{File: file}).Private([]string{public}); err != nil {
 		t.Error(err)
 	}
 }

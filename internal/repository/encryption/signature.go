@@ -1,9 +1,10 @@
-package repository
+package encryption
 
 import (
 	"bytes"
 	"crypto/ed25519"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +13,9 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // How the two halves of a key for signatures are written.
@@ -48,15 +51,15 @@ func verifyKeyText(key ed25519.PublicKey) string {
 	return verifyKeyPrefix + base64.StdEncoding.EncodeToString(key)
 }
 
-// parseVerifyKeys gives the public keys. What it was given is never repeated: it
+// ParseVerifyKeys gives the public keys. What it was given is never repeated: it
 // may be a private key in the wrong place.
-func parseVerifyKeys(list []string) ([]ed25519.PublicKey, error) {
+func ParseVerifyKeys(list []string) ([]ed25519.PublicKey, error) {
 	var keys []ed25519.PublicKey
 	for i, text := range list {
 		raw, is := strings.CutPrefix(strings.TrimSpace(text), verifyKeyPrefix)
 		key, err := base64.StdEncoding.Strict().DecodeString(raw)
 		if !is || err != nil || len(key) != ed25519.PublicKeySize {
-			return nil, &Error{Kind: ErrSignature, What: fmt.Sprintf("verify key number %d can't be used", i+1),
+			return nil, &repoerr.Error{Kind: repoerr.ErrSignature, What: fmt.Sprintf("verify key number %d can't be used", i+1),
 				Why:    "A manifest without a signature that one of these keys fits is no backup",
 				Remedy: "write it as requeen backup keygen prints it: " + verifyKeyPrefix + "…"}
 		}
@@ -115,28 +118,21 @@ func readSignKey(path string) (string, error) {
 
 func noSignKey(what string, cause error) error {
 	row, _ := diag.Lookup(diag.NoSignKey)
-	return &Error{Kind: ErrSignature, Code: diag.NoSignKey, What: what, Cause: cause,
+	return &repoerr.Error{Kind: repoerr.ErrSignature, Code: diag.NoSignKey, What: what, Cause: cause,
 		Why:    "A verify_key is declared, so that a backup without its signature would be none",
 		Remedy: row.Remedy}
 }
 
-// CanSign tells whether a backup that is made with these options would be taken
-// for one: nil where no verify key is declared, or the private key of one is at hand.
-func CanSign(o Options) error {
-	_, err := signer(o)
-	return err
-}
-
-// signer is the private key, nil where nothing is signed.
-func signer(o Options) (ed25519.PrivateKey, error) {
-	if len(o.VerifyKeys) == 0 {
+// Private returns the private key, which has to belong to one of verifyKeys. Without these nothing is signed, and it is nil.
+func (k SignKey) Private(verifyKeys []string) (ed25519.PrivateKey, error) {
+	if len(verifyKeys) == 0 {
 		return nil, nil
 	}
-	verify, err := parseVerifyKeys(o.VerifyKeys)
+	verify, err := ParseVerifyKeys(verifyKeys)
 	if err != nil {
 		return nil, err
 	}
-	key, err := o.SignKey.load()
+	key, err := k.load()
 	if err != nil {
 		return nil, err
 	}
@@ -145,4 +141,84 @@ func signer(o Options) (ed25519.PrivateKey, error) {
 		return nil, noSignKey("sign_key belongs to "+verifyKeyText(public)+", which verify_key does not name", nil)
 	}
 	return key, nil
+}
+
+// signedHeader stands before what is signed, so that the key's signature of
+// anything else can't be shown for a manifest's.
+const signedHeader = "requeen backup manifest v1\n"
+
+// lateKeys are the keys of a manifest that are written after it was signed, by
+// whoever checks the backup: he need not have the private key.
+var lateKeys = []string{"signature", "opened_at", "checked"}
+
+// signedPart is a manifest without its late keys, in one form: keys sorted at every
+// depth, no white space, a new line at the end. Where a key stands twice in a
+// manifest, one of the two is in it and the other nowhere.
+func signedPart(data []byte) (signed []byte, late map[string]any, err error) {
+	dec := json.NewDecoder(bytes.NewReader(data))
+	dec.UseNumber()
+	var all map[string]any
+	if err := dec.Decode(&all); err != nil {
+		return nil, nil, err
+	}
+	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
+		return nil, nil, errors.New("something stands behind its end")
+	}
+	late = map[string]any{}
+	for _, key := range lateKeys {
+		if value, there := all[key]; there {
+			late[key] = value
+			delete(all, key)
+		}
+	}
+	signed, err = oneForm(all)
+	return signed, late, err
+}
+
+func oneForm(v any) ([]byte, error) {
+	var out bytes.Buffer
+	enc := json.NewEncoder(&out)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(v)
+	return out.Bytes(), err
+}
+
+// Sign returns the signature of a manifest's bytes.
+func Sign(manifest []byte, key ed25519.PrivateKey) (*state.Signature, error) {
+	signed, _, err := signedPart(manifest)
+	if err != nil {
+		return nil, err
+	}
+	return &state.Signature{Key: verifyKeyText(key.Public().(ed25519.PublicKey)),
+		Ed25519: base64.StdEncoding.EncodeToString(ed25519.Sign(key, append([]byte(signedHeader), signed...)))}, nil
+}
+
+// Verify decodes the signed bytes of a manifest. forged says why none of the keys vouches for them.
+func Verify(data []byte, keys []ed25519.PublicKey) (b state.Backup, forged string, err error) {
+	signed, late, err := signedPart(data)
+	if err != nil {
+		return b, "", err
+	}
+	rest, err := oneForm(late)
+	if err != nil {
+		return b, "", err
+	}
+	if err := errors.Join(json.Unmarshal(signed, &b), json.Unmarshal(rest, &b)); err != nil {
+		return b, "", err
+	}
+	if b.Signature == nil {
+		return b, "its manifest is not signed", nil
+	}
+	sum, err := base64.StdEncoding.DecodeString(b.Signature.Ed25519)
+	if err != nil || len(sum) != ed25519.SignatureSize {
+		return b, "its manifest's signature is none", nil
+	}
+	message := append([]byte(signedHeader), signed...)
+	for _, key := range keys {
+		if ed25519.Verify(key, message, sum) {
+			b.Signature.Key = verifyKeyText(key)
+			return b, "", nil
+		}
+	}
+	return b, "no key of verify_key fits its manifest's signature", nil
 }

@@ -1,4 +1,6 @@
-package repository
+// Package encryption holds the keys of a repository: age's recipients and identities, and those
+// that sign manifests. No private key is ever in one of its errors.
+package encryption
 
 import (
 	"bytes"
@@ -12,18 +14,17 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
-// ParseRecipients checks a list of recipients and names everything that is
-// wrong with it at once.
-func ParseRecipients(list []string) error {
-	_, _, err := parseRecipients(list)
-	return err
+// Recipients are the public keys that backups are encrypted to.
+type Recipients struct {
+	Texts []string // as a manifest names them: without an ssh key's comment, which often is a person's name
+	keys  []age.Recipient
 }
 
-// parseRecipients gives age's recipients and how a manifest names them: an ssh
-// key's comment, which often is a person's name, is left out of it.
-func parseRecipients(list []string) ([]age.Recipient, []string, error) {
+// ParseRecipients reads a list of recipients, and names everything that is wrong with it at once.
+func ParseRecipients(list []string) (*Recipients, error) {
 	var (
 		parsed []age.Recipient
 		texts  []string
@@ -55,13 +56,13 @@ func parseRecipients(list []string) ([]age.Recipient, []string, error) {
 		faults = append(faults, "post-quantum keys (age1pq1…) stand beside others, which would open the backup without them")
 	}
 	if len(faults) > 0 {
-		return nil, nil, &Error{
-			Kind: ErrRecipients, What: "recipients can't be used: " + strings.Join(faults, "; "),
+		return nil, &repoerr.Error{
+			Kind: repoerr.ErrRecipients, What: "recipients can't be used: " + strings.Join(faults, "; "),
 			Why:    "Backups are encrypted to them and to nobody else",
 			Remedy: "use the public key that stands in your identity file (age1…), or the line of an ssh-ed25519 or ssh-rsa public key. To make a new key: requeen keygen -out FILE",
 		}
 	}
-	return parsed, texts, nil
+	return &Recipients{Texts: texts, keys: parsed}, nil
 }
 
 // parseRecipient never repeats what it was given: it may be a private key that
@@ -96,61 +97,20 @@ func parseRecipient(s string) (age.Recipient, string, error) {
 	return nil, "", errors.New("it is neither age1…, ssh-ed25519 … nor ssh-rsa …")
 }
 
-// sealer makes the stored form: zstd, then age where there are recipients.
-type sealer struct {
-	recipients []age.Recipient
-	texts      []string
-	plaintext  bool
-	lean       bool // one compressor is enough
-}
-
-func newSealer(list []string, plaintext bool) (*sealer, error) {
-	if plaintext {
-		return &sealer{plaintext: true}, nil
-	}
-	parsed, texts, err := parseRecipients(list)
-	if err != nil {
-		return nil, err
-	}
-	return &sealer{recipients: parsed, texts: texts}, nil
-}
-
-// copy compresses and encrypts all of src to dst.
-func (s *sealer) copy(dst io.Writer, src io.Reader) error {
-	out := dst
-	var sealed io.WriteCloser
-	if !s.plaintext {
-		var err error
-		if sealed, err = age.Encrypt(dst, s.recipients...); err != nil {
-			return err
-		}
-		out = sealed
-	}
-	if err := compress(out, src, s.compressors()); err != nil {
-		return err
-	}
-	if sealed != nil {
-		return sealed.Close()
-	}
-	return nil
-}
-
-func (s *sealer) compressors() int {
-	if s.lean {
-		return 1
-	}
-	return compressors()
+// Encrypt returns a writer that encrypts to dst. Close writes the end.
+func (r *Recipients) Encrypt(dst io.Writer) (io.WriteCloser, error) {
+	return age.Encrypt(dst, r.keys...)
 }
 
 // EncryptSmall encrypts a few bytes, such as a key, to the recipients; what it
 // gives opens with age -d and with DecryptSmall.
 func EncryptSmall(recipients []string, data []byte) ([]byte, error) {
-	parsed, _, err := parseRecipients(recipients)
+	to, err := ParseRecipients(recipients)
 	if err != nil {
 		return nil, err
 	}
 	var out bytes.Buffer
-	w, err := age.Encrypt(&out, parsed...)
+	w, err := to.Encrypt(&out)
 	if err == nil {
 		_, err = w.Write(data)
 	}
@@ -158,7 +118,7 @@ func EncryptSmall(recipients []string, data []byte) ([]byte, error) {
 		err = w.Close()
 	}
 	if err != nil {
-		return nil, &Error{Kind: ErrRecipients, Code: diag.RepositoryUnusable, What: "can't encrypt to the recipients", Cause: err}
+		return nil, &repoerr.Error{Kind: repoerr.ErrRecipients, Code: diag.RepositoryUnusable, What: "can't encrypt to the recipients", Cause: err}
 	}
 	return out.Bytes(), nil
 }

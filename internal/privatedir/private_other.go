@@ -1,0 +1,42 @@
+//go:build !linux
+
+package privatedir
+
+import (
+	"context"
+	"errors"
+	"runtime"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
+)
+
+type (
+	ownerFile = struct{}
+	janitor   = struct{}
+)
+
+var errNotLinux = errors.New("memory-backed directories are supported on Linux only, and this is " + runtime.GOOS)
+
+// RunJanitorIfAsked returns: there are no janitors here.
+func RunJanitorIfAsked() {}
+
+// New is an error here.
+func New(context.Context, string) (*Directory, error) {
+	return nil, &repoerr.Error{
+		Kind: repoerr.ErrNoPrivate, What: "no private directory in memory can be made", Cause: errNotLinux,
+		Why:    "Decrypted state must not reach a disk",
+		Remedy: "run the restore on a Linux machine",
+	}
+}
+
+// Dir is never asked for here.
+func (p *Directory) Dir() string { return p.dir }
+
+// Close has nothing to remove here.
+func (p *Directory) Close() error { return nil }
+
+// EnsureRoom has no room here.
+func (p *Directory) EnsureRoom(int64) error { return errNotLinux }
+
+// Sweep has nothing to remove here.
+func Sweep() ([]string, error) { return nil, nil }
