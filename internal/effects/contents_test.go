@@ -60,7 +60,7 @@ func TestContentsReadTheSwarmsArchiveAlone(t *testing.T) {
 	if done, err := Check(t.Context(), repo, b, true, nil); !errors.Is(err, repoerr.ErrDigest) || done.Level != "" {
 		t.Errorf("it proved %q (%v)", done.Level, err)
 	}
-	if o := Open(t.Context(), repo, b, nil); o.Store == nil || o.Problem != nil {
+	if o, _ := OpenContents(t.Context(), repo, b, nil); o.Store == nil || o.Problem != nil {
 		t.Errorf("the swarm would not come back for its data's sake: %+v", o)
 	}
 }

@@ -72,7 +72,7 @@ func TestALostSwarmWaitsForNoData(t *testing.T) {
 		return most >= size
 	}
 	if read(func() {
-		if o := Open(t.Context(), repo, b, nil); o.Store == nil {
+		if o, _ := OpenContents(t.Context(), repo, b, nil); o.Store == nil {
 			t.Errorf("it does not open: %+v", o.Problem)
 		}
 	}) {

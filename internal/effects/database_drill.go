@@ -102,7 +102,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of its source may be far larger
 		size = min(size, mostPaused)
 	}
-	var said lastWords
+	said := tailWriter{max: lastWords}
 	status := 0
 	err = w.onEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
 		info, err := client.Info(ctx)
@@ -125,7 +125,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 	case err != nil || status == 0:
 		return err
 	}
-	words := strings.Join(strings.Fields(string(said)), " ")
+	words := strings.Join(strings.Fields(string(said.kept)), " ")
 	return &CopyFailure{Said: cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)), Untried: status == statusUntried}
 }
 
@@ -168,13 +168,5 @@ func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 
 var errNoFiles = errors.New("the archive has none of its files")
 
-// lastWords keeps the end of what is written to it.
-type lastWords []byte
-
-// Write takes all of p.
-func (l *lastWords) Write(p []byte) (int, error) {
-	const most = 600
-	*l = append(*l, p...)
-	*l = (*l)[max(0, len(*l)-most):]
-	return len(p), nil
-}
+// lastWords is how many bytes are kept of what a command says.
+const lastWords = 600

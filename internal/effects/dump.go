@@ -94,7 +94,7 @@ func dumpArgs(d *state.Dump, act string, own []string) []string {
 
 // inService runs a command in the container of a service, as that container's user. It returns its last words.
 func (w *World) inService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
-	var last lastWords
+	last := tailWriter{max: lastWords}
 	if e.Stderr = &last; e.Stdout == nil {
 		e.Stdout = &last
 	}
@@ -103,9 +103,9 @@ func (w *World) inService(ctx context.Context, node, service string, e engine.Ex
 			return err
 		}
 		status, err := c.Exec(ctx, e)
-		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last)), " "), "nothing"))
+		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.kept)), " "), "nothing"))
 		switch {
-		case len(last) == 0 && (status == 126 || status == 127):
+		case len(last.kept) == 0 && (status == 126 || status == 127):
 			return fmt.Errorf("the container of %s has no sh", service)
 		case status != 0:
 			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s", service, status, said)

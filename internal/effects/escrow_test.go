@@ -67,7 +67,7 @@ func TestEscrow(t *testing.T) {
 			t.Fatalf("escrow %v: %+v, %v", escrow, b.Stored, err)
 		}
 		for _, key := range []string{"", raftdirtest.OtherUnlockKey} {
-			if o := Open(t.Context(), repo, b, []byte(key)); (o.Store != nil) != escrow || o.Damaged {
+			if o, _ := OpenContents(t.Context(), repo, b, []byte(key)); (o.Store != nil) != escrow || o.Damaged {
 				t.Errorf("escrow %v, key %q: %+v", escrow, key, o.Problem)
 			}
 		}

@@ -14,16 +14,11 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Open fetches a backup and opens it on a private copy, as the restore of it will,
+// OpenContents fetches a backup and opens it on a private copy, as the restore of it will,
 // and says what came of that. It changes nothing: that the backup was opened is
 // not recorded in it either. unlockKey is nil where none is known. The applications' data
 // beside the swarm are not read: that can take hours, and the swarm may be down meanwhile.
-func Open(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) *state.Opening {
-	o, _ := OpenContents(ctx, repo, b, unlockKey)
-	return o
-}
-
-// OpenContents is Open, and tells what the backup holds, as Contents does.
+// It also returns what the backup holds, as Contents does.
 func OpenContents(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) (*state.Opening, []state.Spec) {
 	if _, err := privatedir.Sweep(); err != nil {
 		return notOpened(err), nil
@@ -85,10 +80,5 @@ func notOpened(err error) *state.Opening {
 }
 
 func isAny(err error, kinds []error) bool {
-	for _, kind := range kinds {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }

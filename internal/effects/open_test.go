@@ -109,7 +109,7 @@ func TestOpen(t *testing.T) {
 			if c.key != "" {
 				key = []byte(c.key)
 			}
-			o := Open(t.Context(), repo, b, key)
+			o, _ := OpenContents(t.Context(), repo, b, key)
 			good := !c.damaged && c.code == ""
 			if good != (o.Store != nil) || good != (o.Problem == nil) || o.Damaged != c.damaged {
 				t.Fatalf("it came to %+v, %+v", o, o.Problem)

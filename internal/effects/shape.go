@@ -3,7 +3,6 @@ package effects
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -80,13 +79,8 @@ func eachManager(ctx context.Context, s ports.Shape, f func(ports.Manager) error
 // elsewhere tells whether another manager, or this one later, may answer what this
 // one did not. Nothing of what is asked for here does harm when it is asked twice.
 func elsewhere(err error) bool {
-	for _, kind := range []error{engine.ErrNoLeader, engine.ErrNotManager, engine.ErrNotInSwarm, engine.ErrLocked, engine.ErrUnreachable,
-		engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrNameInUse, ssh.ErrUnreachable, ssh.ErrSlow} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	return isAny(err, []error{engine.ErrNoLeader, engine.ErrNotManager, engine.ErrNotInSwarm, engine.ErrLocked, engine.ErrUnreachable,
+		engine.ErrUndecided, engine.ErrVersionConflict, engine.ErrNameInUse, ssh.ErrUnreachable, ssh.ErrSlow})
 }
 
 // closedHost are the reasons for which nothing can be begun on a manager's host, though its

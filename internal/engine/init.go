@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -42,7 +43,7 @@ type InitRequest struct {
 // that fails to init anew erases its swarm directory.
 func (c *Client) Init(ctx context.Context, r InitRequest) (nodeID string, err error) {
 	request := swarm.InitRequest{
-		ListenAddr:       or(r.ListenAddr, DefaultListenAddr),
+		ListenAddr:       cmp.Or(r.ListenAddr, DefaultListenAddr),
 		AdvertiseAddr:    r.AdvertiseAddr,
 		DataPathAddr:     r.DataPathAddr,
 		DataPathPort:     r.DataPathPort,

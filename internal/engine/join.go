@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,7 +26,7 @@ type JoinRequest struct {
 
 // String gives what may be seen of the request.
 func (r JoinRequest) String() string {
-	return fmt.Sprintf("join %s as %s", strings.Join(r.RemoteAddrs, ", "), or(r.AdvertiseAddr, "detected"))
+	return fmt.Sprintf("join %s as %s", strings.Join(r.RemoteAddrs, ", "), cmp.Or(r.AdvertiseAddr, "detected"))
 }
 
 // GoString gives what may be seen of the request.
@@ -44,7 +45,7 @@ func (c *Client) Join(ctx context.Context, r JoinRequest) error {
 	request := swarm.JoinRequest{
 		RemoteAddrs:   r.RemoteAddrs,
 		JoinToken:     strings.TrimSpace(r.Token),
-		ListenAddr:    or(r.ListenAddr, DefaultListenAddr),
+		ListenAddr:    cmp.Or(r.ListenAddr, DefaultListenAddr),
 		AdvertiseAddr: r.AdvertiseAddr,
 		DataPathAddr:  r.DataPathAddr,
 		Availability:  swarm.NodeAvailability(r.Availability),

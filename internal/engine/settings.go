@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
@@ -28,13 +29,13 @@ func settingsOf(cluster swarm.Swarm) *state.SwarmSettings {
 	spec := cluster.Spec
 	s := &state.SwarmSettings{
 		TaskHistoryLimit:           defaultTaskHistory,
-		CertExpiry:                 or(spec.CAConfig.NodeCertExpiry, defaultCertExpiry),
-		SnapshotInterval:           or(spec.Raft.SnapshotInterval, defaultSnapshot),
-		LogEntriesForSlowFollowers: or(spec.Raft.LogEntriesForSlowFollowers, defaultSlowLog),
-		HeartbeatTick:              or(spec.Raft.HeartbeatTick, defaultHeartbeat),
-		ElectionTick:               or(spec.Raft.ElectionTick, defaultElection),
-		DispatcherHeartbeat:        or(spec.Dispatcher.HeartbeatPeriod, defaultDispatcher),
-		DataPathPort:               or(cluster.DataPathPort, defaultDataPathPort),
+		CertExpiry:                 cmp.Or(spec.CAConfig.NodeCertExpiry, defaultCertExpiry),
+		SnapshotInterval:           cmp.Or(spec.Raft.SnapshotInterval, defaultSnapshot),
+		LogEntriesForSlowFollowers: cmp.Or(spec.Raft.LogEntriesForSlowFollowers, defaultSlowLog),
+		HeartbeatTick:              cmp.Or(spec.Raft.HeartbeatTick, defaultHeartbeat),
+		ElectionTick:               cmp.Or(spec.Raft.ElectionTick, defaultElection),
+		DispatcherHeartbeat:        cmp.Or(spec.Dispatcher.HeartbeatPeriod, defaultDispatcher),
+		DataPathPort:               cmp.Or(cluster.DataPathPort, defaultDataPathPort),
 		DefaultAddrPool:            cluster.DefaultAddrPool,
 		DefaultAddrPoolMaskLength:  cluster.SubnetSize,
 	}
@@ -42,12 +43,4 @@ func settingsOf(cluster swarm.Swarm) *state.SwarmSettings {
 		s.TaskHistoryLimit = *limit
 	}
 	return s
-}
-
-func or[T comparable](value, otherwise T) T {
-	var zero T
-	if value == zero {
-		return otherwise
-	}
-	return value
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // BackupRun is one detached backup: what it is for, what the host must be like,
@@ -255,26 +254,3 @@ const openScript = `cd "$1/copy" && [ -d swarm ] || { echo "requeen: $1 holds no
 xattrs=
 case $(tar --help 2>/dev/null) in *--xattrs*) xattrs=--xattrs ;; esac
 exec tar --sparse --numeric-owner $xattrs -cf - swarm`
-
-// ReadToken gives the highest run token that the host has seen for a cluster, 0
-// when none.
-func (h *Host) ReadToken(ctx context.Context, cluster string) (uint64, error) {
-	if err := checkName("cluster", cluster); err != nil {
-		return 0, err
-	}
-	out, err := h.Output(ctx, ssh.Command{
-		Script: `[ ! -e "$1" ] || cat "$1"`, Args: []string{h.pool.stateDir() + "/tokens/" + cluster}, Root: true,
-	})
-	if err != nil {
-		return 0, err
-	}
-	text := words.LastLine(out)
-	if text == "" {
-		return 0, nil
-	}
-	token, err := strconv.ParseUint(text, 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("%s: the run token of cluster %s is unreadable: %q", h.Target().Name, cluster, text)
-	}
-	return token, nil
-}

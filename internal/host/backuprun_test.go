@@ -43,8 +43,8 @@ func TestBackupRun(t *testing.T) {
 	if got := f.copyOf(); !strings.HasSuffix(got["swarm/raft/wal-v3-encrypted/0-0.wal"], "log") || got["swarm/certificates/swarm-node.crt"] == "" {
 		t.Errorf("the copy holds %d files", len(got))
 	}
-	if token, err := f.host.ReadToken(context.Background(), "prod"); token != 7 || err != nil {
-		t.Errorf("token %d, %v", token, err)
+	if token := read(t, f.path("state/tokens/prod")); strings.TrimSpace(token) != "7" {
+		t.Errorf("token %q", token)
 	}
 	for range 2 {
 		if err := f.host.RemoveRun(context.Background(), f.run.ID, 7); err != nil {

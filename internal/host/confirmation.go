@@ -20,7 +20,7 @@ type confirmation struct {
 }
 
 func newConfirmation(ctx context.Context, look func(context.Context) error) *confirmation {
-	c := &confirmation{look: look, asked: &word{is: "requeen-ready", heard: make(chan struct{})}}
+	c := &confirmation{look: look, asked: newWord("requeen-ready")}
 	c.ctx, c.cancel = context.WithCancel(ctx)
 	return c
 }

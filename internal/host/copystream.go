@@ -10,6 +10,11 @@ import (
 // openStream starts a command and gives its standard output, to the end of which
 // its failure is put: a reader must not take a cut stream for whole.
 func (h *Host) openStream(ctx context.Context, c ssh.Command) (io.ReadCloser, error) {
+	return h.streamUntil(ctx, c, (*ssh.Session).Wait)
+}
+
+// streamUntil is openStream with a function that waits for the command and judges its end.
+func (h *Host) streamUntil(ctx context.Context, c ssh.Command, wait func(*ssh.Session) error) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	r, w := io.Pipe()
 	c.Stdout = w
@@ -20,12 +25,8 @@ func (h *Host) openStream(ctx context.Context, c ssh.Command) (io.ReadCloser, er
 	}
 	stream := &copyStream{PipeReader: r, cancel: cancel, done: make(chan struct{})}
 	go func() {
-		stream.err = h.refused(s.Wait())
-		if stream.err != nil {
-			_ = w.CloseWithError(stream.err)
-		} else {
-			_ = w.Close()
-		}
+		stream.err = h.refused(wait(s))
+		_ = w.CloseWithError(stream.err) // nil is the end of the stream
 		close(stream.done)
 	}()
 	return stream, nil

@@ -18,7 +18,7 @@ import (
 
 // DataStream is a directory or a single file as a tar archive. Close says whether it came whole.
 type DataStream struct {
-	copyStream
+	io.ReadCloser
 	changed string
 	apart   []string
 	file    bool
@@ -63,12 +63,6 @@ func (d *DataStream) told(stderr string) (rest string) {
 	return strings.TrimSpace(strings.Join(lines, "\n"))
 }
 
-// OpenData streams a directory of the machine by the host's own tar; its error is in the
-// stream, at the end of which also Close gives it.
-func (h *Host) OpenData(ctx context.Context, machineID, directory string) (*DataStream, error) {
-	return h.OpenSource(ctx, machineID, DataSource{Path: directory})
-}
-
 // DataSource is a directory or a single file to be read.
 type DataSource struct {
 	Path    string
@@ -78,32 +72,31 @@ type DataSource struct {
 	Witness string
 }
 
-// OpenSource is OpenData for any source.
+// OpenSource streams a directory or a file by the host's own tar. Its error is at the end of the
+// stream, and Close returns it too.
 func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error) {
 	if machineID == "" || !path.IsAbs(source.Path) || strings.ContainsAny(machineID+source.Path, "\x00\n\r") {
 		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", source.Path)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	r, w := io.Pipe()
 	args := append([]string{machineID, source.Path, source.Witness, renameOption(source.Path)}, excludeOptions(source.Exclude)...)
-	s, err := h.Start(ctx, ssh.Command{Script: scripts.Data, Args: args, Stdout: w, Root: true})
+	stream := &DataStream{}
+	var err error
+	stream.ReadCloser, err = h.streamUntil(ctx, ssh.Command{Script: scripts.Data, Args: args, Root: true}, stream.wait)
 	if err != nil {
-		cancel()
 		return nil, err
 	}
-	stream := &DataStream{copyStream: copyStream{PipeReader: r, cancel: cancel, done: make(chan struct{})}}
-	go func() {
-		err := s.Wait()
-		said := stream.told(s.Stderr())
-		var exit *ssh.ExitError
-		if errors.As(err, &exit) && exit.Status == 1 {
-			stream.changed, err = said, nil
-		}
-		stream.err = h.refused(err)
-		_ = w.CloseWithError(stream.err) // nil is the end of the stream
-		close(stream.done)
-	}()
 	return stream, nil
+}
+
+// wait waits for tar, whose status 1 says only that files changed while they were read.
+func (d *DataStream) wait(s *ssh.Session) error {
+	err := s.Wait()
+	said := d.told(s.Stderr())
+	var exit *ssh.ExitError
+	if errors.As(err, &exit) && exit.Status == 1 {
+		d.changed, err = said, nil
+	}
+	return err
 }
 
 // RunCommand runs a program as root, guarded as every effect is. The error of one that
@@ -118,7 +111,7 @@ func (h *Host) RunCommand(ctx context.Context, g Guard, args []string, seconds i
 	}
 	inside, leave := context.WithCancel(ctx)
 	defer leave()
-	done, failed := &word{is: "requeen-done", heard: make(chan struct{})}, &word{is: "requeen-failed", heard: make(chan struct{})}
+	done, failed := newWord("requeen-done"), newWord("requeen-failed")
 	s, err := h.Start(inside, ssh.Command{
 		Script: scripts.DataCommand,
 		Args: append([]string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,

@@ -12,7 +12,7 @@ import (
 // namesIn reads a directory as a backup does.
 func (d *dataHost) namesIn(dir string) (names, apart []string) {
 	d.t.Helper()
-	stream, err := d.host.OpenData(d.t.Context(), "machine1", dir)
+	stream, err := d.host.OpenSource(d.t.Context(), "machine1", DataSource{Path: dir})
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ case "$*" in
 esac
 PATH=$REAL_PATH exec tar "$@"
 `, 0o755)
-	stream, err := d.host.OpenData(t.Context(), "machine1", d.path("from"))
+	stream, err := d.host.OpenSource(t.Context(), "machine1", DataSource{Path: d.path("from")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestDataNamesOtherFileSystems(t *testing.T) {
 		"32 31 8:2 /x " + from + "/bound rw shared:2 - ext4 /dev/sdb1 rw",
 		`33 31 0:40 / ` + from + `/a\040share rw - nfs srv:/a rw`,
 		"34 31 0:41 / " + from + "-other rw - nfs srv:/b rw", ""}, "\n"), 0o644)
-	stream, err := d.host.OpenData(t.Context(), "machine1", from)
+	stream, err := d.host.OpenSource(t.Context(), "machine1", DataSource{Path: from})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,8 +9,6 @@ import (
 	"net"
 	"regexp"
 	"strconv"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -44,7 +42,7 @@ func (h *Host) BeginDrill(ctx context.Context, service string, size int64, archi
 	held, hold := io.Pipe()
 	go func() { _ = attend(life, hold) }()
 	d := &Drill{h: h, hold: hold, stop: stop, ended: make(chan struct{})}
-	up := &signal{word: "up\n", said: make(chan struct{})}
+	up := newWord("up")
 	go func() {
 		defer close(d.ended)
 		d.err = h.drillRefused(h.Run(life, ssh.Command{
@@ -54,7 +52,7 @@ func (h *Host) BeginDrill(ctx context.Context, service string, size int64, archi
 		_ = held.Close()
 	}()
 	select {
-	case <-up.said:
+	case <-up.heard:
 		return d, nil
 	case <-d.ended:
 		return nil, cmp.Or(d.Close(), ErrDrillEnded)
@@ -116,21 +114,4 @@ func (d *Drill) Close() error {
 		return fmt.Errorf("%w: %s", ErrDrillEnded, guardText(exit.Stderr))
 	}
 	return fmt.Errorf("%s: the drill was cut: %s", d.h.Target().Name, cmp.Or(guardText(exit.Stderr), "its unit, requeen-drill.service, was stopped"))
-}
-
-// signal closes said once word was written to it.
-type signal struct {
-	word string
-	text strings.Builder
-	said chan struct{}
-	once sync.Once
-}
-
-// Write takes all of p.
-func (s *signal) Write(p []byte) (int, error) {
-	s.text.Write(p)
-	if strings.Contains(s.text.String(), s.word) {
-		s.once.Do(func() { close(s.said) })
-	}
-	return len(p), nil
 }

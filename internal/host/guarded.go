@@ -59,7 +59,7 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 	defer lost(nil)
 	hold, release := io.Pipe()
 	defer release.Close()
-	said := &word{is: "requeen-guarded", heard: make(chan struct{})}
+	said := newWord("requeen-guarded")
 	ended := make(chan error, 1)
 	go func() {
 		err := h.refused(h.Run(ctx, ssh.Command{
@@ -93,6 +93,8 @@ type word struct {
 	once sync.Once
 	text []byte
 }
+
+func newWord(is string) *word { return &word{is: is, heard: make(chan struct{})} }
 
 // Write never fails.
 func (w *word) Write(p []byte) (int, error) {

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/host/scripts"
@@ -68,25 +67,9 @@ func (h *Host) DiskUsage(ctx context.Context, path string, limit time.Duration) 
 // linesUntil returns the whole lines that a command has printed when it ends or ctx does. What it has
 // not printed is unknown to the caller, whatever the reason.
 func (h *Host) linesUntil(ctx context.Context, c ssh.Command) []string {
-	out := &lockedText{}
-	c.Stdout = out
-	_ = h.Run(ctx, c)
-	out.mu.Lock()
-	defer out.mu.Unlock()
-	lines := strings.Split(out.text.String(), "\n")
+	out, _ := h.Output(ctx, c)
+	lines := strings.Split(out, "\n")
 	return lines[:len(lines)-1]
-}
-
-type lockedText struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-// Write appends p.
-func (l *lockedText) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
 }
 
 // mountEntry is a line of the kernel's mount table.

@@ -145,7 +145,7 @@ func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill stri
 	defer lost()
 	answer, answers := io.Pipe()
 	defer answers.Close()
-	asked := &word{is: "requeen-unused", heard: make(chan struct{})}
+	asked := newWord("requeen-unused")
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)

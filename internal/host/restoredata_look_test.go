@@ -28,7 +28,7 @@ func TestVolumesBehindALink(t *testing.T) {
 	}
 	write(t, d.path("bin/stat"), "#!/bin/sh\ncase \"$*\" in '-c %u '*) echo 0 ;; *) PATH=$REAL_PATH exec stat \"$@\" ;; esac\n", 0o755) // it is root's
 	d.r.Place = d.path("linked/volumes/pg data/_data")
-	stream, err := d.host.OpenData(context.Background(), d.r.MachineID, d.r.Place)
+	stream, err := d.host.OpenSource(context.Background(), d.r.MachineID, DataSource{Path: d.r.Place})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ func TestADiskThatIsAwayIsNoEmptyPlace(t *testing.T) {
 		refuses("restore", err)
 	}
 	d.holds()
-	stream, err := d.host.OpenData(t.Context(), "machine1", d.r.Place)
+	stream, err := d.host.OpenSource(t.Context(), "machine1", DataSource{Path: d.r.Place})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,26 +25,19 @@ func (h *Host) BackupStatus(ctx context.Context, id string) (run state.HostRun, 
 	if err := checkName("backup ID", id); err != nil {
 		return state.HostRun{}, false, err
 	}
-	runs, err := h.listRuns(ctx, `wait_run "$2"; list_runs`, id)
+	text, err := h.Output(ctx, ssh.Command{
+		Script: "dir=$1\n" + scripts.List + `wait_run "$2"; list_runs`, Args: []string{h.pool.stateDir(), id}, Root: true,
+	})
 	if err != nil {
 		return state.HostRun{}, false, err
 	}
+	runs, err := ParseRuns(text)
 	for _, r := range runs {
 		if r.ID == id {
 			return r, true, nil
 		}
 	}
-	return state.HostRun{}, false, nil
-}
-
-func (h *Host) listRuns(ctx context.Context, what string, args ...string) ([]state.HostRun, error) {
-	text, err := h.Output(ctx, ssh.Command{
-		Script: "dir=$1\n" + scripts.List + what, Args: append([]string{h.pool.stateDir()}, args...), Root: true,
-	})
-	if err != nil {
-		return nil, err
-	}
-	return ParseRuns(text)
+	return state.HostRun{}, false, err
 }
 
 // ParseRuns reads what list.sh printed, also where other lines stand between.
@@ -133,11 +126,8 @@ func (b *runBuilder) status(line string) {
 	switch phase {
 	case "prepared":
 		advance(state.PhasePrepared)
-	case "stopping":
+	case "stopping", "stopped":
 		// The engine may be down from here on, whatever comes after.
-		r.StoppedAt = at
-		advance(state.PhaseStopped)
-	case "stopped":
 		r.StoppedAt = at
 		advance(state.PhaseStopped)
 	case "copying":

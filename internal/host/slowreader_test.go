@@ -16,7 +16,7 @@ import (
 func TestASlowReaderGetsTheWholeStream(t *testing.T) {
 	d := newDataHost(t)
 	write(t, d.path("from/file"), strings.Repeat("x", 50<<10), 0o644)
-	stream, err := d.host.OpenData(t.Context(), "machine1", d.path("from"))
+	stream, err := d.host.OpenSource(t.Context(), "machine1", DataSource{Path: d.path("from")})
 	if err != nil {
 		t.Fatal(err)
 	}

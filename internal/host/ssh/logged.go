@@ -1,9 +1,6 @@
 package ssh
 
 import (
-	"os/exec"
-	"strconv"
-
 	"github.com/requeen/requeen/internal/runlog"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -23,17 +20,10 @@ func (s *Session) logged(call *runlog.Call) {
 	}
 	how := "not started"
 	if s.cmd.ProcessState != nil {
-		how = exitText(s.cmd)
+		how = s.cmd.ProcessState.String() // "exit status 7", "signal: killed"
 	}
 	if said := words.LastLine(s.Stderr()); s.err != nil && said != "" { // which the errors tell, too
 		how += ": " + said
 	}
 	call.Ended(how)
-}
-
-func exitText(cmd *exec.Cmd) string {
-	if status := cmd.ProcessState.ExitCode(); status >= 0 {
-		return "exit status " + strconv.Itoa(status)
-	}
-	return cmd.ProcessState.String() // "signal: killed"
 }

@@ -52,7 +52,7 @@ type readyLog struct {
 
 func newReadyLog(answers *atomic.Bool) *readyLog {
 	answers.Store(false)
-	return &readyLog{tail: tail{max: 32 << 10, keep: true}, ready: make(chan struct{}), answers: answers}
+	return &readyLog{tail: tail{max: 32 << 10}, ready: make(chan struct{}), answers: answers}
 }
 
 // Write has one caller, the copying of the process's standard error.

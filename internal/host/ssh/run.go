@@ -95,7 +95,7 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
-	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10, keep: true}, ended: make(chan struct{})}
+	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
 	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
 	call := h.logs(c)
 	s.cmd = h.command(ctx, m, c)

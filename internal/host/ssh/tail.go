@@ -7,8 +7,7 @@ import "sync"
 type tail struct {
 	mu   sync.Mutex
 	max  int
-	head []byte // grows to max only when keepHead
-	keep bool
+	head []byte
 	buf  []byte
 }
 
@@ -17,7 +16,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := len(p)
-	if t.keep && len(t.head) < t.max {
+	if len(t.head) < t.max {
 		k := min(t.max-len(t.head), len(p))
 		t.head = append(t.head, p[:k]...)
 		p = p[k:]

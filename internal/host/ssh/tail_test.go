@@ -7,7 +7,7 @@ import (
 )
 
 func TestTailKeepsBothEnds(t *testing.T) {
-	b := &tail{max: 8, keep: true}
+	b := &tail{max: 8}
 	for _, s := range []string{"begin", strings.Repeat("x", 100), "the end"} {
 		if n, err := b.Write([]byte(s)); n != len(s) || err != nil {
 			t.Fatal(n, err)

@@ -87,7 +87,7 @@ func TestSubvolumesComeAlong(t *testing.T) {
 		t.Fatal(err)
 	}
 	machine := strings.TrimSpace(string(text))
-	stream, err := h.OpenData(t.Context(), machine, app)
+	stream, err := h.OpenSource(t.Context(), machine, host.DataSource{Path: app})
 	if err != nil {
 		t.Fatal(err)
 	}
