@@ -81,6 +81,8 @@ var walls = map[string]struct {
 	"internal/forgetest":       {nil, "runs the example pipelines in tests; it knows nothing of what they run"},
 
 	"internal/lab/bench/archiver": {[]string{"internal/repository", "internal/state"}, "what the product does with an archive, as a process to measure"},
+
+	"internal/lists": {nil, "operations on slices that the standard library lacks; every package may import it"},
 }
 
 // ajar are the parts of a door's vendor that another package may import, too.
@@ -155,7 +157,7 @@ func checkDirect(t *testing.T, name string, p *packages.Package) {
 		if !strings.HasPrefix(path, module) {
 			continue
 		}
-		if ours := strings.TrimPrefix(path, module); !slices.Contains(wall.may, ours) {
+		if ours := strings.TrimPrefix(path, module); !slices.Contains(wall.may, ours) && ours != "internal/lists" {
 			t.Errorf("%s imports %s, which its wall forbids (%s)", name, ours, wall.why)
 		}
 	}

@@ -1,0 +1,70 @@
+// Package lists has the operations on slices that the standard library lacks. A result without
+// items is nil, which JSON writes as null.
+package lists
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Map returns the result of f for each item, in order.
+func Map[T, U any](list []T, f func(T) U) []U {
+	out := slices.Grow([]U(nil), len(list))
+	for _, item := range list {
+		out = append(out, f(item))
+	}
+	return out
+}
+
+// Filter returns the items that match, in order, in a new slice.
+func Filter[T any](list []T, match func(T) bool) []T {
+	var out []T
+	for _, item := range list {
+		if match(item) {
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+// Count returns the number of items that match.
+func Count[T any](list []T, match func(T) bool) int {
+	n := 0
+	for _, item := range list {
+		if match(item) {
+			n++
+		}
+	}
+	return n
+}
+
+// Find returns the first item that matches, or the zero value.
+func Find[T any](list []T, match func(T) bool) (found T) {
+	if i := slices.IndexFunc(list, match); i >= 0 {
+		return list[i]
+	}
+	return found
+}
+
+// Pointer returns the address in list of the first item that matches, or nil.
+func Pointer[T any](list []T, match func(*T) bool) *T {
+	for i := range list {
+		if match(&list[i]) {
+			return &list[i]
+		}
+	}
+	return nil
+}
+
+// Set returns the items sorted and each once, in a new slice.
+func Set[T cmp.Ordered](list []T) []T { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+// AppendNew appends the items that list does not contain yet.
+func AppendNew[T comparable](list []T, items ...T) []T {
+	for _, item := range items {
+		if !slices.Contains(list, item) {
+			list = append(list, item)
+		}
+	}
+	return list
+}
