@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -115,12 +116,7 @@ func (p *planner) quorumLost(n *cluster.Need) *Unmet {
 	if tally.Managers <= 1 || tally.Spare() >= 1 {
 		return nil
 	}
-	var down []*cluster.Voter
-	for _, v := range p.cluster.Voters {
-		if !v.Up {
-			down = append(down, v)
-		}
-	}
+	down := lists.Filter(p.cluster.Voters, func(v *cluster.Voter) bool { return !v.Up })
 	way := "Bring " + words.List(cluster.Labels(down)) + " back first, then plan again."
 	if len(down) == 0 {
 		way = fmt.Sprintf("With %d managers, none can be stopped. Promote one more, or demote one.", tally.Managers)
@@ -184,13 +180,7 @@ func refusal(code string) string {
 }
 
 func without(list []*cluster.Voter, v *cluster.Voter) []*cluster.Voter {
-	var rest []*cluster.Voter
-	for _, o := range list {
-		if o != v {
-			rest = append(rest, o)
-		}
-	}
-	return rest
+	return lists.Filter(list, func(o *cluster.Voter) bool { return o != v })
 }
 
 // nobody is the goal of a backup for which no manager can be stopped. Where one
@@ -216,11 +206,7 @@ func (p *planner) nobody(n *cluster.Need, why, codes []string) *Unmet {
 
 // trimmed takes the full stops off what is joined into one sentence.
 func trimmed(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = strings.TrimSuffix(s, ".")
-	}
-	return out
+	return lists.Map(list, words.Clause)
 }
 
 // obstacles are asked in this order; the first that is in the way is named.

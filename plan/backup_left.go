@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -62,9 +63,7 @@ func (p *planner) inProgress(needs []*cluster.Need) {
 			if !r.UnitActive && p.cluster.AtWork() == nil {
 				continue
 			}
-			if !slices.Contains(p.busy, n.Declared.Name) {
-				p.busy = append(p.busy, n.Declared.Name)
-			}
+			p.busy = lists.AppendNew(p.busy, n.Declared.Name)
 			u := Unmet{Code: diag.RunInProgress, About: cluster.Goal{Value: "finish the run " + r.ID + " on " + n.Declared.Name}, Node: n.Declared.Name,
 				Reason: fmt.Sprintf("A run is in progress on %s: %s, phase %s.", n.Declared.Name, r.ID, r.Phase), Remedy: diag.Remedy(diag.RunInProgress)}
 			if need := findNeed(needs, r); need != nil && need.Due && !need.Unmet {
@@ -79,12 +78,7 @@ func (p *planner) inProgress(needs []*cluster.Need) {
 
 // findNeed finds the block that a run was for, as it is declared now.
 func findNeed(needs []*cluster.Need, r state.HostRun) *cluster.Need {
-	for _, n := range needs {
-		if n.Block.Name == r.Backup && n.Block.HasPlace(r.Repository) {
-			return n
-		}
-	}
-	return nil
+	return lists.Find(needs, func(n *cluster.Need) bool { return n.Block.Name == r.Backup && n.Block.HasPlace(r.Repository) })
 }
 
 // adopt gives each due backup the newest copy that serves it.
@@ -134,12 +128,7 @@ func (p *planner) serves(n *cluster.Node, r state.HostRun, need *cluster.Need) b
 
 // stored tells whether a run got as far as its manifest.
 func stored(r *state.Repository, id string) bool {
-	for _, b := range r.Backups {
-		if b.ID == id && b.Problem == nil {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil })
 }
 
 // bringBack starts and unlocks the engine that a cut run left down. It is false

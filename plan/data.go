@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -51,11 +52,7 @@ func (p *planner) dataGroups(list []schema.Data) []dataGroup {
 		}
 		groups = append(rest, g)
 	}
-	out := make([]dataGroup, len(groups))
-	for i, g := range groups {
-		out[i] = *g
-	}
-	return out
+	return lists.Map(groups, func(g *dataGroup) dataGroup { return *g })
 }
 
 // take adds a source; one that is left out keeps no service down and runs no command.
@@ -76,11 +73,7 @@ func (g *dataGroup) take(s DataSource, d schema.Data) {
 func (g *dataGroup) join(other *dataGroup) {
 	g.sources = append(g.sources, other.sources...)
 	g.before, g.after = append(g.before, other.before...), append(g.after, other.after...)
-	for _, s := range other.services {
-		if !slices.Contains(g.services, s) {
-			g.services = append(g.services, s)
-		}
-	}
+	g.services = lists.AppendNew(g.services, other.services...)
 }
 
 // idle tells whether nothing is at rest while the group is read.
@@ -230,10 +223,7 @@ func sourceNames(list []DataSource) string {
 }
 
 func quiesceWords(g dataGroup) string {
-	var parts []string
-	for _, c := range g.before {
-		parts = append(parts, "runs "+commandWords(c))
-	}
+	parts := lists.Map(g.before, func(c DataCommand) string { return "runs " + commandWords(c) })
 	if len(g.services) > 0 {
 		parts = append(parts, fmt.Sprintf("scales %s to 0, and the swarm remembers the old scale", words.List(g.services)))
 	}

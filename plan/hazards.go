@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -42,16 +42,8 @@ func (p *planner) hazards(needs []*cluster.Need) {
 	p.openableHazards(needs)
 	p.strayScheduleHazards()
 	p.withoutLock()
-	list := p.plan.Hazards
-	sort.SliceStable(list, func(i, j int) bool {
-		a, b := list[i], list[j]
-		switch {
-		case a.Step != b.Step:
-			return a.Step < b.Step
-		case a.Code != b.Code:
-			return a.Code < b.Code
-		}
-		return a.Node < b.Node
+	slices.SortStableFunc(p.plan.Hazards, func(a, b Hazard) int {
+		return cmp.Or(cmp.Compare(a.Step, b.Step), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Node, b.Node))
 	})
 }
 
@@ -343,10 +335,7 @@ func LastOpened(b *state.Backup, all []state.Backup, now time.Time) (last state.
 }
 
 func sameSet(a, b []string) bool {
-	a, b = slices.Clone(a), slices.Clone(b)
-	slices.Sort(a)
-	slices.Sort(b)
-	return slices.Equal(slices.Compact(a), slices.Compact(b))
+	return slices.Equal(lists.Set(a), lists.Set(b))
 }
 
 // UnlockKeyNowhere tells whether an auto-locked swarm's unlock key is, as far as the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -27,12 +28,7 @@ type imageLoad struct {
 // imageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
 func (p *planner) imageLoads(b *state.Backup, to *destination, wanted func(id string) bool, replace bool) (list []imageLoad) {
-	var held []state.BackupData
-	for _, d := range b.Data {
-		if d.Image != nil && !d.Missing && wanted(d.ID()) {
-			held = append(held, d)
-		}
-	}
+	held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && wanted(d.ID()) })
 	for _, d := range held {
 		load, reference := imageLoad{held: d}, d.Image.Reference
 		users := usersOfImage(to, reference)

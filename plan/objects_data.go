@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -193,10 +194,7 @@ func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
 // adaptServices plans the changes without which the services that come back, or wait for an image, can't run.
 // Those of the names in adapted have their step already.
 func (b *objectsBack) adaptServices(r dataRestore, adapted []string) {
-	var names []string
-	for _, a := range b.services() {
-		names = append(names, a.Name)
-	}
+	names := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
 	for _, load := range r.images {
 		names = append(names, load.waiting...)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -53,9 +54,7 @@ func freeing(o state.Spec, ports []string) string {
 			if mode == "host" {
 				target = fmt.Sprintf("target=%s,protocol=%s,mode=host", number, protocol)
 			}
-			if option := "--publish-rm " + target; !slices.Contains(remove, option) {
-				remove = append(remove, option)
-			}
+			remove = lists.AppendNew(remove, "--publish-rm "+target)
 		}
 	}
 	return strings.Join(slices.Concat([]string{"docker service update"}, remove, []string{o.Name}), " ")
@@ -63,12 +62,7 @@ func freeing(o state.Spec, ports []string) string {
 
 // portsFit says which ports services can't have, or not as they had them. Services are updated before others are made.
 func (b *objectsBack) portsFit() {
-	var planned []objectMade
-	for _, o := range slices.Concat(b.updated, b.made) {
-		if o.Kind == "service" {
-			planned = append(planned, o)
-		}
-	}
+	planned := lists.Filter(slices.Concat(b.updated, b.made), func(o objectMade) bool { return o.Kind == "service" })
 	stay := slices.DeleteFunc(slices.Clone(b.parts.Live), func(o state.Spec) bool {
 		return o.Kind != "service" || slices.ContainsFunc(planned, func(s objectMade) bool { return s.Name == o.Name })
 	})
@@ -122,8 +116,7 @@ func (b *objectsBack) portsOfNodes(planned []objectMade, stay []state.Spec) {
 	for _, s := range planned {
 		services, ports = append(services, s.Spec), append(ports, s.HostPorts...)
 	}
-	slices.Sort(ports)
-	for _, port := range slices.Compact(ports) {
+	for _, port := range lists.Set(ports) {
 		var names []string
 		tasks, nodes := 0, map[string]bool{}
 		for _, s := range services {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -201,9 +202,7 @@ func (p *recovering) sharedHazards(step int, store *state.Store) {
 		for _, id := range known.of(n) {
 			for _, t := range tasks[id] {
 				for _, m := range services[t.ServiceID].Writable {
-					if text := fmt.Sprintf("%s (%s)", m.Source, services[t.ServiceID].Name); !slices.Contains(places, text) {
-						places = append(places, text)
-					}
+					places = lists.AppendNew(places, fmt.Sprintf("%s (%s)", m.Source, services[t.ServiceID].Name))
 				}
 			}
 		}
@@ -220,7 +219,7 @@ func knownNodes(store *state.Store) logNodes {
 	l := logNodes{map[string][]string{}, map[string][]string{}}
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
 		n := store.Nodes[id]
-		at := cluster.Canonical(cluster.HostOf(n.Addr))
+		at := cluster.Canonical(state.HostOf(n.Addr))
 		l.at[at], l.named[n.Hostname] = append(l.at[at], id), append(l.named[n.Hostname], id)
 	}
 	return l
@@ -239,8 +238,7 @@ func (l logNodes) of(n *cluster.Node) []string {
 	if net.ParseIP(n.Declared.Address) != nil {
 		list = append(list, l.at[cluster.Canonical(n.Declared.Address)]...)
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return lists.Set(list)
 }
 
 // unknownContainers says what could not be compared.
@@ -267,11 +265,6 @@ func (p *planner) othersEnd(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
 		return // which is told
 	}
-	tasks := 0
-	for _, c := range n.Host.Containers {
-		if isUp(c) {
-			tasks++
-		}
-	}
+	tasks := lists.Count(n.Host.Containers, isUp)
 	p.outsidersEnd(step, n, tasks)
 }

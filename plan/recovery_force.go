@@ -163,7 +163,7 @@ func (p *recovering) prepareWords(n *cluster.Node) string {
 	if n.Host.SwarmDir.Locked {
 		parts = append(parts, "leaves the node key unencrypted until the new cluster runs")
 	}
-	if old := cluster.HostOf(memberAddress(log)); old != "" && !cluster.SameHost(old, n.Declared.Address) {
+	if old := state.HostOf(memberAddress(log)); old != "" && !cluster.SameHost(old, n.Declared.Address) {
 		parts = append(parts, fmt.Sprintf("changes the address from %s to %s", old, n.Declared.Address))
 	}
 	switch d := n.Host.SwarmDir; {

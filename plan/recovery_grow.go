@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -19,12 +20,7 @@ func (p *recovering) grow() {
 	if !p.cluster.Usable() || len(p.busy) > 0 {
 		return
 	}
-	var list []*cluster.Node
-	for _, n := range p.cluster.Managers() {
-		if p.returns(n) {
-			list = append(list, n)
-		}
-	}
+	list := lists.Filter(p.cluster.Managers(), p.returns)
 	for _, n := range p.cluster.Workers() {
 		if p.stray(n) || p.cluster.HeldWorker(n) {
 			list = append(list, n)
@@ -40,10 +36,7 @@ func (p *recovering) grow() {
 		p.deliverKey()
 		return
 	}
-	var names []string
-	for _, n := range list {
-		names = append(names, n.Declared.Name)
-	}
+	names := lists.Map(list, func(n *cluster.Node) string { return n.Declared.Name })
 	if len(names) > 0 && p.upToRun(cluster.Goal{Value: words.List(names) + " back in the swarm"}) {
 		p.busy = append(p.busy, names...) // it may be the recovery itself that holds them
 		return
@@ -224,13 +217,7 @@ func (p *recovering) underOne(list []*cluster.Node) []*cluster.Node {
 		return list
 	}
 	p.plan.Recovery.ID = id
-	var rest []*cluster.Node
-	for _, n := range list {
-		if of(n) == id || of(n) == "" && n.Phase(id) == "" {
-			rest = append(rest, n)
-		}
-	}
-	return rest
+	return lists.Filter(list, func(n *cluster.Node) bool { return of(n) == id || of(n) == "" && n.Phase(id) == "" })
 }
 
 // openAtWork tells whether a recovery is not at its end on a manager that takes part in the swarm. It may hold it yet:

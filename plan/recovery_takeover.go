@@ -86,7 +86,7 @@ func (p *recovering) comeBack(target *cluster.Node, fenced, survivors []*cluster
 	p.awaitWorkers(survivors[0].Host.SwarmDir.Raft)
 	for _, u := range p.plan.Recovery.Unfenced {
 		if n := p.cluster.Node(u.Node); n != nil && n.IsManager() {
-			p.managerGone(n, target)
+			p.managerGone(n)
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (p *recovering) joinBack(n *cluster.Node, keep bool, root string) {
 }
 
 // managerGone says what the swarm can still stand without a declared manager.
-func (p *recovering) managerGone(n, target *cluster.Node) {
+func (p *recovering) managerGone(n *cluster.Node) {
 	m := p.sim.Margin()
 	stands := "can't lose any"
 	if m.Spare > 0 {

@@ -117,7 +117,7 @@ func (p *planner) otherVersion(b *state.Backup) string {
 	doubt := ". There are " + count + " versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one. "
 	if declared := slices.DeleteFunc(slices.Clone(rivals), func(epoch string) bool { return !p.cluster.RanElsewhere(b.Epoch, epoch) }); len(declared) > 0 {
 		rivals = declared // another trial is no better
-		doubt += "It was made on " + cluster.HostOf(b.Address) + ", which is not in the configuration. "
+		doubt += "It was made on " + state.HostOf(b.Address) + ", which is not in the configuration. "
 	}
 	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
 	if other == nil {

@@ -57,7 +57,7 @@ func (p *recovering) anyAddressStays(members []state.Member) bool {
 	}
 	for _, m := range members {
 		for _, a := range at {
-			if cluster.SameHost(m.Addr, cluster.HostOf(a)) {
+			if cluster.SameHost(m.Addr, state.HostOf(a)) {
 				return true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -33,11 +34,11 @@ func (p *planner) scheduleOf(b schema.Backup) Schedule {
 	if d.Every > 0 {
 		s.FreshSeconds = s.EverySeconds / 2
 	}
-	s.Environment = slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(cfg.Outside.Environment), d.Environment...))))
+	s.Environment = lists.Set(append(slices.Clone(cfg.Outside.Environment), d.Environment...))
 	for _, f := range cfg.Files {
 		s.Files = append(s.Files, f.Name)
 	}
-	s.Files = slices.Compact(slices.Sorted(slices.Values(append(s.Files, cfg.Outside.Files...))))
+	s.Files = lists.Set(append(s.Files, cfg.Outside.Files...))
 	for _, name := range b.Places() {
 		if r := cfg.Repository(name); r != nil && r.Signs() && (name == b.Repository || r.SignKeySet()) {
 			s.SignKey = true

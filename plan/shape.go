@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -297,33 +299,17 @@ func (p *planner) zoneHazard() {
 
 // sortedZones are the zones, the fullest first.
 func sortedZones(in map[string]int) []string {
-	var zones []string
-	for zone := range in {
-		zones = append(zones, zone)
-	}
-	slices.SortFunc(zones, func(a, b string) int {
-		if in[a] != in[b] {
-			return in[b] - in[a]
-		}
-		return strings.Compare(a, b)
-	})
-	return zones
+	return slices.SortedFunc(maps.Keys(in), func(a, b string) int { return cmp.Or(in[b]-in[a], strings.Compare(a, b)) })
 }
 
 // spread is a distribution as people write it: "2-1-0".
 func spread(in map[string]int) string {
-	var counts []string
-	for _, zone := range sortedZones(in) {
-		counts = append(counts, strconv.Itoa(in[zone]))
-	}
+	counts := lists.Map(sortedZones(in), func(zone string) string { return strconv.Itoa(in[zone]) })
 	return strings.Join(counts, "-")
 }
 
 func inZones(in map[string]int, zones []string) string {
-	var parts []string
-	for _, zone := range zones {
-		parts = append(parts, fmt.Sprintf("%d in %s", in[zone], zone))
-	}
+	parts := lists.Map(zones, func(zone string) string { return fmt.Sprintf("%d in %s", in[zone], zone) })
 	return strings.Join(parts, ", ")
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -106,10 +107,7 @@ func changeWords(c NodeChange) string {
 		parts = append(parts, "the availability "+c.Availability)
 	}
 	if c.Labels != nil {
-		var labels []string
-		for _, k := range cluster.SortedKeys(c.Labels) {
-			labels = append(labels, words.Argument(diag.Hide(k+"="+c.Labels[k])))
-		}
+		labels := lists.Map(cluster.SortedKeys(c.Labels), func(k string) string { return words.Argument(diag.Hide(k + "=" + c.Labels[k])) })
 		switch len(labels) {
 		case 0:
 			parts = append(parts, "no labels")
@@ -243,12 +241,7 @@ func isMarked(n *cluster.Node) bool {
 
 // moving tells whether a node leaves and joins again in this plan.
 func (s *shaping) moving(n *cluster.Node) bool {
-	for _, m := range s.moves {
-		if m == n {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(s.moves, n)
 }
 
 // immovable says why a manager keeps its address whatever the others do.

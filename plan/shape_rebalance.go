@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -52,12 +53,7 @@ func (s *shaping) throughAtEnd() *cluster.Node {
 	if n := s.cluster.Through(); n != nil && stays(n) {
 		return n
 	}
-	for _, n := range s.cluster.Managers() {
-		if n.Doubt == nil && n.Host.Looked == state.Present && stays(n) {
-			return n
-		}
-	}
-	return nil
+	return lists.Find(s.cluster.Managers(), func(n *cluster.Node) bool { return n.Doubt == nil && n.Host.Looked == state.Present && stays(n) })
 }
 
 // pending are labels with the mark of a node over which services are to be spread.
@@ -77,10 +73,7 @@ func (s *shaping) rebalance() {
 		return
 	}
 	via := s.throughAtEnd()
-	var names []string
-	for _, n := range s.news {
-		names = append(names, n.node.Declared.Name)
-	}
+	names := lists.Map(s.news, func(n newcomer) string { return n.node.Declared.Name })
 	for _, service := range s.cluster.Declared.Cluster.Rebalance {
 		if via == nil {
 			break // no declared manager is left to ask

@@ -22,7 +22,7 @@ func (s *shaping) promote() {
 		if n.AwaitsVote() {
 			continue // it is promoted already
 		}
-		if u := unpromotable(s.cluster, n); u != nil {
+		if u := unpromotable(n); u != nil {
 			s.refuse(cluster.GoalRole(n), n.Declared.Name, *u)
 			continue
 		}
@@ -34,7 +34,7 @@ func (s *shaping) promote() {
 
 // unpromotable says why a worker does not become a manager as it is, nil if it can: it
 // would be a voter from the first moment on, up or not.
-func unpromotable(c *cluster.Cluster, n *cluster.Node) *Unmet {
+func unpromotable(n *cluster.Node) *Unmet {
 	name, difference := n.Declared.Name, cluster.RoleDifference(n)
 	if !n.IsReady() {
 		return &Unmet{Code: diag.NodeDiffers, Remedy: "Bring its engine back, then plan again.",

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -168,9 +169,7 @@ func (p *planner) kept() string {
 func codesOf(list []Unmet) []string {
 	var codes []string
 	for _, u := range list {
-		if !slices.Contains(codes, u.Code) {
-			codes = append(codes, u.Code)
-		}
+		codes = lists.AppendNew(codes, u.Code)
 	}
 	return codes
 }

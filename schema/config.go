@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Config is one cluster's configuration, checked as a whole.
@@ -21,32 +22,17 @@ type Config struct {
 
 // Node finds a node by its name; nil if there is none.
 func (c *Config) Node(name string) *Node {
-	for i := range c.Nodes {
-		if c.Nodes[i].Name == name {
-			return &c.Nodes[i]
-		}
-	}
-	return nil
+	return lists.Pointer(c.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
 // Repository finds a repository by its name; nil if there is none.
 func (c *Config) Repository(name string) *Repository {
-	for i := range c.Repositories {
-		if c.Repositories[i].Name == name {
-			return &c.Repositories[i]
-		}
-	}
-	return nil
+	return lists.Pointer(c.Repositories, func(r *Repository) bool { return r.Name == name })
 }
 
 // Backup finds a backup by its name; nil if there is none.
 func (c *Config) Backup(name string) *Backup {
-	for i := range c.Backups {
-		if c.Backups[i].Name == name {
-			return &c.Backups[i]
-		}
-	}
-	return nil
+	return lists.Pointer(c.Backups, func(b *Backup) bool { return b.Name == name })
 }
 
 // File is one file that the configuration was made from.

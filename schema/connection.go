@@ -55,7 +55,7 @@ func (l *loader) readConnection(node, c *content, d *declared, sc scope) {
 	if become.ok && none.val {
 		l.err(become.at, "become without a connection", "With none = true nothing is run on the host.", "Remove one of the two.")
 	}
-	if l.twoWays(c, ssh, local, none) {
+	if l.twoWays(ssh, local, none) {
 		out.Local, out.None = false, false // which of them is meant is not known
 		return
 	}
@@ -90,7 +90,7 @@ func (l *loader) defaultTarget(d *declared) {
 	}
 }
 
-func (l *loader) twoWays(c *content, ssh field[string], local, none field[bool]) bool {
+func (l *loader) twoWays(ssh field[string], local, none field[bool]) bool {
 	var ways []string
 	var last hcl.Range
 	note := func(is bool, way string, at hcl.Range) {

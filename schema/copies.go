@@ -1,6 +1,9 @@
 package schema
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 var copiesAttr = attrSpec{name: "copies", typ: "list of repositories' names",
 	doc:    "Several repositories that all keep the backup. The backup counts once each of them has it, verified. requeen takes it once, stores it in the first repository that works, and copies it to the others. One that can't be reached gets its copy later, as long as the backup is younger than max_age. A restore uses the first repository that works. If their recipients differ, copying needs the identity of the repository with the stored backup, and scheduled runs have none.",
@@ -17,12 +20,7 @@ func (b *Backup) Places() []string {
 
 // HasPlace tells whether a repository is one of those.
 func (b *Backup) HasPlace(name string) bool {
-	for _, p := range b.Places() {
-		if p == name {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(b.Places(), name)
 }
 
 func (l *loader) readCopies(c *content, out *Backup, at *backupPlaces) {

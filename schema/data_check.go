@@ -1,9 +1,12 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // defaultDataRoot is an engine's data root where data_root says nothing.
@@ -32,19 +35,13 @@ func (l *loader) checkDataNode(d Data, at dataPlaces) {
 	n := l.cfg.Node(d.Node)
 	switch {
 	case n == nil && !l.broken && !l.nodesUnknown:
-		var names []string
-		for _, d := range l.nodes {
-			names = append(names, d.Name)
-		}
+		names := lists.Map(l.nodes, func(d declared) string { return d.Name })
 		l.err(at.node, "Unknown node", fmt.Sprintf("No node %q is declared.", d.Node), suggest(d.Node, names))
 	case n == nil:
 	case n.Connection.None:
 		l.err(at.node, "Data of a node that can't be reached", fmt.Sprintf("%q has connection { none = true }, and its data is read on its host.", d.Node), "Give it a connection.")
 	case d.Path != "":
-		root := n.Engine.DataRoot
-		if root == "" {
-			root = defaultDataRoot
-		}
+		root := cmp.Or(n.Engine.DataRoot, defaultDataRoot)
 		if swarm := root + "/swarm"; within(d.Path, swarm) || within(swarm, d.Path) {
 			l.err(at.path, "Directory that overlaps the swarm's", fmt.Sprintf("The swarm's state, with its keys, is in %s on %s; the backup takes it by itself, whole.", swarm, d.Node), "Name another directory.")
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // minDrills is the least time between two drills.
@@ -55,10 +56,7 @@ func (l *loader) reachable(name string, at hcl.Range, what string) bool {
 	n := l.cfg.Node(name)
 	switch {
 	case n == nil && !l.broken && !l.nodesUnknown:
-		var names []string
-		for _, d := range l.nodes {
-			names = append(names, d.Name)
-		}
+		names := lists.Map(l.nodes, func(d declared) string { return d.Name })
 		l.err(at, "Unknown node", fmt.Sprintf("No node %q is declared.", name), suggest(name, names))
 		return false
 	case n != nil && n.Connection.None:

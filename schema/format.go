@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -93,16 +94,7 @@ func trimLines(src []byte) []byte {
 
 // sameTokens tells whether two sources are one but for white space.
 func sameTokens(name string, a, b []byte) bool {
-	x, y := meaningful(name, a), meaningful(name, b)
-	if len(x) != len(y) {
-		return false
-	}
-	for i := range x {
-		if x[i] != y[i] {
-			return false
-		}
-	}
-	return true
+	return slices.Equal(meaningful(name, a), meaningful(name, b))
 }
 
 type lexeme struct {

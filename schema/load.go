@@ -11,6 +11,7 @@ import (
 	"github.com/zclconf/go-cty/cty/function"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // topLevel are the blocks that a file may hold, in the reference's order.
@@ -163,10 +164,7 @@ func (l *loader) addSyntax() {
 
 // sortBlocks takes the blocks of a file by their type.
 func (l *loader) sortBlocks(f parsedFile) {
-	var names []string
-	for _, s := range topLevel {
-		names = append(names, s.name)
-	}
+	names := lists.Map(topLevel, func(s *blockSpec) string { return s.name })
 	for _, b := range f.body.Blocks {
 		if slices.Contains(names, b.Type) {
 			l.blocks[b.Type] = append(l.blocks[b.Type], b)

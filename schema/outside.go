@@ -3,6 +3,8 @@ package schema
 import (
 	"path/filepath"
 	"slices"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Outside is what a configuration was read from beside its own files: whoever reads it
@@ -41,7 +43,7 @@ func (l *loader) found(path string) {
 
 // outsideOf is what was noted.
 func (l *loader) outsideOf() Outside {
-	o := Outside{Environment: once(l.environmentAsked), Files: l.inside(l.filesFound), Unneeded: l.inside(l.filesUnneeded)}
+	o := Outside{Environment: lists.Set(l.environmentAsked), Files: l.inside(l.filesFound), Unneeded: l.inside(l.filesUnneeded)}
 	o.Unneeded = slices.DeleteFunc(o.Unneeded, func(name string) bool { return slices.Contains(o.Files, name) })
 	for _, in := range l.inputs {
 		if in.File != "" {
@@ -59,7 +61,5 @@ func (l *loader) inside(paths []string) []string {
 			list = append(list, filepath.ToSlash(rel))
 		}
 	}
-	return once(list)
+	return lists.Set(list)
 }
-
-func once(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"regexp"
@@ -64,10 +65,7 @@ func (s *Schedule) Words() string {
 	if s.Every > 0 {
 		return "every " + FormatDuration(s.Every)
 	}
-	zone := s.TimeZone
-	if zone == "" {
-		zone = "the host's time"
-	}
+	zone := cmp.Or(s.TimeZone, "the host's time")
 	names, clock := []string{"day"}, s.At
 	if days, of := s.days(); len(days) > 0 {
 		names, clock = nil, of

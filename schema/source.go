@@ -11,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // SourceOptions are what stands in a configuration's text besides its meaning.
@@ -305,10 +307,7 @@ func (w *sourceWriter) texts(name string, values []string) {
 	if len(values) == 0 {
 		return
 	}
-	items := make([]string, len(values))
-	for i, v := range values {
-		items[i] = w.quote(v)
-	}
+	items := lists.Map(values, w.quote)
 	if one := strings.Join(items, ", "); len(one) <= sourceWidth {
 		w.line(name, "["+one+"]")
 		return

@@ -1,12 +1,16 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // attrSpec is one attribute's row of the one table that the decoder, the
@@ -41,29 +45,16 @@ type blockSpec struct {
 }
 
 func (s *blockSpec) attr(name string) *attrSpec {
-	for i := range s.attrs {
-		if s.attrs[i].name == name {
-			return &s.attrs[i]
-		}
-	}
-	return nil
+	return lists.Pointer(s.attrs, func(a *attrSpec) bool { return a.name == name })
 }
 
 func (s *blockSpec) block(name string) *blockSpec {
-	for _, b := range s.blocks {
-		if b.name == name {
-			return b
-		}
-	}
-	return nil
+	return lists.Find(s.blocks, func(b *blockSpec) bool { return b.name == name })
 }
 
 // names gives the attributes and blocks that may stand in the block.
 func (s *blockSpec) names() []string {
-	var list []string
-	for _, a := range s.attrs {
-		list = append(list, a.name)
-	}
+	list := lists.Map(s.attrs, func(a attrSpec) string { return a.name })
 	for _, b := range s.blocks {
 		list = append(list, b.name)
 	}
@@ -179,15 +170,7 @@ func (l *loader) unknownName(c *content, what, name string, at hcl.Range) {
 }
 
 func sortedAttrs(b *hclsyntax.Body) []*hclsyntax.Attribute {
-	list := make([]*hclsyntax.Attribute, 0, len(b.Attributes))
-	for _, a := range b.Attributes {
-		list = append(list, a)
-	}
-	slices.SortFunc(list, func(x, y *hclsyntax.Attribute) int {
-		if n := strings.Compare(x.NameRange.Filename, y.NameRange.Filename); n != 0 {
-			return n
-		}
-		return x.NameRange.Start.Byte - y.NameRange.Start.Byte
+	return slices.SortedFunc(maps.Values(b.Attributes), func(x, y *hclsyntax.Attribute) int {
+		return cmp.Or(strings.Compare(x.NameRange.Filename, y.NameRange.Filename), x.NameRange.Start.Byte-y.NameRange.Start.Byte)
 	})
-	return list
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/zclconf/go-cty/cty/convert"
 	"github.com/zclconf/go-cty/cty/function"
 	"github.com/zclconf/go-cty/cty/function/stdlib"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // These functions have a namesake in cty that gives something else than Terraform's does.
@@ -17,11 +19,7 @@ import (
 var coalesceFunc = function.New(&function.Spec{
 	VarParam: &function.Parameter{Name: "values", Type: cty.DynamicPseudoType, AllowUnknown: true, AllowDynamicType: true, AllowNull: true, AllowMarked: true},
 	Type: func(args []cty.Value) (cty.Type, error) {
-		types := make([]cty.Type, len(args))
-		for i, v := range args {
-			types[i] = v.Type()
-		}
-		t, _ := convert.UnifyUnsafe(types)
+		t, _ := convert.UnifyUnsafe(lists.Map(args, cty.Value.Type))
 		if t == cty.NilType {
 			return t, errors.New("all arguments must have the same type")
 		}

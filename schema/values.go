@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/savedtext"
 )
 
@@ -51,10 +52,7 @@ func (l *loader) giveValues() {
 
 // inputList is what the flags give, in the order in which it counts.
 func inputList(o Options) []Input {
-	var out []Input
-	for _, f := range o.VarFiles {
-		out = append(out, Input{File: f})
-	}
+	out := lists.Map(o.VarFiles, func(f string) Input { return Input{File: f} })
 	for _, name := range keysOf(o.Vars) {
 		out = append(out, Input{Name: name, Value: o.Vars[name]})
 	}

@@ -194,16 +194,9 @@ func (m *maker) recovery() {
 		"  restore            make a new cluster from a backup; needs approval")
 }
 
-func hostOf(address string) string {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return host
-	}
-	return address
-}
-
 // usable returns an address that a node can advertise, "" if it is none.
 func usable(address string, allowLoopback bool) string {
-	ip := net.ParseIP(hostOf(address))
+	ip := net.ParseIP(state.HostOf(address))
 	isOfOneHost := ip != nil && !ip.IsUnspecified() && !ip.IsMulticast()
 	if !isOfOneHost || ip.IsLoopback() && !allowLoopback {
 		return ""

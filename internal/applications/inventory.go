@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -151,10 +152,7 @@ func (f *finder) source(key sourceKey) *Source {
 }
 
 func (f *finder) node(name string) *Node {
-	if at := slices.IndexFunc(f.Nodes, func(n Node) bool { return n.Name == name }); at >= 0 {
-		return &f.Nodes[at]
-	}
-	return nil
+	return lists.Pointer(f.Nodes, func(n *Node) bool { return n.Name == name })
 }
 
 // user is a service, or a container outside the swarm.

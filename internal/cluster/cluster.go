@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -119,23 +120,12 @@ func (c *Cluster) Node(name string) *Node {
 	if c.Index.names != nil {
 		return c.Index.names[name]
 	}
-	for _, n := range c.Nodes {
-		if n.Declared.Name == name {
-			return n
-		}
-	}
-	return nil
+	return lists.Find(c.Nodes, func(n *Node) bool { return n.Declared.Name == name })
 }
 
 // Managers are the declared ones, and in a recovery those that are in fact.
 func (c *Cluster) Managers() []*Node {
-	var list []*Node
-	for _, n := range c.Nodes {
-		if n.IsManager() {
-			list = append(list, n)
-		}
-	}
-	return list
+	return lists.Filter(c.Nodes, (*Node).IsManager)
 }
 
 // Autolocked tells whether a node needs the unlock key after a start.
@@ -182,10 +172,7 @@ func (c *Cluster) SameRun(l *state.Lock) bool {
 
 // Names lists nodes in a sentence.
 func Names(list []*Node) string {
-	var parts []string
-	for _, n := range list {
-		parts = append(parts, n.Declared.Name)
-	}
+	parts := lists.Map(list, func(n *Node) string { return n.Declared.Name })
 	return words.List(parts)
 }
 

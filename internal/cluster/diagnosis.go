@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -170,12 +171,7 @@ func Diagnose(h *state.Host) Diagnosis {
 
 // suspect returns the path of a database, "" where somebody has moved or replaced it since the failure.
 func suspect(h *state.Host, file string) string {
-	for _, path := range h.Service.Databases {
-		if strings.HasSuffix(path, "/"+file) {
-			return path
-		}
-	}
-	return ""
+	return lists.Find(h.Service.Databases, func(path string) bool { return strings.HasSuffix(path, "/"+file) })
 }
 
 // Diagnosis is that of the node's engine.

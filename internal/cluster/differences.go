@@ -184,7 +184,7 @@ func (n *Node) OtherAddress() string {
 		}
 		advertised = cmp.Or(advertised, n.Host.SwarmDir.AdvertiseAddr)
 	}
-	have, want := net.ParseIP(HostOf(advertised)), net.ParseIP(n.Declared.Address)
+	have, want := net.ParseIP(state.HostOf(advertised)), net.ParseIP(n.Declared.Address)
 	if have == nil || want == nil || have.IsUnspecified() || have.Equal(want) {
 		return ""
 	}
@@ -206,7 +206,7 @@ func (c *Cluster) addressDifferences(n *Node) []Unmet {
 		}
 	}
 	if want := c.Declared.Cluster.DataPathAddr; net.ParseIP(want) != nil && d.AdvertiseAddr != "" {
-		if have := cmp.Or(d.DataPathAddr, HostOf(d.AdvertiseAddr)); net.ParseIP(have) != nil && !net.ParseIP(have).Equal(net.ParseIP(want)) {
+		if have := cmp.Or(d.DataPathAddr, state.HostOf(d.AdvertiseAddr)); net.ParseIP(have) != nil && !net.ParseIP(have).Equal(net.ParseIP(want)) {
 			list = append(list, c.fixed(n, "data_path_addr", have, want))
 		}
 	}
@@ -247,11 +247,3 @@ func (c *Cluster) Entry(m *state.SwarmNode) string {
 
 // OnManager is a remedy that is a command.
 func OnManager(command string) string { return "On a manager: " + command }
-
-// HostOf is an address without its port.
-func HostOf(address string) string {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return host
-	}
-	return address
-}

@@ -46,10 +46,7 @@ func (c *Cluster) OldEntries(n *Node) []*state.SwarmNode {
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *state.SwarmNode) int {
-		if order := a.ChangedAt.Compare(b.ChangedAt); order != 0 {
-			return order
-		}
-		return cmp.Compare(a.ID, b.ID)
+		return cmp.Or(a.ChangedAt.Compare(b.ChangedAt), cmp.Compare(a.ID, b.ID))
 	})
 	return list
 }

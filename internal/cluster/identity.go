@@ -3,10 +3,11 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"sort"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -143,31 +144,17 @@ func storedSightings(cfg *schema.Config, st *state.State) []sighting {
 }
 
 func unanimous(seen []sighting) bool {
-	for _, s := range seen {
-		if s.id != seen[0].id {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(seen, func(s sighting) bool { return s.id != seen[0].id })
 }
 
 // places says which ID was seen where, each place once, IDs in order.
 func places(seen []sighting) string {
 	at := map[string][]string{}
-	var ids []string
 	for _, s := range seen {
-		if _, known := at[s.id]; !known {
-			ids = append(ids, s.id)
-		}
-		if !slices.Contains(at[s.id], s.where) {
-			at[s.id] = append(at[s.id], s.where)
-		}
+		at[s.id] = lists.AppendNew(at[s.id], s.where)
 	}
-	sort.Strings(ids)
-	var parts []string
-	for _, id := range ids {
-		parts = append(parts, id+" on "+words.List(at[id]))
-	}
+	ids := slices.Sorted(maps.Keys(at))
+	parts := lists.Map(ids, func(id string) string { return id + " on " + words.List(at[id]) })
 	return words.List(parts)
 }
 

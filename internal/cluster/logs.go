@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -239,19 +240,14 @@ func HoldsUnread(n *Node) bool {
 
 // SameHost tells whether an address, with or without a port, is that of a declared node.
 func SameHost(addr, address string) bool {
-	a, b := net.ParseIP(HostOf(addr)), net.ParseIP(address)
+	a, b := net.ParseIP(state.HostOf(addr)), net.ParseIP(address)
 	return a != nil && b != nil && a.Equal(b)
 }
 
 // Survivors are the managers out of whose logs a cluster can be made, the
 // furthest first.
 func (c *Cluster) Survivors() []*Node {
-	var list []*Node
-	for _, n := range c.Managers() {
-		if c.Survives(n) {
-			list = append(list, n)
-		}
-	}
+	list := lists.Filter(c.Managers(), c.Survives)
 	sort.SliceStable(list, func(i, j int) bool { return Further(list[i], list[j]) })
 	return list
 }

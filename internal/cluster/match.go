@@ -8,6 +8,7 @@ import (
 	"sort"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -70,12 +71,9 @@ func (n *Node) Nameless() bool {
 // matchBy takes the only entry that nobody has of those that fit. One that is up is of
 // another host than one that has lost its certificate.
 func (n *Node) matchBy(how string, list []*state.SwarmNode, taken map[string]bool) {
-	var fit []*state.SwarmNode
-	for _, m := range list {
-		if !taken[m.ID] && (n.unread() || m.Lost() || m.Reachability == "unreachable") {
-			fit = append(fit, m)
-		}
-	}
+	fit := lists.Filter(list, func(m *state.SwarmNode) bool {
+		return !taken[m.ID] && (n.unread() || m.Lost() || m.Reachability == "unreachable")
+	})
 	// What else is listed at a manager's address is what its host was before.
 	if how == byAddress && n.IsManager() && n.Nameless() && slices.ContainsFunc(fit, IsVoter) {
 		fit = slices.DeleteFunc(fit, func(m *state.SwarmNode) bool { return !IsVoter(m) })
@@ -152,12 +150,7 @@ func (t twins) of(n *Node, key string) *Node {
 	if n.Host.Looked != state.Present || key == "" {
 		return nil
 	}
-	for _, o := range t.by[key] {
-		if o != n && t.same(n, o) {
-			return o
-		}
-	}
-	return nil
+	return lists.Find(t.by[key], func(o *Node) bool { return o != n && t.same(n, o) })
 }
 
 func (n *Node) machineID() string { return n.Host.MachineID }
@@ -180,12 +173,7 @@ func foreignID(n *Node, id string) string {
 	if n.Host.Looked != state.Present {
 		return ""
 	}
-	for _, seen := range []string{n.Host.Engine.ClusterID, swarmOnDisk(&n.Host)} {
-		if seen != "" && seen != id {
-			return seen
-		}
-	}
-	return ""
+	return lists.Find([]string{n.Host.Engine.ClusterID, swarmOnDisk(&n.Host)}, func(seen string) bool { return seen != "" && seen != id })
 }
 
 // ambiguous tells whether it matters that a node can't be told apart: stale
@@ -194,12 +182,7 @@ func (c *Cluster) ambiguous(n *Node) bool {
 	if n.IsManager() && len(n.Rivals) > 0 {
 		return true
 	}
-	for _, r := range n.Rivals {
-		if IsVoter(r) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.Rivals, IsVoter)
 }
 
 func candidates(list []*state.SwarmNode) string {
@@ -312,5 +295,5 @@ func placeOf(m *state.SwarmNode) string {
 	if m.ManagerAddr == "" {
 		return m.Addr
 	}
-	return HostOf(m.ManagerAddr)
+	return state.HostOf(m.ManagerAddr)
 }

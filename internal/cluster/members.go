@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -162,10 +163,7 @@ func (c *Cluster) pruneInDoubt() []Unmet {
 	if !c.Declared.Cluster.PruneNodes || len(names) == 0 || len(list) == 0 {
 		return nil
 	}
-	var entries []string
-	for _, m := range list {
-		entries = append(entries, cmp.Or(m.Hostname, m.ID))
-	}
+	entries := lists.Map(list, func(m *state.SwarmNode) string { return cmp.Or(m.Hostname, m.ID) })
 	return []Unmet{{Code: diag.NodeUndeclared, About: Goal{Value: "remove undeclared nodes from the swarm"},
 		Reason: fmt.Sprintf("cluster.prune_nodes is set, and %[1]s seems to be undeclared. But %[2]s can't be checked, and that entry may be its own. So nothing is removed.", words.Some(entries), words.Some(names)),
 		Remedy: fmt.Sprintf("Make the host of %s reachable, or remove its node block if it is gone for good. Then plan again.", words.Some(names))}}

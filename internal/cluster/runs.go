@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -11,13 +12,7 @@ func (c *Cluster) RunsOn(n *Node) []state.HostRun {
 	if n.Host.Looked != state.Present || n.Doubt != nil {
 		return nil
 	}
-	var list []state.HostRun
-	for _, r := range n.Host.Runs {
-		if r.Cluster == c.Declared.Cluster.Name {
-			list = append(list, r)
-		}
-	}
-	return list
+	return lists.Filter(n.Host.Runs, func(r state.HostRun) bool { return r.Cluster == c.Declared.Cluster.Name })
 }
 
 // CutRuns are those of a host on which none goes on. While a run is at work on the

@@ -28,7 +28,7 @@ func (c *Cluster) versions() versions {
 	for _, n := range c.Nodes {
 		addresses[Canonical(n.Declared.Address)] = true
 	}
-	at := func(m state.Member) bool { return addresses[Canonical(HostOf(m.Addr))] }
+	at := func(m state.Member) bool { return addresses[Canonical(state.HostOf(m.Addr))] }
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
 			switch b := &r.Backups[i]; {

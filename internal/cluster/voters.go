@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -109,12 +110,7 @@ func (c *Cluster) MayBeDeclared(m *state.SwarmNode) bool {
 
 // VoterOf is a declared node as a voter, nil where it is none.
 func (c *Cluster) VoterOf(n *Node) *Voter {
-	for _, v := range c.Voters {
-		if v.Node == n {
-			return v
-		}
-	}
-	return nil
+	return lists.Find(c.Voters, func(v *Voter) bool { return v.Node == n })
 }
 
 // ByLabel are the voters, sorted by how they are called.
@@ -151,45 +147,24 @@ func (c *Cluster) Through() *Node {
 
 // Leaders counts the voters that lead.
 func Leaders(list []*Voter) int {
-	count := 0
-	for _, v := range list {
-		if v.Leader {
-			count++
-		}
-	}
-	return count
+	return lists.Count(list, func(v *Voter) bool { return v.Leader })
 }
 
 // upCount counts the voters that are up.
 func upCount(list []*Voter) int {
-	count := 0
-	for _, v := range list {
-		if v.Up {
-			count++
-		}
-	}
-	return count
+	return lists.Count(list, func(v *Voter) bool { return v.Up })
 }
 
 // Labels names voters in the order of their labels.
 func Labels(list []*Voter) []string {
-	var names []string
-	for _, v := range list {
-		names = append(names, v.Label())
-	}
+	names := lists.Map(list, (*Voter).Label)
 	sort.Strings(names)
 	return names
 }
 
 // Workers are the declared nodes that are no managers.
 func (c *Cluster) Workers() []*Node {
-	var list []*Node
-	for _, n := range c.Nodes {
-		if !n.IsManager() {
-			list = append(list, n)
-		}
-	}
-	return list
+	return lists.Filter(c.Nodes, func(n *Node) bool { return !n.IsManager() })
 }
 
 // Spreads tells whether a node joined with an earlier plan that was to spread services

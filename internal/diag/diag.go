@@ -3,8 +3,11 @@ package diag
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Severity tells a diagnostic that stops the run from one that does not.
@@ -71,21 +74,12 @@ type Diagnostics []Diagnostic
 
 // Error joins the diagnostics, one a line.
 func (ds Diagnostics) Error() string {
-	lines := make([]string, len(ds))
-	for i, d := range ds {
-		lines[i] = d.Error()
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(lists.Map(ds, Diagnostic.Error), "\n")
 }
 
 // HasErrors tells whether any of them is an error.
 func (ds Diagnostics) HasErrors() bool {
-	for _, d := range ds {
-		if d.Severity == Error {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ds, func(d Diagnostic) bool { return d.Severity == Error })
 }
 
 // Err is ds as an error if it has one, else nil.

@@ -67,7 +67,7 @@ var networkDrivers = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs
 func localVolume(v *volume.Volume) state.LocalVolume {
 	out := state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint, Excluded: state.OptsOut(v.Labels)}
 	if v.Driver == "local" {
-		out.Type, out.Device, out.Shared = v.Options["type"], swarmobjects.BindDevice(v.Options), swarmobjects.DriverOnServer(v.Driver, v.Options)
+		out.Type, out.Device, out.Shared = v.Options["type"], state.BindDevice(v.Options), swarmobjects.DriverOnServer(v.Driver, v.Options)
 		return out
 	}
 	// Where that is in doubt each node's is read: a copy too many costs less than one too few.

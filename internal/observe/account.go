@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -152,12 +153,7 @@ func withRivals(rows []row, best *row) []state.SwarmNode {
 
 // keepSides keeps whom each manager follows where that is not one and the same.
 func keepSides(rows []row, best *row, nodes []state.SwarmNode) {
-	leaders := 0
-	for _, n := range nodes {
-		if n.Leader {
-			leaders++
-		}
-	}
+	leaders := lists.Count(nodes, func(n state.SwarmNode) bool { return n.Leader })
 	if leaders < 2 {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -58,12 +59,7 @@ func counted(running []state.Container, swarm *state.Swarm, node string) int {
 	if swarm == nil {
 		return len(running)
 	}
-	outside := 0
-	for _, c := range running {
-		if c.TaskID == "" {
-			outside++
-		}
-	}
+	outside := lists.Count(running, func(c state.Container) bool { return c.TaskID == "" })
 	return tasksOn(swarm, node) + outside
 }
 

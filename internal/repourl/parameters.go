@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Bucket is a kind of object storage.
@@ -114,9 +116,6 @@ func isServer(address string) bool {
 }
 
 func names(list []Parameter) string {
-	var words []string
-	for _, p := range list {
-		words = append(words, p.Name)
-	}
+	words := lists.Map(list, func(p Parameter) string { return p.Name })
 	return strings.Join(words, ", ")
 }

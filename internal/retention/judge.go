@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -158,20 +159,12 @@ type finding struct {
 
 // Names are what the data is called.
 func Names(list []Held) []string {
-	var names []string
-	for _, h := range list {
-		names = append(names, h.String())
-	}
-	return names
+	return lists.Map(list, Held.String)
 }
 
 // Sources are the sources of data of these names.
 func Sources(names []string) []Held {
-	var list []Held
-	for _, name := range names {
-		list = append(list, Held{Source: name})
-	}
-	return list
+	return lists.Map(names, func(name string) Held { return Held{Source: name} })
 }
 
 func (f finding) verdict(it Item) Verdict {

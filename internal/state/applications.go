@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // BackupLabel with the value "false" on a service, a container or a volume leaves it out of what
@@ -66,10 +68,7 @@ type DataMount struct {
 
 // Application returns a service by its name, nil where there is none.
 func (s *Swarm) Application(name string) *Application {
-	if at := slices.IndexFunc(s.Applications, func(a Application) bool { return a.Name == name }); at >= 0 {
-		return &s.Applications[at]
-	}
-	return nil
+	return FindApplication(s.Applications, name)
 }
 
 // IsJob reports whether the service's tasks are to end by themselves.
@@ -118,10 +117,7 @@ func Within(path, dir string) bool {
 
 // FindApplication returns the service of a name, nil where the list has none.
 func FindApplication(list []Application, name string) *Application {
-	if at := slices.IndexFunc(list, func(a Application) bool { return a.Name == name }); at >= 0 {
-		return &list[at]
-	}
-	return nil
+	return lists.Pointer(list, func(a *Application) bool { return a.Name == name })
 }
 
 var (

@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"time"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Kinds of data that a backup takes beside the swarm.
@@ -101,12 +103,7 @@ func (d BackupData) Empty() bool { return !d.Missing && !d.File && d.Files == 1 
 
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {
-	for i := range b.Data {
-		if b.Data[i].ID() == id {
-			return &b.Data[i]
-		}
-	}
-	return nil
+	return lists.Pointer(b.Data, func(d *BackupData) bool { return d.ID() == id })
 }
 
 // CopyOf returns the copy that a backup holds of a source of another backup, nil for none. A found source may

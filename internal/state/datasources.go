@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // The modes of a service whose tasks are to stay, in the engine's words.
@@ -75,12 +77,20 @@ func (v Volume) Plain() bool {
 // BindDevice returns the directory of the host that a volume with the option o=bind stands for, "" for
 // any other volume.
 func (v Volume) BindDevice() string {
-	flags := strings.Split(v.Options["o"], ",")
-	binds := slices.Contains(flags, "bind") || slices.Contains(flags, "rbind")
-	if v.Driver != "local" || !binds || !path.IsAbs(v.Options["device"]) {
+	if v.Driver != "local" {
 		return ""
 	}
-	return path.Clean(v.Options["device"])
+	return BindDevice(v.Options)
+}
+
+// BindDevice returns the same for the options of a local volume.
+func BindDevice(options map[string]string) string {
+	flags := strings.Split(options["o"], ",")
+	binds := slices.Contains(flags, "bind") || slices.Contains(flags, "rbind")
+	if !binds || !path.IsAbs(options["device"]) {
+		return ""
+	}
+	return path.Clean(options["device"])
 }
 
 // Directory returns where the volume's files lie whether or not a container mounts it, "" for a volume
@@ -98,22 +108,12 @@ const HolderLabel = "io.requeen.holder"
 
 // Volume finds a volume that was looked at on the host; nil where it was not.
 func (h *Host) Volume(name string) *Volume {
-	for i := range h.Volumes {
-		if h.Volumes[i].Name == name {
-			return &h.Volumes[i]
-		}
-	}
-	return nil
+	return lists.Pointer(h.Volumes, func(v *Volume) bool { return v.Name == name })
 }
 
 // Service finds a service among Services; nil where there is none of that name.
 func (s *Swarm) Service(name string) *ServiceScale {
-	for i := range s.Services {
-		if s.Services[i].Name == name {
-			return &s.Services[i]
-		}
-	}
-	return nil
+	return lists.Pointer(s.Services, func(service *ServiceScale) bool { return service.Name == name })
 }
 
 // Program is a program of a host, with all that it needs to run.

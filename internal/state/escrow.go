@@ -1,6 +1,9 @@
 package state
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // EscrowObject is the archive that holds the unlock key of a backup's time, where
 // the backup block asks for it; stored it has what the repository adds to the name.
@@ -9,10 +12,5 @@ const EscrowObject = "unlock-key.tar"
 // KeyEscrowed tells whether the unlock key of its time lies beside the backup, for
 // whoever has an identity.
 func (b *Backup) KeyEscrowed() bool {
-	for _, o := range b.Stored {
-		if strings.HasPrefix(o.Name, EscrowObject) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.Stored, func(o StoredObject) bool { return strings.HasPrefix(o.Name, EscrowObject) })
 }

@@ -1,5 +1,7 @@
 package state
 
+import "github.com/requeen/requeen/internal/lists"
+
 // HostRestore is what a host remembers of a restore of one volume or directory.
 type HostRestore struct {
 	// ID is the restore's, with the source as SourceKey behind a dot.
@@ -24,10 +26,5 @@ const (
 
 // Restore is what the host remembers of a restore's source, nil where it knows nothing.
 func (h *Host) Restore(id, source string) *HostRestore {
-	for i := range h.DataRestores {
-		if h.DataRestores[i].ID == id+"."+SourceKey(source) {
-			return &h.DataRestores[i]
-		}
-	}
-	return nil
+	return lists.Pointer(h.DataRestores, func(r *HostRestore) bool { return r.ID == id+"."+SourceKey(source) })
 }

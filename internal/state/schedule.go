@@ -1,6 +1,10 @@
 package state
 
-import "time"
+import (
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+)
 
 // HostSchedule is what requeen has put on a host so that a timer makes a backup there.
 type HostSchedule struct {
@@ -29,12 +33,7 @@ type HostSchedule struct {
 
 // Schedule is the host's schedule of a cluster's backup block, nil where it has none.
 func (h *Host) Schedule(cluster, backup string) *HostSchedule {
-	for i := range h.Schedules {
-		if s := &h.Schedules[i]; s.Cluster == cluster && s.Backup == backup {
-			return s
-		}
-	}
-	return nil
+	return lists.Pointer(h.Schedules, func(s *HostSchedule) bool { return s.Cluster == cluster && s.Backup == backup })
 }
 
 // Sound reports whether the schedule is as it was put there, and its timer runs.

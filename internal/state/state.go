@@ -6,6 +6,8 @@ import (
 	"sort"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // State is all that was observed in one look.
@@ -30,12 +32,7 @@ func (s *State) Host(name string) *Host {
 	if i, found := sort.Find(len(s.Hosts), func(i int) int { return strings.Compare(name, s.Hosts[i].Name) }); found {
 		return &s.Hosts[i]
 	}
-	for i := range s.Hosts {
-		if s.Hosts[i].Name == name {
-			return &s.Hosts[i]
-		}
-	}
-	return nil
+	return lists.Pointer(s.Hosts, func(h *Host) bool { return h.Name == name })
 }
 
 // OutOfSight are the managers that a running node of the swarm is in touch with, by its
@@ -44,7 +41,7 @@ func (s *State) OutOfSight(swarmID string) []Peer {
 	inSight := map[string]bool{}
 	for _, h := range s.Hosts {
 		if h.Looked == Present {
-			for _, of := range []string{h.Address, h.Engine.NodeAddr, hostOf(h.SwarmDir.AdvertiseAddr), h.Engine.NodeID, h.SwarmDir.NodeID} {
+			for _, of := range []string{h.Address, h.Engine.NodeAddr, HostOf(h.SwarmDir.AdvertiseAddr), h.Engine.NodeID, h.SwarmDir.NodeID} {
 				inSight[of] = true
 			}
 		}
@@ -55,19 +52,12 @@ func (s *State) OutOfSight(swarmID string) []Peer {
 			continue
 		}
 		for _, p := range h.SwarmDir.Managers {
-			if (p.NodeID == "" || !inSight[p.NodeID]) && !inSight[hostOf(p.Addr)] && !slices.Contains(list, p) {
+			if (p.NodeID == "" || !inSight[p.NodeID]) && !inSight[HostOf(p.Addr)] && !slices.Contains(list, p) {
 				list = append(list, p)
 			}
 		}
 	}
 	return list
-}
-
-func hostOf(address string) string {
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return host
-	}
-	return address
 }
 
 // Parts are what a backup holds, beside what the living swarm holds now, where single objects
@@ -83,22 +73,12 @@ type Parts struct {
 
 // PartsOf finds what was read of a backup; nil where that was not tried.
 func (s *State) PartsOf(repository, backup string) *Parts {
-	for i := range s.Parts {
-		if p := &s.Parts[i]; p.Repository == repository && p.Backup == backup {
-			return p
-		}
-	}
-	return nil
+	return lists.Pointer(s.Parts, func(p *Parts) bool { return p.Repository == repository && p.Backup == backup })
 }
 
 // Repository finds a repository by its name.
 func (s *State) Repository(name string) *Repository {
-	for i := range s.Repositories {
-		if s.Repositories[i].Name == name {
-			return &s.Repositories[i]
-		}
-	}
-	return nil
+	return lists.Pointer(s.Repositories, func(r *Repository) bool { return r.Name == name })
 }
 
 // Problem is why something could not be looked at: an RQ code of internal/diag
@@ -118,3 +98,11 @@ const (
 	Present Presence = "present"
 	Absent  Presence = "absent"
 )
+
+// HostOf is an address without its port.
+func HostOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return address
+}

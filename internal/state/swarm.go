@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -185,12 +186,7 @@ func (n *SwarmNode) Ails() bool { return !n.Ready() || n.Votes() && !n.Reachable
 
 // Leader is the node that leads, nil where none does.
 func Leader(nodes []SwarmNode) *SwarmNode {
-	for i := range nodes {
-		if nodes[i].Leader {
-			return &nodes[i]
-		}
-	}
-	return nil
+	return lists.Pointer(nodes, func(n *SwarmNode) bool { return n.Leader })
 }
 
 // Tie is a placement constraint that one node alone fulfils.

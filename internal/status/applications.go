@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -52,10 +53,7 @@ func (j *judge) toProtect() string {
 }
 
 func sourceNames(list []plan.UnprotectedSource) string {
-	var names []string
-	for _, s := range list {
-		names = append(names, s.Source)
-	}
+	names := lists.Map(list, func(s plan.UnprotectedSource) string { return s.Source })
 	return words.Few(names, mostNamed)
 }
 
@@ -112,10 +110,7 @@ func (j *judge) unused(list []UnusedSource) {
 	if len(list) == 0 {
 		return
 	}
-	var names []string
-	for _, s := range list {
-		names = append(names, fmt.Sprintf("%s (%s)", s.Source, words.Size(s.Bytes)))
-	}
+	names := lists.Map(list, func(s UnusedSource) string { return fmt.Sprintf("%s (%s)", s.Source, words.Size(s.Bytes)) })
 	id := list[0].BackupID
 	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),
 		fmt.Sprintf("If a stack or a volume was removed by mistake: requeen plan -restore=%s -only=missing", id))

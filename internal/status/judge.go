@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -118,11 +119,7 @@ func (j *judge) swarm() {
 		}
 	}
 	if len(versions) > 1 {
-		list := make([]string, 0, len(versions))
-		for v := range versions {
-			list = append(list, v)
-		}
-		slices.Sort(list)
+		list := slices.Sorted(maps.Keys(versions))
 		j.find(Note, "", "", "The managers run different Docker versions: "+strings.Join(list, ", ")+".", "Upgrade them to the same version, one manager at a time.")
 	}
 }

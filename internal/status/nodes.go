@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -40,11 +41,7 @@ func (j *judge) nodes() {
 
 func (j *judge) member(id string) *state.SwarmNode {
 	if s := j.in.State.Swarm; s != nil && id != "" {
-		for i := range s.Nodes {
-			if s.Nodes[i].ID == id {
-				return &s.Nodes[i]
-			}
-		}
+		return lists.Pointer(s.Nodes, func(n *state.SwarmNode) bool { return n.ID == id })
 	}
 	return nil
 }

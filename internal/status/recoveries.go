@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -15,12 +16,7 @@ import (
 
 // holder is the recovery whose hold file keeps a host's engine down.
 func holder(h *state.Host) *state.HostRecovery {
-	for i := range h.Recoveries {
-		if h.Recoveries[i].Held {
-			return &h.Recoveries[i]
-		}
-	}
-	return nil
+	return lists.Pointer(h.Recoveries, func(r *state.HostRecovery) bool { return r.Held })
 }
 
 // stopped says what a recovery that holds a host keeps from it. An engine that was in no swarm runs on.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -80,10 +81,7 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 // have the same obstacle.
 func (j *judge) lacking(f plan.Freshness, list []schema.Data) {
 	for _, group := range words.Alike(list, func(d schema.Data) string { return d.Node + " " + j.cluster.DataObstacle(d).Text }) {
-		var ids []string
-		for _, d := range group {
-			ids = append(ids, d.ID())
-		}
+		ids := lists.Map(group, schema.Data.ID)
 		text := fmt.Sprintf("The newest %q backup was made without %s on %s.", f.Block.Name, words.Few(ids, mostNamed), group[0].Node)
 		remedy := "The output of that run says why. Fix it, then: requeen apply -backup"
 		o := j.cluster.DataObstacle(group[0])

@@ -60,7 +60,7 @@ func application(s *swarm.Service) state.Application {
 		case m.Type == mount.TypeVolume && source != "":
 			v := state.DataMount{Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions)}
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
-				v.Device = state.FillService(BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
+				v.Device = state.FillService(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
 			}
 			a.Mounts = append(a.Mounts, v)
 		}
@@ -72,17 +72,6 @@ func application(s *swarm.Service) state.Application {
 // for all its tasks. Compare it with state.SourceMatches.
 func MountSource(s *swarm.Service, m mount.Mount) string {
 	return state.FillService(m.Source, s.ID, s.Spec.Name, s.Spec.Labels)
-}
-
-// BindDevice returns the directory of the host that a volume with these options stands for, "" for any
-// other volume.
-func BindDevice(options map[string]string) string {
-	flags := strings.Split(options["o"], ",")
-	binds := slices.Contains(flags, "bind") || slices.Contains(flags, "rbind")
-	if !binds || !path.IsAbs(options["device"]) {
-		return ""
-	}
-	return path.Clean(options["device"])
 }
 
 // plannedTasks returns the tasks that are to run. Unless all of them do, failed is the newest one

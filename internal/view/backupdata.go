@@ -150,15 +150,8 @@ func notHeld(b state.Backup) (list []string) {
 	if o == nil {
 		return list
 	}
-	var kinds []string
-	count := func(n int, one, many string) {
-		if n > 0 {
-			kinds = append(kinds, words.Count(n, one, many))
-		}
-	}
-	count(o.Volumes, "volume", "volumes")
-	count(o.Directories, "bind mount", "bind mounts")
-	count(o.Images, "image", "images")
+	kinds := slices.Concat(countIfAny(o.Volumes, "volume", "volumes"), countIfAny(o.Directories, "bind mount", "bind mounts"),
+		countIfAny(o.Images, "image", "images"))
 	if len(kinds) > 0 {
 		size := ""
 		if o.Bytes > 0 {

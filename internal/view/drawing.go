@@ -5,6 +5,7 @@ import (
 	"html"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -103,13 +104,7 @@ func hostnames(f frame) map[string]string {
 }
 
 func countIn(groups []plan.PictureWorkers, zone string) []plan.PictureWorkers {
-	var list []plan.PictureWorkers
-	for _, g := range groups {
-		if g.Zone == zone {
-			list = append(list, g)
-		}
-	}
-	return list
+	return lists.Filter(groups, func(g plan.PictureWorkers) bool { return g.Zone == zone })
 }
 
 // same tells whether two drawings look alike.

@@ -1,9 +1,11 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -106,10 +108,7 @@ func (s Screen) Unseen(list []plan.Unseen) {
 	}
 	var texts []words.OfNode
 	for _, u := range list {
-		name := u.Node
-		if name == "" {
-			name = fmt.Sprintf("repository %q", u.Repository)
-		}
+		name := cmp.Or(u.Node, fmt.Sprintf("repository %q", u.Repository))
 		texts = append(texts, words.OfNode{Node: u.Node, Text: name + ": " + u.Reason})
 	}
 	for _, text := range words.Once(texts) {
@@ -118,13 +117,7 @@ func (s Screen) Unseen(list []plan.Unseen) {
 }
 
 func due(d *plan.Drift) int {
-	n := 0
-	for _, b := range d.Backups {
-		if b.Due {
-			n++
-		}
-	}
-	return n
+	return lists.Count(d.Backups, func(b plan.BackupAge) bool { return b.Due })
 }
 
 func driftSummary(d *plan.Drift) string {

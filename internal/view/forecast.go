@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -40,21 +41,11 @@ func forecastOf(p *plan.Plan) (f forecast) {
 			idle = append(idle, row)
 		}
 	}
-	var counts []string
-	count := func(n int, one, many string) {
-		if n > 0 {
-			counts = append(counts, words.Count(n, one, many))
-		}
-	}
-	count(len(troubled), "has problems", "have problems")
-	count(len(f.rows), "will run", "will run")
-	count(len(idle), "did not run before", "did not run before")
+	counts := slices.Concat(countIfAny(len(troubled), "has problems", "have problems"), countIfAny(len(f.rows), "will run", "will run"),
+		countIfAny(len(idle), "did not run before", "did not run before"))
 	f.title, f.rows = strings.Join(counts, ", "), append(f.rows, idle...)
 	for _, group := range words.Alike(troubled, func(s plan.ServiceForecast) string { return strings.Join(s.Problems, "\n") }) {
-		var names []string
-		for _, s := range group {
-			names = append(names, s.Name)
-		}
+		names := lists.Map(group, func(s plan.ServiceForecast) string { return s.Name })
 		f.troubles = append(f.troubles, trouble{plain(strings.Join(names, ", ")), plain(strings.Join(group[0].Problems, "; "))})
 	}
 	return f
@@ -125,10 +116,7 @@ func (m *markup) forecast(f forecast) {
 	}
 	m.section("services", "Services")
 	m.put("\n<p>%s.</p>", f.title)
-	var troubles []string
-	for _, t := range f.troubles {
-		troubles = append(troubles, t.services+": "+t.problems)
-	}
+	troubles := lists.Map(f.troubles, func(t trouble) string { return t.services + ": " + t.problems })
 	m.warn("These won't run as they did:", troubles)
 	m.table("Services without problems ("+strconv.Itoa(len(f.rows))+")", forecastHead, f.rows)
 	m.put("\n</section>")

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -91,13 +92,7 @@ func (f frame) moment(p *plan.Plan) string {
 
 // part are the nodes of a frame that are of one part, in one zone.
 func (f frame) part(part plan.Part, zone string) []plan.PictureNode {
-	var list []plan.PictureNode
-	for _, n := range f.nodes {
-		if n.Part == part && (n.Zone == zone || part == plan.PartOutside) {
-			list = append(list, n)
-		}
-	}
-	return list
+	return lists.Filter(f.nodes, func(n plan.PictureNode) bool { return n.Part == part && (n.Zone == zone || part == plan.PartOutside) })
 }
 
 // zones are the zones that members of the swarm have, sorted.
@@ -153,21 +148,11 @@ func tally(groups []plan.PictureWorkers) string {
 	slices.SortStableFunc(looks, func(a, b plan.Look) int { // what is up goes first
 		return boolInt(b == plan.LookUp) - boolInt(a == plan.LookUp)
 	})
-	var parts []string
-	for _, look := range looks {
-		parts = append(parts, words.Count(sum[look], string(look), string(look)))
-	}
+	parts := lists.Map(looks, func(look plan.Look) string { return words.Count(sum[look], string(look), string(look)) })
 	if len(parts) == 0 {
 		return ""
 	}
 	return "workers: " + strings.Join(parts, ", ")
-}
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 // thinnest is the place of the step after which the fewest managers could still
@@ -187,4 +172,11 @@ func thinnest(p *plan.Plan) int {
 		}
 	}
 	return place
+}
+
+func boolInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -3,8 +3,10 @@ package view
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -48,11 +50,7 @@ func (w warned) likewise(o warned) bool {
 // add tells another hazard with this one.
 func (w *warned) add(o warned) {
 	w.more = append(w.more, o.text())
-	for _, step := range o.steps {
-		if !slices.Contains(w.steps, step) {
-			w.steps = append(w.steps, step)
-		}
-	}
+	w.steps = lists.AppendNew(w.steps, o.steps...)
 }
 
 // text is the hazard's, with the other nodes for which it is true, and those of the others that it tells.
@@ -62,9 +60,6 @@ func (w warned) text() string {
 
 // numbers are the steps that it is about, "" for none.
 func (w warned) numbers() string {
-	var list []string
-	for _, step := range w.steps {
-		list = append(list, fmt.Sprint(step))
-	}
+	list := lists.Map(w.steps, strconv.Itoa)
 	return strings.Join(list, ", ")
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -151,10 +152,7 @@ func needsText(needs []plan.Need) string {
 	if len(needs) == 0 {
 		return "Waits for no other step."
 	}
-	var parts []string
-	for _, n := range needs {
-		parts = append(parts, fmt.Sprintf("step %d (%s)", n.Step, n.Why))
-	}
+	parts := lists.Map(needs, func(n plan.Need) string { return fmt.Sprintf("step %d (%s)", n.Step, n.Why) })
 	return "Waits for " + words.List(parts) + "."
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -49,7 +50,7 @@ func (r Review) Markdown() string {
 	m.remedies(p)
 	m.graph(p)
 	m.ground(r)
-	m.leftOut(r)
+	m.leftOut()
 	return m.b.String()
 }
 
@@ -74,7 +75,7 @@ func (m *markdown) add(part string) bool {
 const roomLeftOut = 1200
 
 // leftOut says what does not fit. It stands at the end, and is never left out.
-func (m *markdown) leftOut(r Review) {
+func (m *markdown) leftOut() {
 	if len(m.cut) == 0 {
 		return
 	}
@@ -118,10 +119,7 @@ func marked(name string) string {
 // codes lists words as code, as many as a sentence takes.
 func codes(words []string) string {
 	const most = 20
-	var list []string
-	for _, w := range words[:min(most, len(words))] {
-		list = append(list, code(w))
-	}
+	list := lists.Map(words[:min(most, len(words))], code)
 	if more := len(words) - most; more > 0 {
 		list = append(list, fmt.Sprintf("and %d more", more))
 	}

@@ -1,31 +1,20 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
 // folded writes a part that opens with a click: the items that fit.
 func (m *markdown) folded(title string, items []entry, what string) {
-	if len(items) == 0 {
-		return
-	}
 	head, foot := "\n<details>\n<summary>"+title+"</summary>\n\n", "\n</details>\n"
-	kept := fitting(items, m.left-len(head)-len(foot))
-	if len(kept) > 0 {
-		m.add(head)
-		for _, l := range kept {
-			m.add(l.text)
-		}
-		m.add(foot)
-	}
-	if missing := len(items) - len(kept); missing > 0 {
-		m.cut = append(m.cut, fmt.Sprintf("%d of %d %s", missing, len(items), what))
-	}
+	m.between(head, foot, items, m.left, what)
 }
 
 // reasons are the steps with their whole reasons.
@@ -84,10 +73,7 @@ func unfencedText(u plan.Unfenced) string {
 
 // endingText says how a container ends.
 func endingText(c plan.Ending) string {
-	name := c.Name
-	if name == "" {
-		name = c.Container[:min(12, len(c.Container))]
-	}
+	name := cmp.Or(c.Name, c.Container[:min(12, len(c.Container))])
 	text := fmt.Sprintf("container %s on %s is %s", name, c.Node, c.Fate)
 	if c.Restarts {
 		text += "; the swarm starts its service's tasks again"
@@ -134,10 +120,7 @@ func (m *markdown) graph(p *plan.Plan) {
 
 // ground is what the plan was made from, for who compares.
 func (m *markdown) ground(r Review) {
-	var items []entry
-	for _, row := range r.facts() {
-		items = append(items, entry{"- " + prose(row[0], 300) + ": " + code(row[1]) + "\n", 0})
-	}
+	items := lists.Map(r.facts(), func(row [2]string) entry { return entry{"- " + prose(row[0], 300) + ": " + code(row[1]) + "\n", 0} })
 	m.folded("What the plan was made from", items, "facts")
 }
 

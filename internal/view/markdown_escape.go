@@ -66,13 +66,18 @@ func code(text string) string {
 // entities writes all that could be markup as a character reference: those are text
 // to every reader of markdown, wherever they stand.
 func entities(text string) string {
+	return coded(text, " .,;()=", "&#")
+}
+
+// coded writes each character that is neither of a word nor safe as prefix, its number and a semicolon.
+func coded(text, safe, prefix string) string {
 	var b strings.Builder
 	for _, r := range text {
-		if isWordRune(r) || strings.ContainsRune(" .,;()=", r) {
+		if isWordRune(r) || strings.ContainsRune(safe, r) {
 			b.WriteRune(r)
 			continue
 		}
-		fmt.Fprintf(&b, "&#%d;", r)
+		fmt.Fprintf(&b, "%s%d;", prefix, r)
 	}
 	return b.String()
 }

@@ -42,13 +42,18 @@ func fitting(list []entry, room int) (kept []entry) {
 
 // table writes a head and the rows that fit, and notes how many do not.
 func (m *markdown) table(head string, rows []entry, room int, what string) {
-	room = min(room, m.left) - len(head) - 1
-	kept := fitting(rows, room)
+	m.between("\n"+head, "", rows, room, what)
+}
+
+// between writes the rows that fit between a head and a foot, and notes how many do not.
+func (m *markdown) between(head, foot string, rows []entry, room int, what string) {
+	kept := fitting(rows, min(room, m.left)-len(head)-len(foot))
 	if len(kept) > 0 {
-		m.add("\n" + head)
+		m.add(head)
 		for _, l := range kept {
 			m.add(l.text)
 		}
+		m.add(foot)
 	}
 	if missing := len(rows) - len(kept); missing > 0 {
 		m.cut = append(m.cut, fmt.Sprintf("%d of %d %s", missing, len(rows), what))

@@ -12,15 +12,7 @@ import (
 // mermaidText is a text from outside within a quoted label: what could be markup of
 // mermaid, markdown or HTML is written as mermaid's own character code.
 func mermaidText(text string) string {
-	var b strings.Builder
-	for _, r := range plain(text) {
-		if isWordRune(r) || strings.ContainsRune(" .,:", r) {
-			b.WriteRune(r)
-			continue
-		}
-		fmt.Fprintf(&b, "#%d;", r)
-	}
-	return b.String()
+	return coded(plain(text), " .,:", "#")
 }
 
 // The looks of boxes, with a contrast that holds on a light and on a dark page.

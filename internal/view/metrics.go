@@ -174,11 +174,6 @@ func (m *metrics) sample(value float64, labels ...string) {
 
 func label(s string) string { return strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(s) }
 
-func truth(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
-}
+func truth(b bool) float64 { return float64(boolInt(b)) }
 
 func seconds(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

@@ -6,6 +6,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/words"
 )
 
 // plain is a text from outside as one line of characters that can be seen: a
@@ -69,4 +71,12 @@ func stamp(t time.Time) string {
 		return "-"
 	}
 	return t.UTC().Format("2006-01-02 15:04:05 UTC")
+}
+
+// countIfAny returns a number with its word, and nothing for zero.
+func countIfAny(n int, one, many string) []string {
+	if n <= 0 {
+		return nil
+	}
+	return []string{words.Count(n, one, many)}
 }

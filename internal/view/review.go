@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -75,12 +76,7 @@ func (r Review) summary() string {
 func riskCounts(steps []plan.Step) []string {
 	var parts []string
 	for _, risk := range []plan.Risk{plan.Destructive, plan.Deletes, plan.Interrupts, plan.Safe} {
-		n := 0
-		for _, s := range steps {
-			if s.Risk == risk {
-				n++
-			}
-		}
+		n := lists.Count(steps, func(s plan.Step) bool { return s.Risk == risk })
 		if n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, riskWords[risk]))
 		}

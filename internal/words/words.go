@@ -4,7 +4,10 @@ package words
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Plural is the form of a word that goes with a number: one with 1, many with any other.
@@ -29,11 +32,7 @@ func List(list []string) string {
 
 // Quoted puts each word in quotes, as names stand in a sentence.
 func Quoted(list []string) []string {
-	out := make([]string, len(list))
-	for i, word := range list {
-		out[i] = fmt.Sprintf("%q", word)
-	}
-	return out
+	return lists.Map(list, strconv.Quote)
 }
 
 // Few is a List of no more than most words, which counts the rest: "a, b, c and 4 more".

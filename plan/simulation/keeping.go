@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -177,8 +178,7 @@ func (h holding) sources(place string) []string {
 	for _, id := range slices.Sorted(maps.Keys(h[place])) {
 		list = append(list, h[place][id]...)
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return lists.Set(list)
 }
 
 // prune takes out what a step removes, and tells when the last backup goes that holds some

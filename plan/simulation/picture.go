@@ -253,11 +253,8 @@ func (s *stages) workers() []document.PictureWorkers {
 		group.Count = count
 		list = append(list, group)
 	}
-	sort.Slice(list, func(i, j int) bool {
-		if list[i].Zone != list[j].Zone {
-			return list[i].Zone < list[j].Zone
-		}
-		return list[i].Look < list[j].Look
+	slices.SortFunc(list, func(a, b document.PictureWorkers) int {
+		return cmp.Or(cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Look, b.Look))
 	})
 	return list
 }

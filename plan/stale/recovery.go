@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -110,10 +111,7 @@ func (c *comparison) rolledBack() {
 			}
 		}
 	}
-	var logs []*state.RaftReport
-	for _, h := range c.st.Hosts {
-		logs = append(logs, h.SwarmDir.Raft)
-	}
+	logs := lists.Map(c.st.Hosts, func(h state.Host) *state.RaftReport { return h.SwarmDir.Raft })
 	back := cluster.RolledBack(logs)
 	var names []string
 	starts := false

@@ -2,6 +2,7 @@ package stale
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
@@ -20,12 +21,7 @@ func (c *comparison) begun(s document.Step) bool {
 
 // any tells whether a step on the shape that was begun fits.
 func (c *comparison) any(fits func(document.Step) bool) bool {
-	for _, s := range c.plan.Steps {
-		if s.Shapes() && c.begun(s) && fits(s) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.plan.Steps, func(s document.Step) bool { return s.Shapes() && c.begun(s) && fits(s) })
 }
 
 // demoted tells whether the plan itself took a manager out of the quorum.

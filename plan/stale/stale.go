@@ -95,12 +95,7 @@ func Changes(p *document.Plan, st *state.State, done Done) []Change {
 
 // Is tells whether any of the changes makes a plan stale.
 func Is(changes []Change) bool {
-	for _, c := range changes {
-		if c.Kind != AlreadyDone {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(changes, func(c Change) bool { return c.Kind != AlreadyDone })
 }
 
 // comparison is one run of Changes.
@@ -251,12 +246,7 @@ func (c *comparison) hosts() {
 }
 
 func (c *comparison) willTouch(name string) bool {
-	for _, s := range c.steps[name] {
-		if s.ID > c.done.Steps {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.steps[name], func(s document.Step) bool { return s.ID > c.done.Steps })
 }
 
 // runs compares the cut runs that steps finish, and looks for one that began.
@@ -288,12 +278,7 @@ func (c *comparison) hasRun(name, id string) bool {
 	if h == nil || h.Looked != state.Present {
 		return true // hosts() tells of that
 	}
-	for _, r := range h.Runs {
-		if r.ID == id {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(h.Runs, func(r state.HostRun) bool { return r.ID == id })
 }
 
 // backups finds what somebody else made meanwhile, of the backups of which no
