@@ -135,12 +135,7 @@ func sharedPlace(m api.Mount) (state.Mount, bool) {
 // ownOfHost tells of a path that is the kernel's or the running system's and so no
 // other host's.
 func ownOfHost(path string) bool {
-	for _, own := range []string{"/proc", "/sys", "/dev", "/run", "/var/run"} {
-		if path == own || strings.HasPrefix(path, own+"/") {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc([]string{"/proc", "/sys", "/dev", "/run", "/var/run"}, func(own string) bool { return state.Within(path, own) })
 }
 
 func taskOf(t *api.Task) state.Task {

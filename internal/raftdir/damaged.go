@@ -6,9 +6,7 @@ import (
 	"errors"
 	"io"
 	"math"
-	"os"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -25,19 +23,15 @@ func readUpToDamage(ctx context.Context, dir string, why error) (*survivor, *sta
 		return nil, nil, err
 	}
 	h := &survivor{history: history{snapshot: snapshot}}
-	files, _, err := openSegments(dir, h.snapshotIndex())
-	defer func() {
-		for _, f := range files {
-			f.Close()
-		}
-	}()
+	log, err := openSegmentsFrom(dir, h.snapshotIndex())
 	if err != nil {
 		return nil, nil, err
 	}
+	defer log.close()
 	failure := Error{Kind: ErrLogDamaged, File: fileWAL, What: "nothing before the damage can be read", Why: whyLog}
 	damage := &state.LogDamage{Problem: why.Error()}
 	err = guarded(failure, func() error {
-		at, err := sound(ctx, files, &h.history)
+		at, err := sound(ctx, log, &h.history)
 		if err != nil {
 			return err
 		}
@@ -45,7 +39,7 @@ func readUpToDamage(ctx context.Context, dir string, why error) (*survivor, *sta
 		if h.metadata == nil || last == 0 {
 			return &failure
 		}
-		damage.Committed = max(h.state.Commit, committedBehind(files, at))
+		damage.Committed = max(h.state.Commit, committedBehind(log, at))
 		if damage.Committed <= last {
 			damage.Committed = 0
 		}
@@ -69,15 +63,9 @@ type place struct {
 
 // sound reads records from a log's beginning for as long as each follows from the one
 // before it, and tells where that ends. Entries that the snapshot holds are left out.
-func sound(ctx context.Context, files []*os.File, h *history) (place, error) {
+func sound(ctx context.Context, log segments, h *history) (place, error) {
 	at := place{}
-	marked := make([]*lastFile, len(files))
-	readers := make([]fileutil.FileReader, len(files))
-	for i, f := range files {
-		marked[i] = &lastFile{FileReader: fileutil.NewFileReader(f)}
-		readers[i] = marked[i]
-	}
-	decoder := wal.NewDecoder(readers...)
+	decoder := log.decoder()
 	for rec, n := (&walpb.Record{}), 0; ; n++ {
 		if n%1000 == 0 && ctx.Err() != nil {
 			return at, ctx.Err()
@@ -85,7 +73,7 @@ func sound(ctx context.Context, files []*os.File, h *history) (place, error) {
 		if decoder.Decode(rec) != nil || !h.follows(rec, decoder) {
 			return at, nil
 		}
-		for at.file+1 < len(marked) && marked[at.file+1].reached {
+		for at.file+1 < len(log) && log[at.file+1].reached {
 			at.file++
 		}
 		at.offset = decoder.LastOffset()
@@ -97,11 +85,7 @@ func sound(ctx context.Context, files []*os.File, h *history) (place, error) {
 func (h *history) follows(rec *walpb.Record, decoder wal.Decoder) bool {
 	switch rec.Type {
 	case wal.CrcType:
-		// A segment begins with the checksum of all before it.
-		if crc := decoder.LastCRC(); crc != 0 && rec.Validate(crc) != nil {
-			return false
-		}
-		decoder.UpdateCRC(rec.Crc)
+		return continues(decoder, rec)
 	case wal.MetadataType:
 		if h.metadata != nil && !bytes.Equal(h.metadata, rec.Data) {
 			return false
@@ -139,14 +123,14 @@ func (h *history) append(e raftpb.Entry) bool {
 
 // committedBehind gives the highest commit index that whole records behind a damage tell,
 // 0 where they tell none.
-func committedBehind(files []*os.File, at place) uint64 {
+func committedBehind(log segments, at place) uint64 {
 	highest := uint64(0)
-	for i := at.file; i < len(files); i++ {
+	for i := at.file; i < len(log); i++ {
 		from := int64(0)
 		if i == at.file {
 			from = at.offset
 		}
-		content, err := io.ReadAll(io.NewSectionReader(files[i], from, math.MaxInt64-from))
+		content, err := io.ReadAll(io.NewSectionReader(log[i].file, from, math.MaxInt64-from))
 		if err == nil {
 			highest = max(highest, commitAfter(content, 0))
 		}

@@ -2,6 +2,7 @@ package raftdir
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -68,9 +69,7 @@ func inventory(c *api.StoreSnapshot) state.Inventory {
 			role = roleManager
 		}
 		labels := map[string]string{}
-		for k, v := range n.Spec.Annotations.Labels {
-			labels[k] = v
-		}
+		maps.Copy(labels, n.Spec.Annotations.Labels)
 		i.Nodes[n.ID] = state.InventoryNode{Labels: labels, Role: role, Availability: strings.ToLower(n.Spec.Availability.String())}
 	}
 	return i

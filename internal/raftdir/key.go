@@ -77,7 +77,7 @@ func openKey(nodeKeyPEM, unlockKey []byte) (*nodeKey, error) {
 		return nil, err
 	}
 	if key.current == nil {
-		return nil, keyError(ErrNoLogKey, "its headers hold no key for the raft log", nil)
+		return nil, keyError(ErrNoLogKey, "its headers hold no key for the raft log")
 	}
 	return key, nil
 }
@@ -85,7 +85,7 @@ func openKey(nodeKeyPEM, unlockKey []byte) (*nodeKey, error) {
 // keyBlock reads a key file, and the unlock key where the file is sealed.
 func keyBlock(nodeKeyPEM, unlockKey []byte) (block *pem.Block, kek []byte, err error) {
 	if block, _ = pem.Decode(nodeKeyPEM); block == nil {
-		return nil, nil, keyError(ErrKeyDamaged, "it is no PEM file", nil)
+		return nil, nil, keyError(ErrKeyDamaged, "it is no PEM file")
 	}
 	if keyutils.IsEncryptedPEMBlock(block) {
 		kek, err = parseUnlockKey(unlockKey)
@@ -96,11 +96,11 @@ func keyBlock(nodeKeyPEM, unlockKey []byte) (block *pem.Block, kek []byte, err e
 func parseUnlockKey(unlockKey []byte) ([]byte, error) {
 	text := string(bytes.TrimSpace(unlockKey))
 	if text == "" {
-		return nil, keyError(ErrLocked, "it is sealed with an unlock key and none was given", nil)
+		return nil, keyError(ErrLocked, "it is sealed with an unlock key and none was given")
 	}
 	kek, err := encryption.ParseHumanReadableKey(text)
 	if err != nil || len(kek) == 0 {
-		return nil, keyError(ErrWrongUnlockKey, "what was given is no unlock key: those begin with SWMKEY-1-", nil)
+		return nil, keyError(ErrWrongUnlockKey, "what was given is no unlock key: those begin with SWMKEY-1-")
 	}
 	return kek, nil
 }
@@ -116,7 +116,7 @@ func plainKey(block *pem.Block, kek []byte) ([]byte, error) {
 	err := guarded(failure, func() error {
 		der, err := keyutils.Default.DecryptPEMBlock(block, kek)
 		if err != nil {
-			return keyError(ErrWrongUnlockKey, "the unlock key does not open it", nil)
+			return keyError(ErrWrongUnlockKey, "the unlock key does not open it")
 		}
 		plain.Type = strings.TrimPrefix(block.Type, "ENCRYPTED ")
 		plain.Bytes = der
@@ -138,7 +138,7 @@ func logKey(headers map[string]string, name string, kek []byte) ([]byte, error) 
 	}
 	sealed, err := base64.StdEncoding.DecodeString(value)
 	if err != nil {
-		return nil, keyError(ErrKeyDamaged, "its header "+name+" can't be decoded", nil)
+		return nil, keyError(ErrKeyDamaged, "its header "+name+" can't be decoded")
 	}
 	var decrypter encryption.Decrypter = encryption.NoopCrypter
 	if kek != nil {
@@ -147,17 +147,17 @@ func logKey(headers map[string]string, name string, kek []byte) ([]byte, error) 
 	key, err := encryption.Decrypt(sealed, decrypter)
 	switch {
 	case err != nil && kek != nil:
-		return nil, keyError(ErrWrongUnlockKey, "the unlock key does not open its header "+name, nil)
+		return nil, keyError(ErrWrongUnlockKey, "the unlock key does not open its header "+name)
 	case err != nil:
-		return nil, keyError(ErrKeyDamaged, "its header "+name+" is sealed although the key is not", nil)
+		return nil, keyError(ErrKeyDamaged, "its header "+name+" is sealed although the key is not")
 	case len(key) == 0:
-		return nil, keyError(ErrKeyDamaged, "its header "+name+" is empty", nil)
+		return nil, keyError(ErrKeyDamaged, "its header "+name+" is empty")
 	}
 	return key, nil
 }
 
 const whyNodeKey = "without this key nothing in the raft log can be read"
 
-func keyError(kind error, what string, cause error) error {
-	return &Error{Kind: kind, File: fileNodeKey, What: what, Why: whyNodeKey, Err: cause}
+func keyError(kind error, what string) error {
+	return &Error{Kind: kind, File: fileNodeKey, What: what, Why: whyNodeKey}
 }

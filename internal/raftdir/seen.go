@@ -2,6 +2,7 @@ package raftdir
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -22,12 +23,7 @@ func (s idSet) add(ids ...uint64) {
 
 // sorted gives the IDs in rising order.
 func (s idSet) sorted() []uint64 {
-	ids := make([]uint64, 0, len(s))
-	for id := range s {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
+	return slices.Sorted(maps.Keys(s))
 }
 
 // hexIDs spells raft IDs as state.RaftReport does, sorted as text.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/pkg/v3/crc"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
@@ -30,30 +29,19 @@ func SettleLive(ctx context.Context, dir string) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	files, names, err := openSegments(dir, (&history{snapshot: snapshot}).snapshotIndex())
-	defer func() {
-		for _, f := range files {
-			f.Close()
-		}
-	}()
+	log, err := openSegmentsFrom(dir, (&history{snapshot: snapshot}).snapshotIndex())
 	if err != nil {
 		return false, err
 	}
-	readers := make([]fileutil.FileReader, len(files))
-	for i, f := range files {
-		readers[i] = fileutil.NewFileReader(f)
-	}
-	last := &lastFile{FileReader: readers[len(readers)-1]}
-	readers[len(readers)-1] = last
-	end := readToEnd(ctx, readers)
+	defer log.close()
+	last, end := log.last(), readToEnd(ctx, log.decoder())
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
 	if end.broken && !last.reached {
 		return false, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file before the last one can't be read to its end", Why: whyLog}
 	}
-	file := files[len(files)-1]
-	torn := end.broken || checkTail(file, fileWAL+"/"+names[len(names)-1], end.at) != nil
+	torn := end.broken || checkTail(last.file, last.name, end.at) != nil
 	if !torn && end.index <= end.state.Commit {
 		return false, nil
 	}
@@ -64,7 +52,7 @@ func SettleLive(ctx context.Context, dir string) (changed bool, err error) {
 			return false, err
 		}
 	}
-	return true, writeEnd(file.Name(), end.at, record)
+	return true, writeEnd(last.file.Name(), end.at, record)
 }
 
 // logEnd is where the last whole record of a log ends, and what was read up to there.
@@ -76,10 +64,9 @@ type logEnd struct {
 	index  uint64 // of the last entry
 }
 
-func readToEnd(ctx context.Context, readers []fileutil.FileReader) (end logEnd) {
-	failure := Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
-	decoder, rec := wal.NewDecoder(readers...), &walpb.Record{}
-	err := guarded(failure, func() error {
+func readToEnd(ctx context.Context, decoder wal.Decoder) (end logEnd) {
+	rec := &walpb.Record{}
+	err := guarded(undecodable, func() error {
 		for n := 0; ; n++ {
 			if n%1000 == 0 && ctx.Err() != nil {
 				return ctx.Err()
@@ -89,10 +76,9 @@ func readToEnd(ctx context.Context, readers []fileutil.FileReader) (end logEnd) 
 			}
 			switch rec.Type {
 			case wal.CrcType:
-				if sum := decoder.LastCRC(); sum != 0 && rec.Validate(sum) != nil {
-					return &failure
+				if !continues(decoder, rec) {
+					return ErrLogDamaged
 				}
-				decoder.UpdateCRC(rec.Crc)
 			case wal.StateType:
 				end.state = raftpb.HardState{}
 				if err := end.state.Unmarshal(rec.Data); err != nil {

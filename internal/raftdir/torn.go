@@ -3,14 +3,11 @@ package raftdir
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 
 	"github.com/moby/swarmkit/v2/manager/encryption"
 	"github.com/moby/swarmkit/v2/manager/state/raft/storage"
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/snap"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.uber.org/zap"
@@ -28,12 +25,7 @@ type survivor struct {
 // would not start on is still an error, and the survivor is then filled as far
 // as the reading got, nil where it did not get to the log.
 func readSurvivor(ctx context.Context, dir string) (*survivor, error) {
-	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
-		if err := needDir(dir, sub, "the engine starts as an empty swarm without it"); err != nil {
-			return nil, err
-		}
-	}
-	if err := checkNotInUse(dir); err != nil {
+	if err := checkLogDirs(dir); err != nil {
 		return nil, err
 	}
 	h := &survivor{}
@@ -67,83 +59,30 @@ func (h *survivor) unseal(ctx context.Context, d encryption.Decrypter) error {
 	return decryptEntries(ctx, &h.history, d)
 }
 
-// lastFile notes whether the decoder has come to a file.
-type lastFile struct {
-	fileutil.FileReader
-	reached bool
-}
-
-func (f *lastFile) Read(p []byte) (int, error) {
-	f.reached = true
-	return f.FileReader.Read(p)
-}
-
 // findTear tells where the log's last file ends in something that was not
 // wholly written, nil where it does not. An engine repairs the last file only, so that a tear in
 // another is damage.
 func findTear(ctx context.Context, dir string, snapshot uint64) (torn *tear, err error) {
-	files, names, err := openSegments(dir, snapshot)
-	defer func() {
-		for _, f := range files {
-			f.Close()
-		}
-	}()
+	log, err := openSegmentsFrom(dir, snapshot)
 	if err != nil {
 		return nil, err
 	}
-	readers := make([]fileutil.FileReader, len(files))
-	for i, f := range files {
-		readers[i] = fileutil.NewFileReader(f)
-	}
-	last := &lastFile{FileReader: readers[len(readers)-1]}
-	readers[len(readers)-1] = last
-	name := names[len(names)-1]
-	failure := Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}
-	err = guarded(failure, func() error {
-		end, err := decodeToEnd(ctx, readers)
+	defer log.close()
+	last := log.last()
+	err = guarded(undecodable, func() error {
+		end, err := decodeToEnd(ctx, log.decoder())
 		cut := errors.Is(err, io.ErrUnexpectedEOF) && last.reached
 		if err == nil {
-			err = checkTail(files[len(files)-1], fileWAL+"/"+name, end)
+			err = checkTail(last.file, last.name, end)
 			cut = errors.Is(err, ErrLogDamaged)
 		}
 		if cut {
-			torn = &tear{name: fileWAL + "/" + name, path: files[len(files)-1].Name(), at: end}
+			torn = &tear{name: last.name, path: last.file.Name(), at: end}
 			return nil
 		}
 		return err
 	})
 	return torn, err
-}
-
-// openSegments opens the files of the log from the one on in which a snapshot's index lies,
-// in order; close them also on an error. Those before it are left of older snapshots, and no
-// engine reads them.
-func openSegments(dir string, snapshot uint64) (files []*os.File, names []string, err error) {
-	walDir := filepath.Join(dir, filepath.FromSlash(fileWAL))
-	if names, err = storage.ListWALs(walDir); err != nil {
-		return nil, nil, fileError(fileWAL, whyLog, err)
-	}
-	if len(names) == 0 {
-		return nil, nil, &Error{Kind: ErrMissing, File: fileWAL, What: "no log file is in it", Why: "the engine starts as an empty swarm without it"}
-	}
-	for len(names) > 1 && beginsBy(names[1], snapshot) {
-		names = names[1:]
-	}
-	for _, name := range names {
-		f, err := os.Open(filepath.Join(walDir, name))
-		if err != nil {
-			return files, names, fileError(fileWAL+"/"+name, whyLog, err)
-		}
-		files = append(files, f)
-	}
-	return files, names, nil
-}
-
-// beginsBy tells whether a file of the log begins at an index or before it.
-func beginsBy(name string, index uint64) bool {
-	var sequence, first uint64
-	n, _ := fmt.Sscanf(name, "%016x-%016x.wal", &sequence, &first)
-	return n == 2 && first <= index
 }
 
 // newestReadable gives the newest snapshot that is whole, still encrypted, nil

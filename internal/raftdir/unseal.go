@@ -49,13 +49,13 @@ func UnsealKey(nodeKeyPEM, unlockKey []byte) ([]byte, error) {
 func clearKey(keyPEM []byte, logKeys map[string][]byte) ([]byte, error) {
 	block, _ := pem.Decode(keyPEM)
 	if block == nil {
-		return nil, keyError(ErrKeyDamaged, "it is no PEM file", nil)
+		return nil, keyError(ErrKeyDamaged, "it is no PEM file")
 	}
 	block.Headers = map[string]string{headerKEKVersion: "0"}
 	for name, key := range logKeys {
 		value, err := encryption.Encrypt(key, encryption.NoopCrypter)
 		if err != nil {
-			return nil, keyError(ErrKeyDamaged, "its header "+name+" can't be written", nil)
+			return nil, keyError(ErrKeyDamaged, "its header "+name+" can't be written")
 		}
 		block.Headers[name] = base64.StdEncoding.EncodeToString(value)
 	}

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 
 	"github.com/moby/swarmkit/v2/manager/encryption"
-	"github.com/moby/swarmkit/v2/manager/state/raft/storage"
-	"go.etcd.io/etcd/client/pkg/v3/fileutil"
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
@@ -51,12 +49,7 @@ func (h *history) last() (term, index uint64) {
 // verification, no gap from the snapshot to the last entry, a commit index
 // within it, and every entry decrypted.
 func readHistory(ctx context.Context, dir string, d encryption.Decrypter) (*history, error) {
-	for _, sub := range []string{fileRaft, fileWAL, fileSnap} {
-		if err := needDir(dir, sub, "the engine starts as an empty swarm without it"); err != nil {
-			return nil, err
-		}
-	}
-	if err := checkNotInUse(dir); err != nil {
+	if err := checkLogDirs(dir); err != nil {
 		return nil, err
 	}
 	if err := walkSegments(ctx, dir); err != nil {
@@ -80,42 +73,23 @@ func readHistory(ctx context.Context, dir string, d encryption.Decrypter) (*hist
 // own readers stop in silence at a torn record, for a running member repairs it
 // by forgetting what follows; a copy of a stopped one must have none.
 func walkSegments(ctx context.Context, dir string) error {
-	walDir := filepath.Join(dir, filepath.FromSlash(fileWAL))
-	names, err := storage.ListWALs(walDir)
+	log, err := openSegments(dir, func(string) bool { return false })
 	if err != nil {
-		return fileError(fileWAL, whyLog, err)
+		return err
 	}
-	if len(names) == 0 {
-		return &Error{Kind: ErrMissing, File: fileWAL, What: "no log file is in it", Why: "the engine starts as an empty swarm without it"}
-	}
-	var files []*os.File
-	defer func() {
-		for _, f := range files {
-			f.Close()
-		}
-	}()
-	readers := make([]fileutil.FileReader, len(names))
-	for i, name := range names {
-		f, err := os.Open(filepath.Join(walDir, name))
-		if err != nil {
-			return fileError(fileWAL+"/"+name, whyLog, err)
-		}
-		files = append(files, f)
-		readers[i] = fileutil.NewFileReader(f)
-	}
-	return guarded(Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record can't be decoded", Why: whyLog}, func() error {
-		end, err := decodeToEnd(ctx, readers)
+	defer log.close()
+	return guarded(undecodable, func() error {
+		end, err := decodeToEnd(ctx, log.decoder())
 		if err != nil {
 			return err
 		}
-		return checkTail(files[len(files)-1], fileWAL+"/"+names[len(names)-1], end)
+		return checkTail(log.last().file, log.last().name, end)
 	})
 }
 
 // decodeToEnd gives the offset in the last segment at which the log ends; with
 // io.ErrUnexpectedEOF that in the segment, whichever it is, that is torn.
-func decodeToEnd(ctx context.Context, readers []fileutil.FileReader) (int64, error) {
-	decoder := wal.NewDecoder(readers...)
+func decodeToEnd(ctx context.Context, decoder wal.Decoder) (int64, error) {
 	for rec, n := (&walpb.Record{}), 0; ; n++ {
 		if n%1000 == 0 && ctx.Err() != nil {
 			return 0, ctx.Err()
@@ -128,15 +102,9 @@ func decodeToEnd(ctx context.Context, readers []fileutil.FileReader) (int64, err
 			return decoder.LastOffset(), &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file ends in the middle of a record", Why: whyLog, Err: err}
 		case err != nil:
 			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a record does not have its checksum", Why: whyLog, Err: err}
-		}
-		if rec.Type != wal.CrcType {
-			continue
-		}
-		// A segment begins with the checksum of all before it.
-		if crc := decoder.LastCRC(); crc != 0 && rec.Validate(crc) != nil {
+		case rec.Type == wal.CrcType && !continues(decoder, rec):
 			return 0, &Error{Kind: ErrLogDamaged, File: fileWAL, What: "a file does not continue the one before it", Why: whyLog}
 		}
-		decoder.UpdateCRC(rec.Crc)
 	}
 }
 

@@ -3,7 +3,6 @@ package raftdir
 import (
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/moby/swarmkit/v2/api"
 	"github.com/moby/swarmkit/v2/manager/state/store"
@@ -86,7 +85,7 @@ func (w Withheld) sees(source string, readOnly bool, names map[string][]string) 
 	}
 	source = path.Clean(source)
 	return slices.ContainsFunc(append(names[source], source), func(name string) bool {
-		return slices.ContainsFunc(w.Paths, func(p string) bool { return within(name, p) || !readOnly && within(p, name) })
+		return slices.ContainsFunc(w.Paths, func(p string) bool { return state.Within(name, p) || !readOnly && state.Within(p, name) })
 	})
 }
 
@@ -96,11 +95,6 @@ func device(o *api.Mount_VolumeOptions) string {
 		return ""
 	}
 	return o.DriverConfig.Options["device"]
-}
-
-// within tells whether a path is a directory or lies in it.
-func within(p, dir string) bool {
-	return p == dir || strings.HasPrefix(p, strings.TrimSuffix(dir, "/")+"/")
 }
 
 // withhold takes the services' tasks away, as a backup that quiesces them does, and
