@@ -2,6 +2,7 @@ package diag
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"regexp"
 	"strings"
@@ -11,7 +12,7 @@ import (
 var update = flag.Bool("update", false, "write docs/codes.md anew")
 
 func TestReferenceIsFresh(t *testing.T) {
-	want := Reference()
+	want := reference()
 	if *update {
 		if err := os.WriteFile("../../docs/codes.md", []byte(want), 0o644); err != nil {
 			t.Fatal(err)
@@ -50,4 +51,19 @@ func TestSortPutsPlacesFirst(t *testing.T) {
 	if order != "dabc" {
 		t.Errorf("order %s, want dabc", order)
 	}
+}
+
+// reference is the table of codes as the page docs/codes.md; a test
+// fails when the page is stale.
+func reference() string {
+	var b strings.Builder
+	b.WriteString("# RQ codes\n\n<!-- Made from the table in codes.go; don't edit. -->\n\n" +
+		"- **refusal**: a goal is not reached by the plan, or a run does not begin; other goals go on.\n" +
+		"- **destructive**: must be approved, by digest, by code, or by typing the cluster's name.\n" +
+		"- **hazard**: to know before approving.\n" +
+		"- **notice**: shown, no more.\n")
+	for _, c := range Codes() {
+		fmt.Fprintf(&b, "\n## %s: %s\n\n*%s.* %s\n\n**What to do:** %s\n", c.ID, c.Title, c.Class, c.Meaning, c.Remedy)
+	}
+	return b.String()
 }
