@@ -16,7 +16,7 @@ import (
 // TestAnInterruptEndsAnImportThatWaits: who types backup import - and sends nothing, or whose ssh hangs,
 // gets out of it with Ctrl-C.
 func TestAnInterruptEndsAnImportThatWaits(t *testing.T) {
-	inside(t, "")
+	withData(t)
 	pipe := filepath.Join(t.TempDir(), "pipe")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		t.Fatal(err)

@@ -13,14 +13,6 @@ func unlockable(t *testing.T) (url string, environment map[string]string) {
 	return bucketThat(t, func(http.ResponseWriter) {})
 }
 
-// fullBucket is one whose quota is used up.
-func fullBucket(t *testing.T) (url string, environment map[string]string) {
-	return bucketThat(t, func(w http.ResponseWriter) {
-		w.WriteHeader(http.StatusForbidden)
-		fmt.Fprint(w, "<Error><Code>QuotaExceeded</Code></Error>")
-	})
-}
-
 // bucketThat is an empty bucket, and how it answers a write.
 func bucketThat(t *testing.T, written func(http.ResponseWriter)) (url string, environment map[string]string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

@@ -1,6 +1,5 @@
-// Package cli is the command line: commands, flags and help.
+// Package cli is the command line: commands, flags and help. What a command does is in package operation.
 //
-// It is wiring and flags, one file a command. It must not decide
-// what a run does (package plan), nor act on a host itself (package apply and
-// what stands behind its ports).
+// The file of a command has its name: cmd_backup_verify.go for requeen backup verify. flags_*.go have the flags
+// that several commands share, args*.go the checks of what was typed, and help_*.go make help and manual pages.
 package cli

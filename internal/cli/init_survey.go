@@ -34,7 +34,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		in.Swarm = *st.Swarm
 	case adopt.HasManagerState(first):
 		in.ForRecovery, in.FromDisks = true, true
-		fmt.Fprintf(a.err, "No swarm answers on %s, so requeen reads the nodes from its disk.\n", f.from)
+		fmt.Fprintf(a.Err, "No swarm answers on %s, so requeen reads the nodes from its disk.\n", f.from)
 	default:
 		return adopt.Input{}, noSwarm(f.from, first, st.SwarmProblem)
 	}
@@ -52,7 +52,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		if len(nodes) == 0 {
 			return in, nil
 		}
-		fmt.Fprintf(a.err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes), words.Count(len(nodes), "other node", "other nodes"))
+		fmt.Fprintf(a.Err, "%s is in a swarm of %d nodes. Checking %s …\n", f.from, len(guess.Config.Nodes), words.Count(len(nodes), "other node", "other nodes"))
 		others, err := a.look(ctx, f.name, nodes, observe.Options{})
 		if err != nil {
 			return adopt.Input{}, err
@@ -72,7 +72,7 @@ func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o o
 		return nil, err
 	}
 	defer pool.Close()
-	o.Now = a.now
+	o.Now = a.Now
 	return observe.Read(ctx, cfg, pool, o)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/requeen/requeen/docs"
 )
 
-func rootPage() *page { return pageOf(newRootCommand(&app{out: io.Discard, err: io.Discard})) }
+func rootPage() *page { return pageOf(newRootCommand(newApp(nil, io.Discard, io.Discard))) }
 
 func TestCommandsPageIsFresh(t *testing.T) {
 	golden(t, "../../docs/commands.md", commandsReference(rootPage()))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/view"
@@ -57,7 +58,7 @@ func schemaText(t *testing.T, name string) string {
 		body = object{{"title", "A line of requeen plan -json"}, {"description", planStreamAbout}, {"oneOf", g.lines(planLines)}}
 	case schemas.ApplyStream:
 		body = object{{"title", "A line of requeen apply -json"}, {"description", applyStreamAbout},
-			{"oneOf", g.lines(append([]planLine{{"", eventLine{}}}, planLines...))}}
+			{"oneOf", g.lines(append([]planLine{{"", operation.EventLine{}}}, planLines...))}}
 	}
 	switch name {
 	case schemas.BackupDiff:

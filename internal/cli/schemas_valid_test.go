@@ -18,9 +18,11 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
 	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/view/schemas"
 	"github.com/requeen/requeen/plan"
@@ -67,7 +69,7 @@ func valid(t *testing.T, s *jsonschema.Schema, what string, document []byte) {
 func validLines(t *testing.T, s *jsonschema.Schema, what string, lines ...any) {
 	t.Helper()
 	var out bytes.Buffer
-	if err := writeLines(&out, lines...); err != nil {
+	if err := terminal.WriteLines(&out, lines...); err != nil {
 		t.Fatal(err)
 	}
 	for line := range bytes.Lines(out.Bytes()) {
@@ -170,7 +172,7 @@ func TestSchemaHoldsForRuns(t *testing.T) {
 			_, _ = apply.Start(context.Background(), p.Ports(), q)
 			for _, e := range p.Events {
 				seen[e.Type] = true
-				validLines(t, s, name, eventLine{view.LinesVersion, e})
+				validLines(t, s, name, operation.EventLine{view.LinesVersion, e})
 			}
 			q.Interrupt, w.Faults = nil, applytest.Faults{}
 		}
@@ -266,12 +268,12 @@ func TestSchemasHaveEveryField(t *testing.T) {
 	diff := view.BackupDiff{}
 	fill(words, reflect.ValueOf(&diff).Elem())
 	var line bytes.Buffer
-	if err := writeLines(&line, diff); err != nil {
+	if err := terminal.WriteLines(&line, diff); err != nil {
 		t.Fatal(err)
 	}
 	valid(t, compiled(t, schemas.BackupDiff), "backup diff", line.Bytes())
 	stream := compiled(t, schemas.ApplyStream)
-	for _, l := range append([]planLine{{"run_done", eventLine{}}}, planLines...) {
+	for _, l := range append([]planLine{{"run_done", operation.EventLine{}}}, planLines...) {
 		v := reflect.New(reflect.TypeOf(l.of)).Elem()
 		fill(words, v)
 		v.FieldByName("Type").SetString(l.kind)
@@ -292,7 +294,7 @@ func TestSchemasRefuse(t *testing.T) {
 		t.Fatal(err)
 	}
 	var lines bytes.Buffer
-	if err := writeLines(&lines, view.PlanLines(due.plan, "sha256:0")...); err != nil {
+	if err := terminal.WriteLines(&lines, view.PlanLines(due.plan, "sha256:0")...); err != nil {
 		t.Fatal(err)
 	}
 	summary := lines.String()[strings.LastIndex(strings.TrimSpace(lines.String()), "\n")+1:]

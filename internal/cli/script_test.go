@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) {
 	privatedir.RunJanitorIfAsked()
-	programs := map[string]func(){"requeen": func() { Main("") }, "requeen-sealed": func() { seal(); Main("") }, "requeen-unread": unread}
+	programs := map[string]func(){"requeen": func() { Main("") }, "requeen-sealed": func() { seal(); Main("") }}
 	for _, name := range forgetest.Programs {
 		programs[name] = func() { os.Exit(forgetest.Main(name, os.Args[1:])) }
 	}

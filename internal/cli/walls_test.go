@@ -74,6 +74,10 @@ var walls = map[string]struct {
 	"internal/lab/record":      {nil, "draws a recorded terminal; it knows nothing of what it shows"},
 	"internal/lab":             {[]string{"internal/diag"}, "the test bed must not stand on what it tests"},
 
+	"internal/terminal": {[]string{"internal/diag", "internal/view"}, "the standard streams of a command; it knows no cluster"},
+	"internal/operation": {[]string{"apply", "apply/asked", "internal/atomicfile", "internal/cluster", "internal/diag", "internal/effects", "internal/engine", "internal/host", "internal/host/ssh", "internal/host/systemd", "internal/observe", "internal/privatedir", "internal/raftdir", "internal/repository", "internal/repository/archive", "internal/repository/encryption", "internal/repository/repoerr", "internal/repository/tarball", "internal/repourl", "internal/savedtext", "internal/specdiff", "internal/state", "internal/state/statefile", "internal/status", "internal/terminal", "internal/view", "internal/words", "plan", "plan/planfile", "schema"},
+		"what the commands do; it knows no command line"},
+
 	"internal/state/statefile": {[]string{"internal/state", "internal/diag", "internal/atomicfile", "internal/savedtext"}, "bytes of an observation, nothing else"},
 	"internal/atomicfile":      {nil, "a file that is there whole or not; it knows nothing of what is in it"},
 	"internal/view/schemas":    {nil, "the published schemas, as files"},
@@ -105,7 +109,7 @@ var doors = map[string]string{
 	"github.com/mikelolasagasti":    "internal/repository/tarball",
 	"github.com/hashicorp/hcl":      "schema",
 	"github.com/zclconf/go-cty":     "schema",
-	"github.com/spf13/cobra":        "internal/cli",
+	"github.com/spf13":              "internal/cli",
 
 	"github.com/itchyny/gojq": "internal/forgetest",
 	"gopkg.in/yaml.v3":        "internal/forgetest",

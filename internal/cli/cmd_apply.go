@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/operation"
+)
+
+// applyMore is for the man page.
+const applyMore = `Interrupted runs: run apply again to finish them. If the run has not replaced or
+destroyed anything yet, destructive steps need your approval again. If its plan has
+expired or no longer fits, requeen gives it up and makes a new plan. requeen abandon
+gives a run up at once. If the run was changing the nodes of the swarm and the
+configuration has changed since, requeen also makes a new plan. With -restore, requeen
+gives an interrupted backup up: it would hold what you want to replace.
+
+Stopped managers: a manager that was stopped for a backup is started again by its own
+host, even if requeen is cut off. A manager that a recovery stopped stays down until
+the recovery starts it, even after a reboot; requeen status lists it.
+
+A plan that was already applied does nothing.
+
+Without a repository: -lock=false takes no lock at all, neither in the cluster nor in
+a repository. Only locks on the hosts keep a second run away. A recovery still works,
+and a restore only reads its backup. Steps that store a backup or change the nodes of
+the swarm are refused; plan -lock=false leaves them out.
+
+If the terminal is lost, the run continues to its end. kill does the same as Ctrl-C.
+
+If a backup is due and no step makes it, its on_failure hook runs, whatever the other
+steps did.`
+
+func newApplyCommand(a *app) *cobra.Command {
+	var opts operation.ApplyOptions
+	cmd := &cobra.Command{
+		Use:   "apply [FILE]",
+		Short: "Run a plan, or make one and run it",
+		Long: `Without FILE, apply makes a plan, shows it, asks you, and runs it. If an earlier run
+was interrupted, it finishes that run first. With FILE, it runs exactly that plan
+without asking, and refuses it if the swarm has changed since.
+
+Destructive steps run only if you approve them: with -digest (the whole reviewed
+plan) or with -approve (single codes). -auto-approve does not approve them.
+
+Ctrl-C finishes the current step, brings a stopped manager back, and ends there.
+A second Ctrl-C ends at once; the host then restarts its manager by itself.
+
+Exit status: 0 if all steps are done, or if nothing was due; 1 after an error, or if
+something is due but can't be done.`,
+		Annotations: map[string]string{more: applyMore},
+		Example: `  requeen apply
+  requeen apply tonight.plan
+  requeen apply -digest sha256:… reviewed.plan`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if opts.Approve = approvedOf(opts.Approve); opts.Digest != "" {
+				opts.Digest = digestOf(opts.Digest)
+			}
+			err := opts.Check(a.NoLock)
+			switch {
+			case err != nil:
+			case strings.ContainsAny(opts.Digest, "./"):
+				err = diag.Diagnostic{Severity: diag.Error, Summary: "-digest has a file's name in place of a digest", Detail: "Nothing was changed.",
+					Remedy: "copy the line from the end of the plan: requeen apply -digest sha256:… FILE"}
+			case len(args) == 1:
+				err = a.ApplyFile(cmd.Context(), opts, args[0])
+			default:
+				err = a.Apply(cmd.Context(), opts)
+			}
+			return a.told(err)
+		},
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	a.timeoutFlag(cmd)
+	a.lockFlag(cmd)
+	a.lockTimeoutFlag(cmd)
+	requestFlags(cmd, &opts.Request, "without FILE: ")
+	a.compactFlag(cmd)
+	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "without FILE: don't ask (does not approve destructive steps)")
+	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
+	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ106 confirms that you emptied the swarm on purpose")
+	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
+	a.questionsFlag(cmd)
+	a.completeNodes(cmd)
+	return cmd
+}
+
+// digestOf takes a digest as people copy it: with the word before it, with blanks, in capitals, or without sha256.
+func digestOf(typed string) string {
+	text := strings.ToLower(strings.Trim(typed, " \t\r\n\"'`"))
+	text = strings.TrimSpace(strings.TrimPrefix(text, "digest:"))
+	return "sha256:" + strings.TrimPrefix(text, "sha256:")
+}
+
+var numbered = regexp.MustCompile(`(?i)^(rq)?\d+$`)
+
+// approvedOf takes the codes of -approve as explain does: rq121 and 121 are RQ121.
+func approvedOf(typed []string) []string {
+	var list []string
+	for _, code := range typed {
+		if code = strings.TrimSpace(code); numbered.MatchString(code) {
+			code = codeOf(code)
+		}
+		list = append(list, code)
+	}
+	return list
+}

@@ -1,0 +1,18 @@
+package cli
+
+import "github.com/spf13/cobra"
+
+func newBackupCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup",
+		Short: "Make, list, check, compare, copy and delete backups",
+		Long: `Works on the backups in the repositories of the configuration. Most of these commands
+contact no host; only run, prune, drill, dump, verify -level=plan and diff with live do.
+
+To make a backup: requeen backup run NAME, or requeen apply.
+To restore one: requeen plan -restore=ID, then requeen apply -restore=ID.
+If you have lost the configuration itself: requeen backup get -config`,
+	}
+	cmd.AddCommand(newBackupRunCommand(a), newBackupListCommand(a), newBackupShowCommand(a), newBackupVerifyCommand(a), newBackupDrillCommand(a), newBackupGetCommand(a), newBackupPruneCommand(a), newBackupDiffCommand(a), newBackupKeygenCommand(a), newBackupCopyCommand(a), newBackupImportCommand(a), newBackupPinCommand(a), newBackupUnpinCommand(a), newBackupRemoveCommand(a), newBackupFilesCommand(a), newBackupDumpCommand(a))
+	return cmd
+}

@@ -1,0 +1,33 @@
+package cli
+
+import "github.com/spf13/cobra"
+
+func newBackupDiffCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "diff ID|latest|live ID|latest|live",
+		Short: "Compare two backups, or a backup with the running swarm",
+		Long: `Shows what differs in the second backup: services, secrets, configs, networks and nodes.
+For volumes, directories and images it only says which side has them. requeen decrypts both
+backups in memory.
+
+Use live for the running swarm. requeen backup diff ID live shows what has changed since
+the backup; requeen backup diff live ID shows what a restore would change.
+
+Secret values, environment variables, command lines, driver options, and labels that look
+like a password or a key are never shown, only that they differ.
+
+A backup of an auto-locked swarm needs its unlock key: the one stored with it, or
+cluster.unlock_key.`,
+		Example:           "  requeen backup diff 20260301T031000Z-0a1b2c latest\n  requeen backup diff latest live",
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: completeCompared,
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.DiffBackups(cmd.Context(), args) },
+	}
+	a.repositoryFlags(cmd)
+	a.jsonFlag(cmd)
+	return cmd
+}
+
+// completeCompared offers the newest backup and the living swarm.
+var completeCompared = cobra.FixedCompletions([]string{cobra.CompletionWithDesc("latest", "the newest backup"),
+	cobra.CompletionWithDesc("live", "the running swarm")}, cobra.ShellCompDirectiveNoFileComp)

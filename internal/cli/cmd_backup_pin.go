@@ -1,0 +1,43 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+)
+
+// longestReason bounds what is stored with a pin.
+const longestReason = 500
+
+func newBackupPinCommand(a *app) *cobra.Command {
+	var reason string
+	cmd := &cobra.Command{
+		Use:   "pin ID|latest",
+		Short: "Keep a backup, whatever the rules of keep say",
+		Long: `Pins a backup: neither apply nor backup prune removes it until you unpin it. Do this
+before an upgrade, for example. ID may be shortened.
+
+Each declared repository that holds the backup is told. Copies that are made later are
+pinned, too. To pin a backup again changes the reason.
+
+Releases of requeen before this one know no pins: their prune removes the backup.
+
+Exit status: 0 if the backup is pinned wherever it is; 1 after an error, or if a
+repository can't be reached.`,
+		Example:           "  requeen backup pin latest -reason=upgrade\n  requeen backup pin 20250310T030001Z-5f0c9a",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeLatest,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(reason) > longestReason || strings.ContainsAny(reason, "\n\r") {
+				return diag.Diagnostic{Severity: diag.Error, Summary: "The reason is too long", Detail: fmt.Sprintf("It is one line of at most %d bytes.", longestReason), Remedy: "shorten -reason"}
+			}
+			return a.Pin(cmd.Context(), args[0], reason)
+		},
+	}
+	a.repositoryFlags(cmd)
+	cmd.Flags().StringVar(&reason, "reason", "", "say why, as `TEXT`: backup list and plans show it")
+	return cmd
+}

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
+
+func newBackupRunCommand(a *app) *cobra.Command {
+	var opts operation.BackupRunOptions
+	cmd := &cobra.Command{
+		Use:     "run NAME",
+		Aliases: []string{"create"},
+		Short:   "Make a backup now, without asking",
+		Long: `Makes the backup NAME now, and deletes old ones that its keep block no longer covers. It
+does not ask, and does nothing else: it never recovers a swarm, changes nodes or
+destroys anything. An interrupted run is finished first, unless it needs your approval.
+
+If another run is active, this one waits for it. With -fresh, it makes no backup if
+there is already one that is recent enough.
+
+Schedules run this command on their hosts; -on, -given, -export, -last and -after are
+for them.
+
+Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup
+is suspect, or if copying it or deleting old ones failed.`,
+		Example: "  requeen backup run state\n  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Name = args[0]
+			if !cmd.Flags().Changed("wait") {
+				opts.Wait = -1
+			}
+			return a.RunBackup(cmd.Context(), opts)
+		},
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	flags := cmd.Flags()
+	durationVar(flags, &opts.Fresh, "fresh", 0, "make none if the newest verified backup is younger than this")
+	durationVar(flags, &opts.Wait, "wait", 0, "wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")
+	flags.StringVar(&opts.Textfile, "textfile", "", "afterwards, write metrics to `FILE`, like status -textfile")
+	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
+	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var, and signing keys, from `DIR`")
+	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
+	flags.StringVar(&opts.Last, "last", "", "for schedules: write the result of the run to `FILE`")
+	flags.StringVar(&opts.After, "after", "", "for schedules: clean up after a run whose process `ENDED` (exited, killed or dumped), and make no backup")
+	return cmd
+}

@@ -1,0 +1,45 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+func newBackupVerifyCommand(a *app) *cobra.Command {
+	var level, on string
+	cmd := &cobra.Command{
+		Use:   "verify ID|latest",
+		Short: "Check that a backup is intact and can be decrypted",
+		Long: `Reads every file of a backup, checks its digest, and decrypts the backup in memory. The
+levels:
+
+  objects   every file is there and unchanged
+  raft      it can be decrypted, and its content is complete and consistent
+  plan      requeen can plan a restore on your hosts (checks them, changes nothing)
+  boot      a second Docker restored it completely (see requeen backup drill)
+
+Without -level, requeen goes as far as raft if it has the keys, and says what was
+missing. With -level, it is an error if that level is not reached.
+
+The result is recorded in the manifest, so that requeen status can tell when a backup
+was last test-decrypted. A damaged backup is suspect until a later check finds it intact;
+one with volumes or directories until a drill does (requeen backup drill).
+
+A backup of an auto-locked swarm needs its unlock key: the one stored with it
+(unlock_key_escrow), or cluster.unlock_key.`,
+		Example:           "  requeen backup verify latest\n  requeen backup verify -level=plan latest",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeLatest,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.VerifyBackup(cmd.Context(), args[0], level, on)
+		},
+	}
+	a.repositoryFlags(cmd)
+	a.jsonFlag(cmd)
+	a.journalFlag(cmd)
+	cmd.Flags().StringVar(&level, "level", "", "check up to `LEVEL`: objects, raft, plan or boot (default raft, if the keys are available)")
+	mayBe(cmd, "level", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot)
+	cmd.Flags().StringVar(&on, "on", "", "with -level=boot: run the test on `NODE` (default this machine)")
+	return cmd
+}

@@ -1,0 +1,47 @@
+package cli
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/terminal"
+)
+
+func newForceUnlockCommand(a *app) *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use:   "force-unlock NUMBER",
+		Short: "Remove the locks of a dead run",
+		Long: `Removes the locks of a run whose machine is gone for good, both in the swarm and in the
+repositories. NUMBER is in the message of the command that was refused. If the run is
+still alive after all, it notices and starts no further step.
+
+You rarely need this: if a run has died, the next apply takes over its lock after a
+minute. With -repository, requeen removes only the lock of that repository and contacts
+no host. On a terminal, it asks first.`,
+		Example: "  requeen force-unlock 12",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			number, err := strconv.ParseUint(args[0], 10, 64)
+			if err != nil {
+				return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not the number of a lock", args[0]),
+					Remedy: "use the number in the message of the refused command"}
+			}
+			if !force && terminal.IsTerminal(a.In) {
+				question := fmt.Sprintf("If the run that holds lock %d still works, it stops after its current step.\nType yes to remove the lock: ", number)
+				if err := a.Confirm(question, "yes", "Nothing was removed.", "-force"); err != nil {
+					return err
+				}
+			}
+			ctx, stop := terminal.Interruptible(cmd.Context()) // an interrupt ends the question, and the program
+			defer stop()
+			return a.ForceUnlock(ctx, number)
+		},
+	}
+	a.repositoryFlags(cmd)
+	cmd.Flags().BoolVar(&force, "force", false, "don't ask")
+	return cmd
+}

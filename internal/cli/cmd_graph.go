@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+)
+
+// The formats of graph.
+const (
+	formatDot     = "dot"
+	formatMermaid = "mermaid"
+)
+
+func newGraphCommand(a *app) *cobra.Command {
+	var w operation.Request
+	var format string
+	cmd := &cobra.Command{
+		Use:   "graph [FILE]",
+		Short: "Draw the steps of a plan as a graph",
+		Long: `Prints the steps of a plan as a graph, grouped by node, with what each step waits for.
+Solid arrow: the next step on the same node. Dashed arrow: it waits for another node,
+because managers are changed one after the other. Steps still run one at a time, in the
+order of their numbers.
+
+With FILE, it draws a saved plan. Without FILE, it makes a plan first, as requeen plan
+does; nothing is changed.
+
+dot is for Graphviz; mermaid is for markdown on GitHub and GitLab.`,
+		Example: `  requeen graph | dot -Tsvg > plan.svg
+  requeen graph -format=mermaid tonight.plan
+  requeen graph -state prod.state.json -target=w1`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return a.graph(cmd.Context(), w, format, args) },
+	}
+	a.varFlags(cmd)
+	a.lockFlag(cmd)
+	requestFlags(cmd, &w, "without FILE: ")
+	a.stateFlag(cmd, "without FILE: ")
+	cmd.Flags().StringVar(&format, "format", formatDot, "output `LANGUAGE`: dot or mermaid")
+	mayBe(cmd, "format", cobra.CompletionWithDesc(formatDot, "for Graphviz"), cobra.CompletionWithDesc(formatMermaid, "for markdown"))
+	a.completeNodes(cmd)
+	return cmd
+}
+
+func (a *app) graph(ctx context.Context, w operation.Request, format string, args []string) error {
+	if err := oneOf("format", format, formatDot, formatMermaid); err != nil {
+		return err
+	}
+	p, err := a.graphed(ctx, w, args)
+	if err != nil {
+		return err
+	}
+	text := view.DotGraph(p)
+	if format == formatMermaid {
+		text = view.MermaidGraph(p)
+	}
+	_, err = io.WriteString(a.Out, text)
+	return err
+}
+
+// graphed is the plan in the file, or one that is made now.
+func (a *app) graphed(ctx context.Context, w operation.Request, args []string) (*plan.Plan, error) {
+	if len(args) == 0 {
+		return a.BuildPlan(ctx, w)
+	}
+	if w.IsSet() || a.State != "" {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -state can't be used with a plan file",
+			Detail: "graph draws a plan file as it is.", Remedy: "remove those flags, or the file"}
+	}
+	p, _, err := operation.ReadPlan(args[0])
+	return p, err
+}

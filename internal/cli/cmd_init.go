@@ -1,0 +1,292 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repourl"
+	"github.com/requeen/requeen/internal/savedtext"
+	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+type initFlags struct {
+	from, out, name, become, repository, identity string
+	recipients                                    []string
+}
+
+// initFile is the one file that init writes.
+const initFile = "cluster.rq.hcl"
+
+// initSizeTime is how long hosts may take to measure what the applications use.
+const initSizeTime = 3 * time.Second
+
+func newInitCommand(a *app) *cobra.Command {
+	var f initFlags
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Write a configuration from a running or broken swarm",
+		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a
+repository, a backup of the swarm and its applications, and what a recovery may do. It
+lists the volumes, files and images that the first backup will take. Nothing on the
+hosts is changed, and no file is overwritten.
+
+requeen asks the manager of -from, and reaches the other nodes as the same user and with
+the same -become. Without -recipient, you have to complete the repository block
+yourself; requeen validate says how.
+
+If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes
+from the hosts' disks. The configuration then has a repository only with -repository, and
+requeen plan and requeen apply recover the swarm. An auto-locked swarm needs its unlock
+key in the environment variable UNLOCK_KEY.`,
+		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
+  requeen init -from ssh://ops@10.0.0.11 -become sudo \
+      -repository file:///mnt/nas/swarm-backups -recipient age1…
+  requeen init -from local`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.init(cmd, f) },
+	}
+	cmd.Flags().StringVar(&f.from, "from", "", "`MANAGER` of the swarm, as ssh://USER@HOST[:PORT], or local for this machine")
+	cmd.Flags().StringVar(&f.out, "out", ".", "write into `DIR`, and create it if needed")
+	cmd.Flags().StringVar(&f.name, "name", "swarm", "`NAME` of the cluster, and of its directory in every repository")
+	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo, if the user is not root")
+	mayBe(cmd, "become", "sudo")
+	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups")
+	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
+	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups")
+	return cmd
+}
+
+func (a *app) init(cmd *cobra.Command, f initFlags) error {
+	ctx, stop := terminal.Interruptible(cmd.Context())
+	defer stop()
+	from, err := f.connection()
+	if err != nil {
+		return err
+	}
+	if err := f.judge(); err != nil {
+		return err
+	}
+	if err := roomFor(f.out); err != nil {
+		return err
+	}
+	in, err := a.survey(ctx, from, f)
+	if err != nil {
+		return err
+	}
+	made := adopt.Config(in)
+	if made.Diagnostics.HasErrors() {
+		return made.Diagnostics
+	}
+	text, err := initText(made, initHeader(in, f))
+	if err != nil {
+		return err
+	}
+	var used *status.Applications
+	if !in.ForRecovery {
+		st, err := a.look(ctx, f.name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
+		if err != nil {
+			return err
+		}
+		used = status.Used(made.Config, st, a.Now())
+	}
+	if err := writeNew(f.out, text); err != nil {
+		return err
+	}
+	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
+	if f.repository != "" {
+		for _, r := range a.CheckRepositories(ctx, made.Config) {
+			terminal.ScreenOf(a.Err).Diagnostics(asWarnings(r.Diagnostics()))
+		}
+	}
+	a.saidInit(made, in, f, used)
+	return nil
+}
+
+// asWarnings are diagnostics of what does not keep the configuration from being written.
+func asWarnings(ds diag.Diagnostics) diag.Diagnostics {
+	for i := range ds {
+		ds[i].Severity = diag.Warning
+	}
+	return ds
+}
+
+// connection reads -from and -become.
+func (f initFlags) connection() (schema.Connection, error) {
+	bad := func(detail string) error {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-from is missing or wrong", Detail: detail,
+			Remedy: "use one of the swarm's managers: requeen init -from ssh://root@10.0.0.11"}
+	}
+	if f.become != "" && f.become != "sudo" {
+		return schema.Connection{}, diag.Diagnostic{Severity: diag.Error, Summary: "-become can only be sudo",
+			Detail: fmt.Sprintf("requeen can't become root with %q.", f.become), Remedy: "use -become sudo, or remove it if the user is root"}
+	}
+	switch f.from {
+	case "":
+		return schema.Connection{}, bad("requeen reads the configuration from a manager of the swarm.")
+	case "local":
+		return schema.Connection{Local: true, Become: f.become}, nil
+	}
+	target, err := schema.ParseTarget(f.from)
+	if err != nil {
+		return schema.Connection{}, bad(fmt.Sprintf("%q: %s.", f.from, err))
+	}
+	return schema.Connection{SSH: target, Become: f.become}, nil
+}
+
+// judge refuses what no configuration could hold, before anything is contacted. A recipient that
+// was copied with its line's end, or is given twice, is put right.
+func (f *initFlags) judge() error {
+	if !schema.IsName(f.name) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-name can't be the name of a cluster", Detail: fmt.Sprintf("%q becomes a part of paths and commands. Nothing was done.", f.name),
+			Remedy: "use up to 63 letters, digits, dots, hyphens and underscores. The first is a letter or digit"}
+	}
+	if f.repository != "" {
+		if _, wrong := repourl.Parse(f.repository); len(wrong) > 0 {
+			return diag.Diagnostic{Severity: diag.Error, Summary: "-repository is not the URL of a repository", Detail: words.Capital(wrong[0].Text) + ". Nothing was done.", Remedy: wrong[0].Remedy}
+		}
+	}
+	var list []string
+	for _, r := range f.recipients {
+		r = strings.TrimSpace(string(savedtext.Plain([]byte(r))))
+		if !slices.ContainsFunc(list, func(other string) bool { return recipients.Key(other) == recipients.Key(r) }) {
+			list = append(list, r)
+		}
+	}
+	if f.recipients = list; len(list) == 0 {
+		return nil
+	}
+	_, err := encryption.ParseRecipients(list)
+	return err
+}
+
+// roomFor refuses a directory that holds a configuration already, before
+// anything is contacted.
+func roomFor(dir string) error {
+	there, err := filepath.Glob(filepath.Join(dir, "*.rq.hcl"))
+	if err != nil || len(there) == 0 {
+		return err
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "There is a configuration already",
+		Detail: fmt.Sprintf("%s exists. requeen overwrites nothing, and would read two configurations in one directory as one.", there[0]),
+		Remedy: "use another directory: -out DIR"}
+}
+
+func initHeader(in adopt.Input, f initFlags) string {
+	if in.ForRecovery {
+		return "The configuration of a swarm that needs a recovery, written by requeen init -from " + f.from + ".\n" +
+			"Once the swarm works, run requeen init again in another directory to set up backups."
+	}
+	return "The configuration of a running swarm, written by requeen init -from " + f.from + ".\nIt matches the swarm at that time. Edit it, and requeen plan shows every difference."
+}
+
+// initText writes the configuration and reads it again: what does not come
+// back the same is a mistake of this program, and not left to be found in a
+// plan.
+func initText(made adopt.Adopted, header string) ([]byte, error) {
+	o := schema.SourceOptions{Comments: made.Comments, Header: header, UnlockKeyVariable: adopt.UnlockKeyVariable}
+	text, err := schema.Source(made.Config, o)
+	if err != nil {
+		return nil, fmt.Errorf("writing the configuration: %w", err)
+	}
+	checked := *made.Config
+	if checked.Repositories = slices.Clone(checked.Repositories); len(checked.Repositories) > 0 && len(checked.Repositories[0].Recipients) == 0 {
+		checked.Repositories[0].Plaintext = true // stands in for what is left to fill in
+	}
+	whole, err := schema.Source(&checked, o)
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp("", "requeen-init")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	if err := os.WriteFile(filepath.Join(dir, initFile), whole, 0o600); err != nil {
+		return nil, err
+	}
+	read, ds := schema.Load(dir, schema.Options{})
+	if ds.HasErrors() {
+		return nil, append(ds, diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't write a valid configuration for this swarm",
+			Detail: "It would have the mistakes above. Nothing was written.",
+			Remedy: "correct them in the swarm or in the flags, then run init again"})
+	}
+	if a, b := adopt.Comparable(&checked), adopt.Comparable(read); a != b {
+		return nil, fmt.Errorf("this is a mistake in requeen: the new configuration does not read as it was written, so nothing was saved\nwritten: %s\nread:    %s", a, b)
+	}
+	return text, nil
+}
+
+// writeNew writes the file, and never over another.
+func writeNew(dir string, text []byte) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("can't create the directory of -out: %w", err)
+	}
+	path := filepath.Join(dir, initFile)
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return fmt.Errorf("can't write the configuration: %w", err)
+	}
+	_, err = f.Write(text)
+	for _, next := range []func() error{f.Sync, f.Close} {
+		if e := next(); err == nil {
+			err = e
+		}
+	}
+	if err != nil {
+		_ = os.Remove(path)
+		return fmt.Errorf("can't write the configuration: %w", err)
+	}
+	return nil
+}
+
+func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *status.Applications) {
+	managers := 0
+	for _, n := range made.Config.Nodes {
+		if n.Role == schema.RoleManager {
+			managers++
+		}
+	}
+	path := filepath.Join(f.out, initFile)
+	fmt.Fprintf(a.Out, "Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
+	if !in.ForRecovery {
+		terminal.WideScreen(a.Out).FirstSources(used)
+	}
+	chdir := ""
+	if filepath.Clean(f.out) != "." {
+		chdir = " -chdir=" + f.out
+	}
+	step := 1
+	next := func(format string, args ...any) {
+		fmt.Fprintf(a.Out, "  %d. "+format+"\n", append([]any{step}, args...)...)
+		step++
+	}
+	fmt.Fprintln(a.Out, "Next:")
+	if len(made.Config.Repositories) > 0 && (f.repository == "" || len(f.recipients) == 0) {
+		next("complete the repository block in %s", path)
+	}
+	if made.Config.Cluster.UnlockKey.Set() && os.Getenv(adopt.UnlockKeyVariable) == "" {
+		next("export %s=SWMKEY-1-…    # the swarm is auto-locked: this is its unlock key", adopt.UnlockKeyVariable)
+	}
+	if in.ForRecovery {
+		// A saved plan, because each planning may wait two minutes for an election.
+		next("requeen%s plan -out recovery.plan    # shows the recovery, and changes nothing", chdir)
+		next("read the plan, then type the requeen apply command at its end")
+		return
+	}
+	next("requeen%s validate", chdir)
+	next("requeen%s plan", chdir)
+}

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/terminal"
+)
+
+func newKeygenCommand(a *app) *cobra.Command {
+	var out string
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:   "keygen -out FILE",
+		Short: "Make the key that encrypts and decrypts backups",
+		Long: `Makes the key pair that encrypts backups. The private key (identity) is written to the
+new file of -out (mode 0600). The public key (recipient) is printed. Nothing is
+contacted.
+
+Without the identity you can't restore any backup. Keep a copy of the file where it
+survives the loss of all hosts: in a password manager, or on paper.
+
+Signing backups needs another key: requeen backup keygen`,
+		Example: "  requeen keygen -out identity.txt",
+		Args:    cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if out == "" {
+				return diag.Diagnostic{Severity: diag.Error, Summary: "-out is missing",
+					Detail: "The private key (identity) is written to a file and never shown.", Remedy: "add -out FILE"}
+			}
+			identity, recipient, err := encryption.NewIdentity()
+			if err != nil {
+				return err
+			}
+			if err := writeNewKey(out, fmt.Sprintf("# public key: %s\n%s\n", recipient, identity)); err != nil {
+				return err
+			}
+			if asJSON {
+				return terminal.WriteLines(a.Out, struct {
+					Recipient string `json:"recipient"`
+					Identity  string `json:"identity"`
+				}{recipient, out})
+			}
+			fmt.Fprintf(a.Out, "The private key (identity) is in %s. Keep a copy on another machine: without it, you can't restore any backup.\nIn the repository block:\n  recipients = [%q]\n  identity   = %q\n", out, recipient, out)
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&out, "out", "", "write the private key (identity) to the new `FILE` (required)")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON; its identity is the file's name")
+	return cmd
+}
+
+// writeNewKey writes a private key where no file is yet: an older one may be what every backup needs.
+func writeNewKey(path, text string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write the private key",
+			Detail: err.Error() + ". requeen overwrites nothing.", Remedy: "use a new file in a directory that you can write to"}
+	}
+	_, err = file.WriteString(text)
+	return errors.Join(err, file.Sync(), file.Close())
+}

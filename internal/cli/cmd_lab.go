@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// newLabCommand is `requeen lab`: a real, disposable swarm to try things on.
+func newLabCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "lab",
+		Short: "Make and remove a disposable swarm on this machine",
+		Long: `A lab is a real Docker swarm on one Linux machine: every node is a
+systemd-nspawn container with its own systemd, Docker engine, sshd, network
+namespace and address. It needs root on Debian 12; it touches no engine,
+interface, firewall rule or file of the machine.`,
+	}
+	cmd.AddCommand(newLabUpCommand(), newLabStatusCommand(), newLabSSHCommand(), newLabBreakCommand(), newLabHealCommand(),
+		newLabAddCommand(), newLabAppCommand(), newLabSnapshotCommand(), newLabResetCommand(), newLabDownCommand())
+	return cmd
+}
+
+// labFlag is what other commands need to find a lab.
+func labFlag(name string) string {
+	if name == lab.DefaultName {
+		return ""
+	}
+	return " -name " + name
+}

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+func newLabHealCommand() *cobra.Command {
+	var name string
+	cmd := &cobra.Command{
+		Use:   "heal NODE",
+		Short: "Undo what lab break did to a node",
+		Long: `Mends the node and waits until its sshd and its engine answer. What a wipe took
+does not come back: the node runs again, and is in no swarm. lab reset brings the
+whole lab back.`,
+		Example: "  requeen lab heal m2",
+		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			l, err := lab.Open(name)
+			if err != nil {
+				return err
+			}
+			if err := l.Heal(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is whole.\n", args[0])
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
+	return cmd
+}

@@ -1,0 +1,102 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
+
+const planHelp = `Checks the hosts, the swarm and the repositories, and prints the steps that would
+make everything as configured. Each step has its reason, its risk, and how many
+managers may still fail after it. Nothing is changed.
+
+If the quorum is lost, the plan uses the least drastic recovery that works and that
+recovery.allow permits: it starts Docker and unlocks managers, or builds a new
+cluster from the most recent manager, or restores the newest verified backup. It can
+take two minutes until requeen is sure that the quorum is lost; plan waits that long.
+
+Exit status: 0; or 1 after an error, or if something is due but can't be done.
+With -detailed-exitcode, 2 if there are steps.`
+
+// planMore is for the man page.
+const planMore = `The shape of the swarm: requeen lets new nodes join and sets roles, labels,
+availability and settings as configured, one manager at a time and the leader last.
+Before that it starts Docker on nodes where it is stopped, and unlocks locked
+managers. If Docker should stay stopped on a node, mask its systemd unit. The plan
+also names what no step can reach, and what you can do about it.
+
+Restores: -restore restores a backup even if the swarm is healthy. The swarm then
+goes back in time, and the plan says what you lose. Application data is restored
+together with the swarm, on the node where it is configured now, before the services
+that use it start. Existing data is set aside, not deleted. Without -restore, data is
+only restored where there is none.
+
+Parts of a backup: -only and -exclude choose swarm, volume.NAME and directory.NAME.
+What an applications block has found is called volume.DOCKER_NAME, directory./PATH and
+image.NAME:TAG, as requeen backup show lists it. Where several nodes have one of that
+name, NAME@NODE is that of one node, and NAME alone stands for all of them. Without
+swarm, a running swarm stays as it is, except for the services that use the data.
+
+Single objects: -only also restores objects into a running swarm, for instance after
+docker stack rm: secret.NAME, config.NAME, network.NAME, service.NAME and stack.NAME.
+You can list several and use *; missing stands for everything that the backup has and
+the swarm does not. A service brings the objects that it uses. Identical objects stay
+as they are. A service that differs goes back to its version in the backup, if you
+approve that. latest is the newest backup that contains everything you name.
+secret.OLD=NEW restores a secret or config under a new name, if its own is taken.
+
+While it plans a restore, requeen decrypts the backup in memory, if this machine has
+its key (identity) and the unlock key. The plan can then say which containers stop,
+and, if the swarm is running, which services, secrets, configs, networks and nodes
+come back, are lost or change.
+
+-lock=false plans without any lock, for days on which the repository is lost too
+(RQ126). Such a plan makes no backup. The old state of the chosen manager stays on its
+host, set aside. If no repository can be used, a new cluster needs no flag for that.
+
+-state plans from a file that requeen observe has written. requeen then contacts
+nothing, runs no command, and needs neither the key nor the unlock key. apply checks
+such a plan against the hosts like any other. The functions env and file still run
+on this machine: don't plan an unreviewed pull request where secrets are in the
+environment.
+
+-target limits the plan to some nodes and backups, and to what interrupted runs left.
+-refresh-only plans nothing: it shows how the swarm differs from the configuration,
+and how old the backups are. Together with -detailed-exitcode, its exit status is 2 if
+something differs or is due, and 1 if there are no differences but requeen could not
+check everything.`
+
+func newPlanCommand(a *app) *cobra.Command {
+	var opts operation.PlanOptions
+	cmd := &cobra.Command{
+		Use:         "plan",
+		Short:       "Show what apply would do, and why",
+		Long:        planHelp,
+		Annotations: map[string]string{more: planMore},
+		Example: `  requeen plan
+  requeen plan -backup -out tonight.plan
+  requeen plan -restore=latest -onto=m1 -out back.plan
+  requeen plan -restore=latest -only=volume.pgdata -out data.plan
+  requeen plan -restore=latest -only=secret.db_password,stack.shop
+  requeen plan -state prod.state.json -out reviewed.plan
+  requeen plan -target=w1 -target=backup.state
+  requeen plan -refresh-only -detailed-exitcode
+  requeen -chdir=clusters/prod plan -detailed-exitcode`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.told(a.Plan(cmd.Context(), opts)) },
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	a.timeoutFlag(cmd)
+	a.lockFlag(cmd)
+	requestFlags(cmd, &opts.Request, "")
+	a.compactFlag(cmd)
+	cmd.Flags().StringVar(&opts.Out, "out", "", "save the plan in `FILE`, for show and apply")
+	a.stateFlag(cmd, "")
+	cmd.Flags().BoolVar(&opts.RefreshOnly, "refresh-only", false, "only show differences from the configuration")
+	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=plan-stream)")
+	cmd.Flags().BoolVar(&opts.DetailedExitCode, "detailed-exitcode", false, "exit with 2 if there are steps")
+	a.questionsFlag(cmd)
+	a.completeNodes(cmd)
+	return cmd
+}

@@ -1,0 +1,49 @@
+package cli
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/status"
+)
+
+func newStatusCommand(a *app) *cobra.Command {
+	opts := operation.StatusOptions{Thresholds: status.Defaults()}
+	var diskFree int64 // MiB
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the state of the cluster and its backups",
+		Long: `Checks the hosts, the swarm and the repositories. For each problem it says what to
+type. It also names the volumes, files and images that no backup holds, and the services
+that can't run. Nothing is changed.
+
+Exit status, for monitoring: 0 no problems, 1 no problems found, but something could
+not be checked, 2 problems.`,
+		Example: `  requeen status
+  requeen status -watch
+  requeen status -json -certificate 240h -disk-free 4096`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			opts.Thresholds.DiskFree = diskFree << 20
+			return a.Status(cmd.Context(), opts)
+		},
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	a.timeoutFlag(cmd)
+	t := &opts.Thresholds
+	flags := cmd.Flags()
+	flags.BoolVar(&a.JSON, "json", false, "print JSON (with -watch one line per check)")
+	flags.BoolVar(&opts.Watch, "watch", false, "check again and again, until you press Ctrl-C")
+	flags.BoolVar(&opts.All, "all", false, "show every node and every source, also in a large swarm")
+	flags.StringVar(&opts.Textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
+	durationVar(flags, &opts.Interval, "interval", 5*time.Second, "time between two checks of -watch")
+	durationVar(flags, &t.OpenedAge, "opened-age", t.OpenedAge, "report a problem if no backup was test-decrypted for so long")
+	durationVar(flags, &t.Certificate, "certificate", t.Certificate, "report certificates that expire within this time, or within a sixth of cert_expiry")
+	durationVar(flags, &t.ClockSkew, "clock-skew", t.ClockSkew, "report clocks that differ by more than this")
+	durationVar(flags, &t.LockAge, "lock-age", t.LockAge, "report repository locks that are older than this")
+	flags.Int64Var(&diskFree, "disk-free", t.DiskFree>>20, "report nodes with less free disk space, in MiB")
+	return cmd
+}

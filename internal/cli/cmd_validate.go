@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+func newValidateCommand(a *app) *cobra.Command {
+	var asJSON, look bool
+	cmd := &cobra.Command{
+		Use:   "validate",
+		Short: "Check the configuration",
+		Long: `Checks the configuration and reports all mistakes at once, each with its file, its line
+and how to fix it. It warns of keys that are not on this machine. No host is contacted.
+
+With -repository, it also checks the repositories: can they be read and written, is the
+disk or share of a file:// repository mounted, and does the storage support the lock.
+
+Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
+		Example: "  requeen validate\n  requeen validate -repository\n  requeen -chdir=clusters/prod validate -json",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ(), WarnMissing: true})
+			var found []operation.RepositoryCheck
+			if look && !ds.HasErrors() {
+				ctx, stop := terminal.Interruptible(cmd.Context())
+				defer stop()
+				found = a.CheckRepositories(ctx, cfg)
+				if ctx.Err() != nil {
+					return ctx.Err()
+				}
+			}
+			if asJSON {
+				return a.validateJSON(ds, found)
+			}
+			if ds.HasErrors() {
+				return ds
+			}
+			terminal.ScreenOf(a.Err).Diagnostics(ds)
+			managers := len(operation.Managers(cfg))
+			fmt.Fprintf(a.Out, "The configuration is valid: cluster %s with %s and %s, %s, in %s.\n", cfg.Cluster.Name,
+				words.Count(managers, "manager", "managers"), words.Count(len(cfg.Nodes)-managers, "worker", "workers"), words.Count(len(cfg.Backups), "backup", "backups"), words.Count(len(cfg.Files), "file", "files"))
+			return a.sayRepositories(found)
+		},
+	}
+	a.varFlags(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print one JSON document")
+	cmd.Flags().BoolVar(&look, "repository", false, "also check the repositories")
+	return cmd
+}
+
+// sayRepositories tells what was found of each repository; the error is that some can't be
+// used.
+func (a *app) sayRepositories(found []operation.RepositoryCheck) error {
+	var broken diag.Diagnostics
+	for _, r := range found {
+		ds := r.Diagnostics()
+		if ds.HasErrors() {
+			broken = append(broken, ds...)
+			continue
+		}
+		fmt.Fprintln(a.Out, r.Summary())
+		terminal.ScreenOf(a.Err).Diagnostics(ds)
+	}
+	if len(broken) > 0 {
+		return broken
+	}
+	return nil
+}
+
+func (a *app) validateJSON(ds diag.Diagnostics, found []operation.RepositoryCheck) error {
+	out := struct {
+		FormatVersion int              `json:"format_version"`
+		Valid         bool             `json:"valid"`
+		Errors        int              `json:"error_count"`
+		Warnings      int              `json:"warning_count"`
+		Diagnostics   diag.Diagnostics `json:"diagnostics"`
+		// Repositories are there with -repository.
+		Repositories []operation.RepositoryCheck `json:"repositories,omitempty"`
+	}{FormatVersion: 1, Valid: !ds.HasErrors(), Diagnostics: diag.Diagnostics{}, Repositories: found}
+	for _, d := range ds {
+		if d.Severity == diag.Error {
+			out.Errors++
+		} else {
+			out.Warnings++
+		}
+		out.Diagnostics = append(out.Diagnostics, d)
+	}
+	enc := json.NewEncoder(a.Out)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	if err := enc.Encode(out); err != nil {
+		return err
+	}
+	if !out.Valid || slices.ContainsFunc(found, func(r operation.RepositoryCheck) bool { return !r.Usable }) {
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	return nil
+}

@@ -1,0 +1,61 @@
+package cli
+
+import (
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// requestFlags is for the commands that plan; when says in front of each flag when it holds.
+func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
+	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
+	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest; recovery.allow must permit restore")
+	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
+	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
+	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
+	cmd.Flags().StringArrayVar(&w.Targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
+	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
+	for _, flag := range []string{"only", "exclude"} {
+		if err := cmd.RegisterFlagCompletionFunc(flag, completeParts); err != nil {
+			panic(err) // the flag does not exist
+		}
+	}
+}
+
+// completeParts offers how the last of a list of parts may begin.
+func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+	before := typed[:strings.LastIndex(typed, ",")+1]
+	list := []string{before + plan.PartSwarm, before + plan.PartMissing}
+	for _, kind := range slices.Concat(operation.DataKinds, []string{"stack", "service", "secret", "config", "network"}) {
+		list = append(list, before+kind+".")
+	}
+	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+// completeNodes offers what the configuration declares for the flags that name
+// nodes; nothing where it does not load.
+func (a *app) completeNodes(cmd *cobra.Command) {
+	declared := func(list func(*schema.Config) []string) cobra.CompletionFunc {
+		return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			if a.enter() != nil {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			cfg, _ := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ()})
+			if cfg == nil {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			return list(cfg), cobra.ShellCompDirectiveNoFileComp
+		}
+	}
+	for flag, list := range map[string]func(*schema.Config) []string{"target": operation.Targets, "onto": operation.Managers} {
+		if err := cmd.RegisterFlagCompletionFunc(flag, declared(list)); err != nil {
+			panic(err) // the flag does not exist
+		}
+	}
+}

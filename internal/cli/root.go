@@ -1,0 +1,179 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/privatedir"
+	"github.com/requeen/requeen/internal/runlog"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+)
+
+// Main runs the process's command line and exits. linkedVersion is the version that the linker set, if any.
+func Main(linkedVersion string) {
+	version = cmp.Or(strings.TrimPrefix(linkedVersion, "v"), version)
+	privatedir.RunJanitorIfAsked()
+	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
+		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))
+	}
+	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+}
+
+// app is the command line of one process. Flags that several commands share set the options of its session.
+type app struct{ operation.Session }
+
+func newApp(in io.Reader, out, errOut io.Writer) *app {
+	a := new(app)
+	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Now: time.Now, Version: version}
+	return a
+}
+
+// run executes one command line and gives its exit status.
+func run(args []string, in io.Reader, out, errOut io.Writer) int {
+	a := newApp(in, out, errOut)
+	defer a.Close()
+	root := newRootCommand(a)
+	root.SetIn(in)
+	root.SetOut(out)
+	root.SetErr(errOut)
+	err := a.execute(root, args)
+	var status terminal.ExitStatus
+	switch {
+	case err == nil:
+		return diag.ExitOK
+	case errors.As(err, &status):
+		return int(status)
+	case errors.Is(err, apply.ErrInterrupted):
+		fmt.Fprintln(errOut, err)
+		return diag.ExitInterrupted
+	}
+	terminal.ScreenOf(errOut).Diagnostics(terminal.Explain(err))
+	return diag.ExitError
+}
+
+func (a *app) execute(root *cobra.Command, args []string) error {
+	if isCompletion(args) {
+		return a.complete(root, args)
+	}
+	if err := checkKeys(root, args); err != nil {
+		return err
+	}
+	root.SetArgs(normalizeArgs(root, args))
+	return root.ExecuteContext(context.Background())
+}
+
+func newRootCommand(a *app) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "requeen",
+		Short: "Back up a Docker Swarm, and recover a lost one, from a reviewed plan",
+		Long: `A directory is one cluster: requeen reads every *.rq.hcl file in it, compares that
+configuration with the live swarm, and prints an ordered plan of steps. It changes
+nothing until you approve the plan.
+
+If the swarm is lost: requeen explain recovery`,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Version:       version,
+	}
+	root.PersistentFlags().StringVar(&a.Chdir, "chdir", "", "work in `DIR`: use its configuration, and read file names from there")
+	root.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd), checkEnvironment()); err != nil {
+			return err
+		}
+		if err := a.enter(); err != nil {
+			return err
+		}
+		return a.logs()
+	}
+	root.PersistentFlags().Var(noColorFlag{}, "no-color", "no colours (the same as NO_COLOR=1)")
+	root.PersistentFlags().Lookup("no-color").NoOptDefVal = "true"
+	root.Flags().BoolP("version", "v", false, "print the version")
+	root.CompletionOptions.DisableDefaultCmd = true
+	root.SetFlagErrorFunc(flagError)
+	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newBackupCommand(a), newHostCommand(a),
+		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
+	finishHelp(root)
+	finishCompletion(root)
+	return root
+}
+
+// enter goes to the directory of -chdir.
+func (a *app) enter() error {
+	if a.Chdir == "" {
+		return nil
+	}
+	if err := os.Chdir(a.Chdir); err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't open the directory of -chdir",
+			Detail: err.Error() + ".", Remedy: "name the directory with the *.rq.hcl files"}
+	}
+	return nil
+}
+
+func flagError(cmd *cobra.Command, err error) error {
+	if typed := cmd.Flags().Args(); cmd.HasSubCommands() && len(typed) > 0 {
+		return noCommand(cmd, typed[0]) // whose flag it would be
+	}
+	remedy := fmt.Sprintf("to see all flags: %s -help", cmd.CommandPath())
+	if strings.HasPrefix(err.Error(), "unknown shorthand flag: 'v'") {
+		remedy = "for the version: requeen version"
+	}
+	if flag, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
+		if what := elsewhere[cmd.Name()+" -"+flag]; what != "" {
+			remedy = what
+		}
+	}
+	return diag.Diagnostic{
+		Severity: diag.Error,
+		Summary:  "Wrong command line",
+		Detail:   singleDash(err.Error()),
+		Remedy:   remedy,
+	}
+}
+
+// told writes what ended a command among its lines too, where its output is lines:
+// who reads those does not read the standard error. An interrupt is an event by
+// itself.
+func (a *app) told(err error) error {
+	var status terminal.ExitStatus
+	if !a.JSON || err == nil || errors.As(err, &status) || errors.Is(err, apply.ErrInterrupted) {
+		return err
+	}
+	if failed := terminal.WriteLines(a.Out, view.DiagnosticLines(terminal.Explain(err), a.Now())...); failed != nil {
+		return errors.Join(err, failed)
+	}
+	return err
+}
+
+// logs begins the log that RQ_LOG asks for. It ends with the program.
+func (a *app) logs() error {
+	name := os.Getenv("RQ_LOG")
+	switch strings.ToLower(name) {
+	case "", "0", "false", "off":
+		return nil
+	case "-", "1", "true", "on", "trace", "debug", "info", "warn", "error": // levels, as other programs take them
+		runlog.To(a.Err, func(error) {})
+		return nil
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	if err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The log file of RQ_LOG can't be opened",
+			Detail: err.Error() + ".", Remedy: "name a file that can be written, or set RQ_LOG=- to see the log on the terminal"}
+	}
+	runlog.To(f, func(err error) {
+		fmt.Fprintf(a.Err, "The log of RQ_LOG ends here: %v. The command itself goes on.\n", err)
+	})
+	return nil
+}

@@ -1,0 +1,160 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// live is what stands for the swarm as it is now, in place of a backup's ID.
+const live = "live"
+
+// DiffBackups compares the two backups that args name. "live" stands for the running swarm.
+func (s *Session) DiffBackups(ctx context.Context, args []string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if args[0] == live && args[1] == live {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Both sides are the running swarm", Remedy: "use a backup for one of them"}
+	}
+	open, err := s.openRepositories(ctx, s.Repository, "")
+	if err != nil {
+		return err
+	}
+	var backup state.Backup
+	var unchecked []string
+	ids, specs, err := compared(args, func(id string) (_ state.Backup, list []state.Spec, err error) {
+		backup, list, err = open.specs(ctx, id)
+		return backup, list, err
+	},
+		func(swarmID string) (list []state.Spec, err error) {
+			list, unchecked, err = s.liveSpecs(ctx, cmp.Or(open.cfg.Cluster.ID, swarmID), &backup)
+			return list, err
+		})
+	if err != nil {
+		return err
+	}
+	list := specdiff.Compare(specs[0], specs[1])
+	if s.JSON {
+		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
+	}
+	terminal.ScreenOf(s.Out).SpecDiff(ids[0], ids[1], list)
+	terminal.ScreenOf(s.Out).DiffNotChecked(unchecked)
+	if ids[1] == live && slices.ContainsFunc(list, func(o specdiff.Object) bool {
+		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(DataKinds, o.Kind))
+	}) {
+		fmt.Fprintf(s.Out, "To restore what is missing: requeen plan -restore=%s -only=missing\n", ids[0])
+	}
+	return nil
+}
+
+// compared gives what the arguments stand for. The backup comes first: the living swarm is the one that it
+// is of, and somebody may have begun another on a manager.
+func compared(args []string, open func(id string) (state.Backup, []state.Spec, error), ask func(swarmID string) ([]state.Spec, error)) (ids [2]string, specs [2][]state.Spec, err error) {
+	swarmID := ""
+	for i, id := range args {
+		if id == live {
+			continue
+		}
+		var b state.Backup
+		if b, specs[i], err = open(id); err != nil {
+			return ids, specs, err
+		}
+		ids[i], swarmID = b.ID, b.SwarmID
+	}
+	if i := slices.Index(args, live); i >= 0 {
+		ids[i] = live
+		specs[i], err = ask(swarmID)
+	}
+	return ids, specs, err
+}
+
+// specs opens a backup and tells what it holds, with its data.
+func (o opened) specs(ctx context.Context, id string) (state.Backup, []state.Spec, error) {
+	key := unlockKey(o.cfg)
+	repo, b, err := o.findWhole(ctx, id)
+	if err != nil {
+		return b, nil, err
+	}
+	if b.Autolocked && len(key) == 0 && !b.KeyEscrowed() {
+		return b, nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Summary: "Backup " + b.ID + " can't be decrypted without its unlock key",
+			Detail: "The swarm was auto-locked at that time. The unlock key has the fingerprint " + b.KeySHA256 + ".", Remedy: "set cluster.unlock_key to the unlock key of that time"}
+	}
+	list, _, err := effects.Contents(ctx, repo, b, key, nil)
+	if err == nil {
+		list = append(list, dataSpecs(b)...)
+	}
+	return b, list, err
+}
+
+// dataSpecs are the volumes, directories and images that a backup holds, which are compared by
+// that alone.
+func dataSpecs(b state.Backup) []state.Spec {
+	var list []state.Spec
+	for _, d := range b.Data {
+		if !d.Missing {
+			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
+		}
+	}
+	return list
+}
+
+// liveSpecs asks a manager what a swarm holds now, and the hosts for their data. unchecked are the backup's
+// sources of which that is not known.
+func (s *Session) liveSpecs(ctx context.Context, swarmID string, b *state.Backup) (list []state.Spec, unchecked []string, err error) {
+	if err := s.open(); err != nil {
+		return nil, nil, err
+	}
+	if list, _, err = effects.New(s.effects()).LiveSpecs(ctx, swarmID); err != nil {
+		return nil, nil, err
+	}
+	st, err := s.look(ctx, observe.Options{Storage: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	data, unchecked := liveData(cluster.Join(s.cfg, st), b)
+	return append(list, data...), unchecked, nil
+}
+
+// liveData returns the sources of a backup that are not known to be gone, and those that it lacks and the
+// next backup of its block would take.
+func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked []string) {
+	var held schema.Backup
+	for _, d := range b.Data {
+		if d.Missing {
+			continue
+		}
+		if place, ok := c.PlaceOf(b, d); ok && d.Image == nil {
+			held.Data = append(held.Data, schema.Data{Kind: place.Kind, Node: place.Node, Volume: place.Volume, Path: place.Path})
+		}
+		presence := c.Presence(b, d)
+		if presence != state.Absent {
+			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
+		}
+		if presence == state.Unknown {
+			unchecked = append(unchecked, d.ID())
+		}
+	}
+	block := c.Declared.Backup(b.Backup)
+	if block == nil {
+		return list, unchecked
+	}
+	for _, s := range c.Inventory().TakenBy(*block) {
+		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
+		if !isHeld && s.Unreadable == "" {
+			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
+		}
+	}
+	return list, unchecked
+}

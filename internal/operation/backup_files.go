@@ -1,0 +1,317 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// GetFiles writes files of a source in a backup into the directory out, or one file to the standard output if out
+// is "-". Without out it lists them.
+func (s *Session) GetFiles(ctx context.Context, id, source string, paths []string, out string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	picked, err := pick(paths)
+	if err != nil {
+		return err
+	}
+	open, err := s.openRepositories(ctx, s.Repository, "")
+	if err != nil {
+		return err
+	}
+	repo, b, err := open.findHolder(ctx, id, source)
+	if err != nil {
+		return err
+	}
+	d, err := sourceIn(&b, source)
+	if err != nil {
+		return err
+	}
+	if out == "-" && len(paths) == 0 && !d.File {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH", Detail: "One file goes to the standard output.", Remedy: "name the file behind the volume"}
+	}
+	stream, err := repo.OpenObject(ctx, b.ID, d.Object)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	entries := archive.NewEntries(stream)
+	switch out {
+	case "":
+		err = picked.each(entries, func(e archive.Entry) error { return s.listEntry(e) })
+	case "-":
+		err = picked.one(entries, s.Out)
+	default:
+		err = s.unpack(picked, entries, out, d.ID())
+	}
+	if err != nil {
+		return err
+	}
+	return picked.missed(b.ID, d.ID())
+}
+
+// findHolder is findWhole, of which latest is the newest backup that holds a source of data.
+func (o opened) findHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
+	if id != "latest" {
+		return o.findWhole(ctx, id)
+	}
+	var none error // of the newest backup that holds any data
+	known := false
+	repo, b, err := findWholeIn(ctx, o.places(), id, func(b state.Backup) bool {
+		if len(sourcesNamed(&b, source)) > 1 { // an older backup that has one of them is not what is meant
+			return b.Problem == nil
+		}
+		_, err := sourceIn(&b, source)
+		if none == nil || !known && len(b.Data) > 0 {
+			none, known = err, len(b.Data) > 0
+		}
+		return err == nil && b.Problem == nil
+	})
+	var told diag.Diagnostic
+	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds it
+		return nil, b, none
+	}
+	return repo, b, err
+}
+
+// picks are the files that were asked for; all where there is no pattern.
+type picks struct {
+	typed    []string
+	patterns []string
+	fits     []bool // whether any file did
+}
+
+// onlyStar leaves * alone a sign of its own: names of files have the others.
+var onlyStar = strings.NewReplacer(`\`, `\\`, `[`, `\[`, `?`, `\?`)
+
+func pick(paths []string) (*picks, error) {
+	p := &picks{typed: paths, fits: make([]bool, len(paths))}
+	for _, text := range paths {
+		pattern := path.Clean(strings.TrimLeft(text, "/"))
+		if pattern == ".." || strings.HasPrefix(pattern, "../") {
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q names no file in an archive", text),
+				Detail: "It is a name as requeen backup files lists it, with * for any part of it.", Remedy: "name it as the list does"}
+		}
+		p.patterns = append(p.patterns, onlyStar.Replace(pattern))
+	}
+	return p, nil
+}
+
+// wants tells whether a name or a directory above it fits a pattern.
+func (p *picks) wants(name string) bool {
+	wanted := len(p.patterns) == 0
+	parts := strings.Split(name, "/")
+	for i, pattern := range p.patterns {
+		n := strings.Count(pattern, "/") + 1
+		fits := pattern == "."
+		if n <= len(parts) && !fits {
+			fits, _ = path.Match(pattern, strings.Join(parts[:n], "/"))
+		}
+		if fits {
+			p.fits[i], wanted = true, true
+		}
+	}
+	return wanted
+}
+
+// each calls f for what was asked for, and reads the archive to its end.
+func (p *picks) each(entries *archive.Entries, f func(archive.Entry) error) error {
+	for {
+		e, err := entries.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err == nil && p.wants(e.Name) {
+			err = f(e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// missed says which patterns no file fits.
+func (p *picks) missed(id, source string) error {
+	var none []string
+	for i, pattern := range p.typed {
+		if !p.fits[i] {
+			none = append(none, fmt.Sprintf("%q", pattern))
+		}
+	}
+	if len(none) == 0 {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "No file of " + source + " fits " + words.List(none),
+		Detail: "Backup " + id + " was read to its end.", Remedy: fmt.Sprintf("list what it holds: requeen backup files %s %s", id, source)}
+}
+
+func (s *Session) listEntry(e archive.Entry) error {
+	mode, target := e.Mode, ""
+	switch e.Kind {
+	case archive.EntryDirectory:
+		mode |= fs.ModeDir
+	case archive.EntryLink:
+		mode, target = mode|fs.ModeSymlink, " -> "+terminal.ShownText(e.Target)
+	case archive.EntrySame:
+		target = " = " + terminal.ShownText(path.Clean(e.Target))
+	case archive.EntryOther:
+		mode |= fs.ModeIrregular
+	}
+	_, err := fmt.Fprintf(s.Out, "%s %12d %s %s%s\n", mode, e.Size, e.ModTime.UTC().Format("2006-01-02 15:04:05"), terminal.ShownText(e.Name), target)
+	return err
+}
+
+// one writes the one file that was asked for.
+func (p *picks) one(entries *archive.Entries, out io.Writer) error {
+	first := ""
+	err := p.each(entries, func(e archive.Entry) error {
+		if e.Kind == archive.EntryDirectory {
+			return nil
+		}
+		if e.Kind != archive.EntryFile {
+			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is no file but a link or a device", e.Name), Detail: "It has no content of its own.", Remedy: "name the file that it leads to"}
+		}
+		if first != "" {
+			return diag.Diagnostic{Severity: diag.Error, Summary: "More than one file fits", Detail: fmt.Sprintf("%q was written, and %q fits too.", first, e.Name), Remedy: "name one file, or write them all into a directory: -out DIR"}
+		}
+		first = e.Name
+		_, err := io.Copy(out, entries)
+		return err
+	})
+	if err != nil && first != "" {
+		return fmt.Errorf("what was written to the standard output is not to be used: %w", err)
+	}
+	return err
+}
+
+// unpack writes what was asked for into a directory: all of it, or nothing.
+func (s *Session) unpack(p *picks, entries *archive.Entries, dir, source string) error {
+	to, err := archive.NewUnpacking(dir)
+	if err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out can't be used", Detail: err.Error() + ".", Remedy: "name another directory"}
+	}
+	files, left := 0, 0
+	err = p.each(entries, func(e archive.Entry) error {
+		err := to.Write(e, entries)
+		var leftOut *archive.LeftOutError
+		if errors.As(err, &leftOut) {
+			left++
+			fmt.Fprintln(s.Err, words.Sentence(leftOut.Error()))
+			return nil
+		}
+		if e.Kind != archive.EntryDirectory {
+			files++
+		}
+		return err
+	})
+	if err == nil && !slices.Contains(p.fits, true) && len(p.fits) > 0 {
+		return to.Undo() // a directory that holds nothing
+	}
+	if err == nil {
+		err = to.Finish()
+	}
+	if err != nil {
+		return notUnpacked(dir, err, to.Undo())
+	}
+	fmt.Fprintf(s.Out, "%s of %s %s in %s.\n", words.Count(files, "file", "files"), source, words.Plural(files, "is", "are"), dir)
+	if left > 0 {
+		return diag.Diagnostic{Severity: diag.Error, Summary: words.Count(left, "file was", "files were") + " left out", Detail: "They are named above.",
+			Remedy: "to have them, too, restore the whole volume or directory: requeen plan -restore=latest -only=" + source}
+	}
+	return nil
+}
+
+// notUnpacked says why nothing was written.
+func notUnpacked(dir string, err, left error) error {
+	detail := "What was written into " + dir + " was removed again."
+	if left != nil {
+		detail = "What was written into " + dir + " could not be removed again: " + left.Error() + "."
+	}
+	d := diag.Diagnostic{Severity: diag.Error, Summary: "The files could not be written", Detail: words.Sentence(err.Error()) + " " + detail, Remedy: "fix what the message names, then run it again"}
+	if errors.Is(err, fs.ErrExist) {
+		d.Summary, d.Remedy = "A file is there already, and nothing is written over", "name a new directory in -out"
+	}
+	var known *repoerr.Error
+	if errors.As(err, &known) {
+		d.Summary, d.Code, d.Remedy = "The backup could not be read", known.Code, known.Remedy
+	}
+	return d
+}
+
+// sourcesNamed returns the sources of a backup that a name may mean: with or without their kind and @NODE, a
+// path also as a shell completes it. A source's ID or name as the backup has it counts before these.
+func sourcesNamed(b *state.Backup, name string) []*state.BackupData {
+	var exact, loose []*state.BackupData
+	for i := range b.Data {
+		d := &b.Data[i]
+		if d.ID() == name {
+			return []*state.BackupData{d}
+		}
+		if d.Name == name {
+			exact = append(exact, d)
+		} else if meansSource(name, d) {
+			loose = append(loose, d)
+		}
+	}
+	if len(exact) > 0 {
+		return exact
+	}
+	return loose
+}
+
+func meansSource(name string, d *state.BackupData) bool {
+	name = strings.TrimSuffix(strings.TrimPrefix(name, d.Kind+"."), "@"+d.Node)
+	if path.IsAbs(name) {
+		name = path.Clean(name)
+	}
+	written, _, _ := strings.Cut(d.Name, "@")
+	return name == written || name == state.SourceSubject(d.Name)
+}
+
+// sourceIn returns what a backup says of the one volume, directory or file that a name means.
+func sourceIn(b *state.Backup, name string) (*state.BackupData, error) {
+	var ids, meant []string
+	for _, d := range b.Data {
+		if d.Kind != state.DataImage {
+			ids = append(ids, d.ID())
+		}
+	}
+	found := sourcesNamed(b, name)
+	for _, d := range found {
+		meant = append(meant, d.ID())
+	}
+	refuse := func(summary, detail, remedy string) error {
+		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
+	}
+	switch {
+	case len(found) > 0 && !slices.ContainsFunc(found, func(d *state.BackupData) bool { return d.Kind != state.DataImage }):
+		return nil, refuse(meant[0]+" is an image", "requeen backup files reads volumes, directories and single files.",
+			"to load the image on its nodes: requeen plan -restore="+b.ID+" -only="+meant[0])
+	case len(found) == 2 && found[0].Kind != found[1].Kind:
+		return nil, refuse(fmt.Sprintf("%q is a volume and a directory", name), "Backup "+b.ID+" holds both.", "name one of them: "+words.List(meant))
+	case len(found) > 1:
+		return nil, refuse(fmt.Sprintf("%q is on several nodes", name), "Backup "+b.ID+" holds each of them.", "name one of them: "+words.List(meant))
+	case len(found) == 1 && found[0].Missing:
+		return nil, refuse("Backup "+b.ID+" was made without "+found[0].ID(), "It could not be read then.", "use another backup: requeen backup list")
+	case len(found) == 1:
+		return found[0], nil
+	case len(b.Data) == 0:
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm alone.", "use another backup: requeen backup list")
+	case len(ids) == 0:
+		return nil, refuse("Backup "+b.ID+" holds no volume and no directory", "It holds the swarm and images.", "use another backup: requeen backup list")
+	}
+	return nil, refuse(fmt.Sprintf("Backup %s does not hold %q", b.ID, name), "It holds "+words.List(ids)+".", "name one of them")
+}

@@ -1,0 +1,214 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// GetOptions are the options of GetConfig.
+type GetOptions struct {
+	Out string // a new or empty directory
+	// URL names a repository where there is no configuration. The other fields describe it.
+	URL, Identity, Cluster string
+	VerifyKeys             []string
+}
+
+// GetConfig writes the configuration files of a backup into a directory.
+func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if err := vacant(opts.Out); err != nil {
+		return err
+	}
+	places, err := s.placesOf(ctx, opts)
+	if err != nil {
+		return err
+	}
+	repo, b, err := findWholeIn(ctx, places, id, holdsConfig)
+	if err != nil {
+		return err
+	}
+	if !holdsConfig(b) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " has no configuration files",
+			Detail: "Safety copies and imported backups contain only the swarm directory.", Remedy: "use another backup. To list them: requeen backup list"}
+	}
+	if opts.URL != "" && len(opts.VerifyKeys) == 0 {
+		if err := s.unverified(ctx, repo, b, id); err != nil {
+			return err
+		}
+	}
+	names, err := writeConfig(ctx, repo, b, opts.Out)
+	if opts.URL != "" && opts.Identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
+			Detail: "You need the key (identity) for one of these recipients: " + strings.Join(b.Recipients, ", ") + ".", Remedy: "add -identity FILE"}
+	}
+	if err != nil {
+		return err
+	}
+	if s.JSON {
+		return terminal.WriteLines(s.Out, struct {
+			ID    string   `json:"id"`
+			Out   string   `json:"out"`
+			Files []string `json:"files"`
+		}{b.ID, opts.Out, names})
+	}
+	fmt.Fprintf(s.Out, "Wrote the configuration of backup %s (%s, cluster %s) to %s:\n", b.ID, words.Time(b.TakenAt), terminal.ShownText(b.Cluster), opts.Out)
+	for _, name := range names {
+		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
+	}
+	fmt.Fprintf(s.Out, "Next: requeen -chdir=%s status\n", opts.Out)
+	return nil
+}
+
+// unverified warns of a backup whose signature nobody compares, and refuses the newest
+// one where it has none and others do: a signature that is left out is how one gets in.
+func (s *Session) unverified(ctx context.Context, repo *repository.Repository, b state.Backup, asked string) error {
+	if b.Signature != nil {
+		fmt.Fprintf(s.Err, "Backup %s is signed, but without -verify-key requeen can't check the signature. Read these files before you use them.\n", b.ID)
+		return nil
+	}
+	list, err := repo.List(ctx)
+	if err != nil {
+		return err
+	}
+	signed := slices.ContainsFunc(list, func(b state.Backup) bool { return b.Signature != nil })
+	switch {
+	case !signed:
+	case asked == "latest":
+		return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupNotSigned, Summary: "The newest backup, " + b.ID + ", is not signed, but others are",
+			Detail: "Somebody who can write to the repository could have put it there, with a false configuration. Nothing was written.",
+			Remedy: "use -verify-key with the public key, and requeen takes the newest backup signed with it. Or type the ID of the backup that you want"}
+	default:
+		fmt.Fprintf(s.Err, "Backup %s is not signed, but others are. Read these files before you use them.\n", b.ID)
+	}
+	return nil
+}
+
+// vacant refuses a directory that holds anything: nothing is ever written over.
+func vacant(dir string) error {
+	entries, err := os.ReadDir(dir)
+	switch {
+	case errors.Is(err, os.ErrNotExist):
+		return nil
+	case err != nil:
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out can't be used", Detail: err.Error() + ".", Remedy: "use a new directory"}
+	case len(entries) > 0:
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The directory of -out is not empty",
+			Detail: fmt.Sprintf("%s contains %s, and requeen overwrites nothing.", dir, entries[0].Name()), Remedy: "use a new directory"}
+	}
+	return nil
+}
+
+// placesOf are where the backup is looked for: the declared repositories, or the
+// one of -url, of which a single cluster may be meant without being named.
+func (s *Session) placesOf(ctx context.Context, opts GetOptions) ([]place, error) {
+	if opts.URL == "" {
+		open, err := s.openRepositories(ctx, s.Repository, "")
+		if err != nil {
+			return nil, err
+		}
+		return open.places(), nil
+	}
+	clusters, err := repository.Clusters(ctx, opts.URL)
+	if err != nil {
+		return nil, err
+	}
+	name := opts.Cluster
+	switch {
+	case name == "" && len(clusters) == 1:
+		name = clusters[0]
+	case len(clusters) == 0:
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
+			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
+	case name == "":
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
+			Detail: "They are: " + strings.Join(clusters, ", ") + ".", Remedy: "add -cluster NAME"}
+	}
+	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	return []place{{repo, name}}, err
+}
+
+func holdsConfig(b state.Backup) bool {
+	if b.Problem != nil {
+		return false
+	}
+	for _, o := range b.Stored {
+		if strings.HasPrefix(o.Name, "config.tar") {
+			return true
+		}
+	}
+	return false
+}
+
+// writeConfig opens the archive to its end, where its digest is compared, and only
+// then writes the files.
+func writeConfig(ctx context.Context, repo *repository.Repository, b state.Backup, out string) (names []string, err error) {
+	stream, err := repo.OpenObject(ctx, b.ID, "config.tar")
+	if err != nil {
+		return nil, err
+	}
+	files, err := readConfig(stream)
+	if err = errors.Join(err, stream.Close()); err != nil {
+		return nil, fmt.Errorf("the configuration in backup %s: %w", b.ID, err)
+	}
+	if err := os.MkdirAll(out, 0o700); err != nil {
+		return nil, err
+	}
+	root, err := os.OpenRoot(out)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	for _, f := range files {
+		if err := writeConfigFile(root, f); err != nil {
+			return nil, err
+		}
+		names = append(names, f.Name)
+	}
+	return names, nil
+}
+
+// writeConfigFile writes a file that is not there yet.
+func writeConfigFile(root *os.Root, f archive.File) error {
+	name := filepath.FromSlash(f.Name)
+	if err := root.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+		return err
+	}
+	file, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(f.Data)
+	return errors.Join(err, file.Close())
+}
+
+// readConfig gives the files under their own names. Names that lead out of the
+// directory are refused.
+func readConfig(r io.Reader) ([]archive.File, error) {
+	files, err := archive.ReadTar(r)
+	if err != nil {
+		return nil, err
+	}
+	for i, f := range files {
+		name, below := strings.CutPrefix(f.Name, "config/")
+		if !below || !filepath.IsLocal(filepath.FromSlash(name)) {
+			return nil, fmt.Errorf("%q is not a configuration file", f.Name)
+		}
+		files[i].Name = name
+	}
+	return files, nil
+}

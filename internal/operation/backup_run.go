@@ -1,0 +1,313 @@
+package operation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host/systemd"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/schema"
+)
+
+// BackupRunOptions are the options of RunBackup.
+type BackupRunOptions struct {
+	Name     string        // of the backup block
+	Fresh    time.Duration // no backup is made if a verified one is younger
+	Wait     time.Duration // for another run; negative for as long as the other backups need
+	Textfile string        // for the metrics
+
+	// The rest is set by a schedule, on its host.
+	On     string   // the node that is this machine
+	Given  string   // the directory with the values and keys that were put beside the program
+	Export []string // the values that go into the environment
+	Last   string   // the file for the result of the run
+	After  string   // how the process of a failed run ended: clean up after it, and make no backup
+}
+
+// unattended are the options of the runs that nobody watches.
+var unattended = ApplyOptions{unattended: true}
+
+// A run waits so long before it tries again to get the lock, and twice as long each time,
+// up to the longest: every try looks at all hosts.
+const (
+	runAgain        = 5 * time.Second
+	longestRunAgain = time.Minute
+)
+
+// RunBackup makes a backup without a question, and reports the result to hooks, metrics and the schedule's host.
+func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
+	began := s.Now()
+	if err := s.openGiven(opts); err != nil {
+		return errors.Join(err, opts.leave(began, s.Now(), false))
+	}
+	s.AutoApprove = true
+	s.scheduledOn, s.only = opts.On, opts.Name
+	if opts.Wait < 0 {
+		opts.Wait = longestWait(s.cfg, opts.Name)
+	}
+	if s.cfg.Backup(opts.Name) == nil {
+		var names []string
+		for _, b := range s.cfg.Backups {
+			names = append(names, b.Name)
+		}
+		remedy := "add a backup block to the configuration"
+		if len(names) > 0 {
+			remedy = "use one of " + strings.Join(names, ", ")
+		}
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup block %q", opts.Name),
+			Detail: "requeen contacted nothing.", Remedy: remedy}
+	}
+	if opts.After != "" {
+		return s.afterRun(ctx, opts)
+	}
+	err := s.backupRun(ctx, opts, began)
+	err = errors.Join(err, opts.leave(began, s.Now(), err == nil))
+	s.leaveMetrics(ctx, opts)
+	return err
+}
+
+// leaveMetrics writes the textfile, where there is to be one.
+func (s *Session) leaveMetrics(ctx context.Context, opts BackupRunOptions) {
+	if opts.Textfile != "" {
+		series := func(string) bool { return true }
+		if opts.On != "" {
+			series = seriesOf(s.cfg, opts.Name)
+		}
+		if written := s.writeMetrics(ctx, opts.Textfile, series); written != nil {
+			s.warnOf("The metrics could not be written to "+opts.Textfile, written)
+		}
+	}
+}
+
+// longestWait is how long a run may have to wait for that of another backup block: while
+// that reads its data nobody else changes anything about the cluster. It ends before the
+// schedule's service does, so that somebody is told.
+func longestWait(cfg *schema.Config, name string) time.Duration {
+	longest := time.Duration(0)
+	for _, b := range cfg.Backups {
+		if b.Name != name {
+			longest = max(longest, dataTime(b))
+		}
+	}
+	return min(time.Hour+longest, 10*time.Hour)
+}
+
+// leave notes on the host how the run ended, for later looks.
+func (opts BackupRunOptions) leave(began, ended time.Time, ok bool) error {
+	if opts.Last == "" {
+		return nil
+	}
+	text, err := json.Marshal(state.ScheduledRun{EndedAt: ended.UTC().Truncate(time.Second), OK: ok, Took: ended.Sub(began).Round(time.Millisecond)})
+	if err != nil {
+		return err
+	}
+	return atomicfile.Write(opts.Last, append(text, '\n'))
+}
+
+// backupRun finishes what was cut, and tries until the backup is made, there, or can't
+// be.
+func (s *Session) backupRun(ctx context.Context, opts BackupRunOptions, began time.Time) error {
+	told := ""
+	for pause := runAgain; ; pause = min(2*pause, longestRunAgain) {
+		err := s.tryBackup(ctx, opts)
+		var again *waitError
+		if errors.As(err, &again) && s.Now().Sub(began) < opts.Wait {
+			if text := again.Error(); text != told {
+				told = text
+				fmt.Fprintf(s.Err, "Waiting, and trying again: %s\n", text)
+			}
+			if err = s.rest(ctx, pause); err == nil {
+				continue
+			}
+		}
+		if err != nil && s.untold(opts.Name, err) {
+			s.failureHook(opts.Name, began, err)
+		}
+		return err
+	}
+}
+
+// rest waits until it is time for the next try, or somebody interrupts that.
+func (s *Session) rest(ctx context.Context, pause time.Duration) error {
+	if err := s.mayBegin(); err != nil {
+		return err
+	}
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(pause):
+		return nil
+	}
+}
+
+// untold tells whether the hook is still to hear that a backup was not made. Whoever
+// interrupts a run knows that himself. Nobody does of a schedule's run, which systemd ends
+// when its time is over, or its host goes down.
+func (s *Session) untold(name string, err error) bool {
+	knows := (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.scheduledOn == ""
+	return !knows && !s.hooked[name] && !s.hasMade(name)
+}
+
+// waitError is a reason that passes by itself.
+type waitError struct{ error }
+
+func (e waitError) Unwrap() error { return e.error }
+
+// tryBackup makes the backup unless it need not be made.
+func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
+	if err := s.resume(ctx, unattended); err != nil {
+		return waits(err)
+	}
+	s.hooked, s.made = nil, nil // what was made and told is the cut run's
+	w := Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
+	p, err := s.toRun(ctx, w, false)
+	if err == nil {
+		err = s.leftBehind(opts.Name)
+	}
+	if err != nil {
+		return err
+	}
+	if age, is := s.newestAge(p, opts.Name); is && age < opts.Fresh {
+		w.Backup = false
+		if p, err = s.toRun(ctx, w, false); err != nil {
+			return err
+		}
+		if !makes(p, opts.Name) { // else it is due for data that the newest one does not hold
+			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\n", opts.Name, age.Round(time.Second), opts.Fresh)
+		}
+	}
+	raw, digest, err := planfile.Encode(p)
+	if err != nil {
+		return err
+	}
+	if err := s.printPlan(p, digest); err != nil {
+		return err
+	}
+	if err := backupOnly(p); err != nil {
+		return err
+	}
+	if len(p.Steps) > 0 {
+		if err := s.runPlan(ctx, unattended, p, digest, raw, false); err != nil {
+			return waits(err)
+		}
+		for i := range s.made {
+			if err := suspect(&s.made[i]); err != nil && s.made[i].Backup == opts.Name {
+				return err
+			}
+		}
+	}
+	return s.othersStart(notMade(p, opts.Name, w.Backup), upFor())
+}
+
+// leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another
+// one has taken its place. The backup would be made by the configuration of its time, out of the data that
+// were left on it, and keep would remove others by the old rules.
+func (s *Session) leftBehind(backup string) error {
+	if s.scheduledOn == "" || s.seen == nil {
+		return nil
+	}
+	c := cluster.Join(s.cfg, s.seen)
+	n := c.Node(s.scheduledOn)
+	if n == nil || n.Entry != nil || len(n.Rivals) > 0 || !c.Usable() || n.Host.SwarmDir.Presence == state.Unknown || n.Nameless() ||
+		len(c.Index.ByPlace[cluster.Canonical(n.Declared.Address)]) > 0 { // it has lost its state, and is listed still
+		return nil
+	}
+	name := systemd.ScheduleName(s.cfg.Cluster.Name, backup)
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.scheduledOn, Summary: "This machine is no longer in the swarm, but still has a schedule",
+		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.scheduledOn, n.Declared.Address),
+		Remedy: fmt.Sprintf("If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: systemctl disable --now requeen-schedule-%[1]s.timer && rm -r /etc/systemd/system/requeen-schedule-%[1]s.* /var/lib/requeen/schedules/%[1]s", name)}
+}
+
+// startsUp is for how long after its boot a schedule's host expects other managers.
+const startsUp = 30 * time.Minute
+
+// othersStart lets a schedule's run wait for a leader where its host has just been started. A power
+// cut ends all managers, each takes its own time to be back, and services that the cut run had
+// brought to rest wait for a quorum.
+func (s *Session) othersStart(err error, up time.Duration) error {
+	if err == nil || s.scheduledOn == "" || up >= startsUp || s.seen == nil || s.seen.Swarm != nil {
+		return err
+	}
+	return &waitError{err}
+}
+
+// upFor is for how long this machine has been up; one that does not tell was not started just now.
+func upFor() time.Duration {
+	text, _ := os.ReadFile("/proc/uptime")
+	var seconds float64
+	if _, err := fmt.Sscan(string(text), &seconds); err != nil {
+		return startsUp
+	}
+	return time.Duration(seconds * float64(time.Second))
+}
+
+// notMade is why a plan that was carried out made no backup, nil where it did, or was not
+// to. What else the plan does not reach is another's to tell.
+func notMade(p *plan.Plan, name string, asked bool) error {
+	for _, u := range p.Unmet {
+		if !u.OfBackup(name) {
+			continue
+		}
+		err := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: "Not reached: " + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
+		if u.Code == diag.RunInProgress {
+			return &waitError{err}
+		}
+		return err
+	}
+	if !asked || makes(p, name) {
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Summary: "The backup " + name + " was not made", Detail: p.Condition.Reason + " " + p.Summary + ".", Remedy: "to see what to do: requeen plan"}
+}
+
+// makes tells whether a plan makes a backup of a block.
+func makes(p *plan.Plan, name string) bool {
+	return slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Backup == name })
+}
+
+// waits marks an error that another run is the reason of, where nothing was begun.
+func waits(err error) error {
+	var held *apply.HeldError
+	var busy *apply.BusyError
+	var stale *apply.StaleError
+	if errors.As(err, &held) || errors.As(err, &busy) || errors.As(err, &stale) && !stale.Begun {
+		return &waitError{err}
+	}
+	return err
+}
+
+// newestAge is how old the newest backup of a block is that counts.
+func (s *Session) newestAge(p *plan.Plan, name string) (time.Duration, bool) {
+	for _, b := range p.Fingerprint.NewestBackups {
+		if b.Backup == name && b.ID != "" {
+			return s.Now().Sub(b.TakenAt), true
+		}
+	}
+	return 0, false
+}
+
+// backupOnly refuses a plan that does more than a backup: no partial plan does.
+func backupOnly(p *plan.Plan) error {
+	for _, s := range p.Steps {
+		if p.Recovery != nil || !s.MayRunUnreviewed() {
+			return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("A schedule must not run the step %s %s", s.Kind, s.Where()),
+				Detail: "It needs a review. Nothing was changed.", Remedy: "review it: requeen plan"}
+		}
+	}
+	return nil
+}

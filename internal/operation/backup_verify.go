@@ -1,0 +1,208 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// VerifyBackup checks a backup up to a level, or as far as the keys allow, and records the result. on is the node
+// for the level boot.
+func (s *Session) VerifyBackup(ctx context.Context, id, level, on string) error {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if on != "" && level == "" {
+		level = state.LevelBoot
+	}
+	if !slices.Contains([]string{"", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot}, level) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no level %q", level), Remedy: "use objects, raft, plan or boot"}
+	}
+	open, err := s.openRepositories(ctx, s.Repository, "")
+	if err != nil {
+		return err
+	}
+	if level == state.LevelBoot {
+		if _, err := drillTarget(s.cfg, on); err != nil {
+			return err
+		}
+	}
+	repo, b, err := open.findBackup(ctx, id)
+	if err != nil {
+		return err
+	}
+	done, err := s.verify(ctx, repo, b, level, on)
+	if err != nil {
+		if unnoted := noteDamage(ctx, repo, b, s.Now(), err); unnoted != nil && !errors.Is(unnoted, fs.ErrNotExist) { // else somebody has removed it meanwhile
+			return append(diag.From(err), diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " still counts as good, because the damage could not be recorded",
+				Detail: words.Sentence(unnoted.Error()) + " Older backups may be removed for this one.",
+				Remedy: "make a new backup, or run this where requeen may write to the repository: requeen backup verify " + b.ID})
+		}
+		return err
+	}
+	unrecorded := ""
+	opened := done.Level != state.LevelObjects && !b.PlainStored
+	if err := repo.RecordChecked(ctx, b.ID, done.Level, opened, s.Now()); err != nil {
+		unrecorded = err.Error()
+	} else if done.Drill != nil {
+		unrecorded = open.recordDrill(ctx, repo, b, *done.Drill)
+	}
+	if s.JSON {
+		err = terminal.WriteLines(s.Out, struct {
+			ID string `json:"id"`
+			verified
+			Unrecorded string `json:"not_recorded,omitempty"`
+		}{b.ID, done, unrecorded})
+	} else {
+		s.showVerified(b, done, unrecorded)
+	}
+	if err == nil && level != "" && level != done.Level {
+		err = diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("Backup %s passed the level %s, but not %s", b.ID, done.Level, level),
+			Detail: words.Sentence(done.Short), Remedy: "fix that, then verify it again"}
+	}
+	return err
+}
+
+// noteDamage notes with a backup what a check found damaged: else it counts on as one that can be restored, and others
+// are removed for it.
+func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup, now time.Time, found error) error {
+	if !errors.Is(found, repoerr.ErrDigest) || b.Problem != nil { // which every listing tells
+		return nil
+	}
+	here, err := os.Hostname()
+	if err != nil {
+		here = hereName
+	}
+	return repo.RecordDrill(ctx, b.ID, state.Drill{At: now, Node: here, Problem: effects.Damage(found), Damaged: true})
+}
+
+// verified is what a check proved, and onto which node a restore could be planned.
+type verified struct {
+	effects.Checked
+	Onto  string       `json:"onto,omitempty"`
+	Drill *state.Drill `json:"drill,omitempty"`
+}
+
+// verify proves the level that is asked for, or as much of it as can be.
+func (s *Session) verify(ctx context.Context, repo *repository.Repository, b state.Backup, level, on string) (verified, error) {
+	if level == state.LevelObjects {
+		err := repo.VerifyObjects(ctx, b.ID)
+		return verified{Checked: effects.Checked{Level: state.LevelObjects}}, err
+	}
+	checked, err := effects.Check(ctx, repo, b, s.cfg.Repository(repo.Name()).Identity != "", unlockKey(s.cfg))
+	done := verified{Checked: checked}
+	if err != nil || checked.Level != state.LevelRaft {
+		return done, err
+	}
+	switch level {
+	case state.LevelBoot:
+		d, err := s.boots(ctx, on, repo.Name(), b)
+		if ctx.Err() != nil {
+			return done, err
+		}
+		return done.booted(d, err), nil
+	case state.LevelPlan:
+	default:
+		return done, nil
+	}
+	done.Onto, done.Short, err = s.plansRestore(ctx, backupAt{repo.Name(), b.ID})
+	if done.Onto != "" {
+		done.Level = state.LevelPlan
+	}
+	return done, err
+}
+
+// booted adds what came of a drill. One that could not be tried, for err, leaves what was proved before it.
+func (v verified) booted(d state.Drill, err error) verified {
+	switch {
+	case err != nil:
+		v.Short = err.Error()
+		return v
+	case d.Whole():
+		v.Level = state.LevelBoot
+	}
+	v.Drill, v.Short = &d, d.Problem
+	return v
+}
+
+// plansRestore looks at the hosts and tells onto which node the restore of a backup,
+// which was opened just now, can be planned; else why it can't.
+func (s *Session) plansRestore(ctx context.Context, at backupAt) (onto, why string, err error) {
+	if err := s.open(); err != nil {
+		return "", "", err
+	}
+	s.openings = map[backupAt]*state.Opening{at: {}}
+	st, err := s.look(ctx, observe.Options{})
+	if err != nil {
+		return "", "", err
+	}
+	onlyAt(st, at)
+	s.openedInto(st)
+	p, err := s.planned(st, s.Now(), Request{Restore: at.id})
+	if err != nil {
+		return "", "", err
+	}
+	onto, why = restoresAt(p, at)
+	return onto, why, nil
+}
+
+// onlyAt takes the copies of a backup out of all repositories but its own: that a restore
+// can be planned from another place proves nothing of this one.
+func onlyAt(st *state.State, at backupAt) {
+	for i := range st.Repositories {
+		r := &st.Repositories[i]
+		if r.Name != at.repository {
+			r.Backups = slices.DeleteFunc(slices.Clone(r.Backups), func(b state.Backup) bool { return b.ID == at.id })
+		}
+	}
+}
+
+// restoresAt tells onto which node a plan restores the backup, else why it does not.
+func restoresAt(p *plan.Plan, at backupAt) (onto, why string) {
+	if r := p.Recovery; r != nil && r.Rung == plan.RungRestore && r.Backup == at.id && r.Repository == at.repository {
+		return r.Node, ""
+	}
+	for _, u := range p.Unmet {
+		if why == "" || u.OfRestore() {
+			why = u.Reason
+		}
+	}
+	if why == "" {
+		why = "the plan does not restore it: " + p.Summary
+	}
+	return "", why
+}
+
+func (s *Session) showVerified(b state.Backup, done verified, unrecorded string) {
+	fmt.Fprintf(s.Out, "Backup %s verified: %s\n", b.ID, done.Level)
+	fmt.Fprintf(s.Out, "  %d files are there and unchanged\n", len(b.Stored))
+	if done.Level != state.LevelObjects {
+		r := done.Report
+		fmt.Fprintf(s.Out, "  decrypted; term %d, index %d; %s\n", r.Term, r.Index, r.Objects.Held())
+	}
+	if done.Onto != "" {
+		fmt.Fprintf(s.Out, "  it can be restored on %s\n", done.Onto)
+	}
+	if done.Level == state.LevelBoot {
+		fmt.Fprintf(s.Out, "  Docker %s on %s restored it completely in %s\n", done.Drill.EngineVersion, done.Drill.Node, done.Drill.Took.Round(time.Second))
+	}
+	if unrecorded != "" {
+		fmt.Fprintf(s.Out, "  the result could not be recorded: %s\n", unrecorded)
+	}
+	if done.Short != "" {
+		fmt.Fprintf(s.Out, "  no further level: %s\n", done.Short)
+	}
+}

@@ -1,0 +1,68 @@
+package operation
+
+import (
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// TestWhoseTheIdentityIs: it is told where it belongs to none of the recipients, and nothing is where it
+// is not at hand.
+func TestWhoseTheIdentityIs(t *testing.T) {
+	own, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const example = "age10eyh46jjryc85nrdsqfwru3fdssfhr4rhw3jugfffpvgp9nh04ls26cyl6" // of the README
+	file := filepath.Join(t.TempDir(), "identity.txt")
+	put(t, file, own.String()+"\n")
+	for name, c := range map[string]struct {
+		r    schema.Repository
+		want []string
+	}{
+		"copied":      {schema.Repository{Recipients: []string{example}, Identity: file}, []string{own.Recipient().String()}},
+		"one of two":  {schema.Repository{Recipients: []string{example, own.Recipient().String()}, Identity: file}, nil},
+		"not at hand": {schema.Repository{Recipients: []string{example}, Identity: file + ".away"}, nil},
+		"none":        {schema.Repository{Recipients: []string{example}}, nil},
+		"in clear":    {schema.Repository{Plaintext: true, Identity: file}, nil},
+	} {
+		if got := opensNone(c.r); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %v", name, got)
+		}
+	}
+}
+
+// What a saved plan restores, a swarm or data, is known to the next plan on this machine until the saved
+// one expires.
+func TestRestoresAreNoted(t *testing.T) {
+	s := &Session{journal: t.TempDir(), cfg: &schema.Config{Cluster: schema.Cluster{Name: "prod"}}}
+	now := time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC)
+	p := &plan.Plan{Recovery: &plan.Recovery{Rung: plan.RungRestore, Backup: "20250309T220000Z-0a1b2c", Expires: now.Add(time.Hour)}}
+	if err := s.noteRestore(p); err != nil {
+		t.Fatal(err)
+	}
+	if have := s.restores(now.Add(59 * time.Minute)); !slices.Equal(have, []string{"20250309T220000Z-0a1b2c"}) {
+		t.Errorf("it restores %v", have)
+	}
+	if have := s.restores(now.Add(time.Hour)); len(have) > 0 {
+		t.Errorf("it restores %v, and has expired", have)
+	}
+	data := &plan.Plan{Expires: now.Add(time.Hour), Steps: []plan.Step{{Kind: plan.RestoreVolume, DataRestore: &plan.DataRestore{Backup: "20250308T220000Z-0a1b2c"}}}}
+	if err := s.noteRestore(data); err != nil {
+		t.Fatal(err)
+	}
+	if have := s.restores(now); !slices.Equal(have, []string{"20250308T220000Z-0a1b2c", "20250309T220000Z-0a1b2c"}) {
+		t.Errorf("it restores %v", have)
+	}
+	p.Recovery.Rung = plan.RungForce
+	p.Recovery.Backup = "20250309T230000Z-0a1b2c"
+	if err := s.noteRestore(p); err != nil || len(s.restores(now)) != 2 {
+		t.Errorf("%v, %v", err, s.restores(now))
+	}
+}

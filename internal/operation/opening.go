@@ -1,0 +1,171 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/specdiff"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// mostOpened is how many backups a plan opens at most, each after the one before
+// turned out to be damaged.
+const mostOpened = 4
+
+// backupAt names a backup in a repository.
+type backupAt struct{ repository, id string }
+
+// openedInto puts what this session has opened already into a new observation.
+func (s *Session) openedInto(st *state.State) {
+	for at, o := range s.openings {
+		if b := backupIn(st, at); b != nil {
+			b.Opening = o
+		}
+	}
+}
+
+func backupIn(st *state.State, at backupAt) *state.Backup {
+	r := st.Repository(at.repository)
+	if r == nil {
+		return nil
+	}
+	for i := range r.Backups {
+		if r.Backups[i].ID == at.id {
+			return &r.Backups[i]
+		}
+	}
+	return nil
+}
+
+// opens opens the backup that a plan restores, where that was not tried yet and
+// identity and key are at hand, and tells whether st has changed by that.
+func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quiet bool) bool {
+	if p.Recovery == nil || p.Recovery.Rung != plan.RungRestore || len(s.openings) >= mostOpened {
+		return false
+	}
+	at := backupAt{p.Recovery.Repository, p.Recovery.Backup}
+	b, cfg := backupIn(st, at), s.cfg.Repository(at.repository)
+	if b == nil || b.Opening != nil || cfg == nil || !s.atHand(*cfg, b) {
+		return false
+	}
+	if !quiet {
+		fmt.Fprintf(s.Err, "Decrypting backup %s from repository %s …\n", at.id, at.repository)
+	}
+	o, specs := s.openBackup(ctx, *cfg, *b)
+	if ctx.Err() != nil {
+		return false
+	}
+	if s.openings == nil {
+		s.openings = map[backupAt]*state.Opening{}
+	}
+	if s.specs == nil {
+		s.specs = map[backupAt][]state.Spec{}
+	}
+	if specs != nil {
+		s.specs[at] = specs
+	}
+	s.openings[at], b.Opening = o, o
+	return true
+}
+
+// atHand tells whether a backup can be opened here: identity file and, for an
+// auto-locked swarm's, unlock key, where that does not lie beside it.
+func (s *Session) atHand(r schema.Repository, b *state.Backup) bool {
+	if b.Autolocked && !s.cfg.Cluster.UnlockKey.Known() && !b.KeyEscrowed() {
+		return false
+	}
+	if b.PlainStored {
+		return true
+	}
+	if r.Identity == "" {
+		return false
+	}
+	_, err := os.Stat(r.Identity)
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+func (s *Session) openBackup(ctx context.Context, r schema.Repository, b state.Backup) (*state.Opening, []state.Spec) {
+	repo, err := repository.Open(ctx, repositoryOptions(s.cfg, r, s.journal))
+	if err != nil {
+		return &state.Opening{Problem: &state.Problem{Text: err.Error()}}, nil
+	}
+	defer repo.Close()
+	var key []byte
+	if b.Autolocked {
+		key = unlockKey(s.cfg)
+	}
+	return effects.OpenContents(ctx, repo, b, key)
+}
+
+// comparesParts opens the backup out of which a plan is to bring single objects back, compares it with
+// the living swarm, and tells whether st has changed by that.
+func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.State, w Request, quiet bool) bool {
+	if p.Opens == nil || s.pool == nil || ctx.Err() != nil {
+		return false
+	}
+	at := backupAt{p.Opens.Repository, p.Opens.ID}
+	parts := state.Parts{Repository: at.repository, Backup: at.id}
+	b, cfg := backupIn(st, at), s.cfg.Repository(at.repository)
+	if b == nil || cfg == nil || !s.atHand(*cfg, b) {
+		parts.Problem = &state.Problem{Text: "this machine has no key (identity) for its repository, or not the unlock key of that time", Remedy: "Set identity in the repository block, and cluster.unlock_key if the swarm was auto-locked."}
+		st.Parts = append(st.Parts, parts)
+		return true
+	}
+	if !quiet {
+		fmt.Fprintf(s.Err, "Decrypting backup %s from repository %s …\n", at.id, at.repository)
+	}
+	if s.world == nil {
+		s.world = effects.New(s.effects())
+	}
+	var err error
+	parts.Held, parts.Live, err = s.world.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
+		return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
+	})
+	if ctx.Err() != nil {
+		return false
+	}
+	if err != nil {
+		var damaged *effects.DamagedError
+		parts.Damaged = errors.As(err, &damaged)
+		parts.Problem = &state.Problem{Text: err.Error()}
+		var told diag.Diagnostic
+		if errors.As(err, &told) {
+			parts.Problem = &state.Problem{Text: words.Clause(told.Summary) + ". " + told.Detail, Remedy: told.Remedy}
+		}
+	}
+	st.Parts = append(st.Parts, parts)
+	return true
+}
+
+// restoreDiffTime bounds how long a plan waits for what its restore changes.
+const restoreDiffTime = 30 * time.Second
+
+// restoreDiff is what a plan's restore changes of the swarm that answers; nil where
+// the backup was not opened or no manager tells what there is.
+func (s *Session) restoreDiff(p *plan.Plan) *view.RestoreDiff {
+	if p.Recovery == nil || p.Recovery.Rung != plan.RungRestore || !p.Recovery.Asked || s.pool == nil || s.recorded != nil {
+		return nil
+	}
+	held, opened := s.specs[backupAt{p.Recovery.Repository, p.Recovery.Backup}]
+	if !opened {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), restoreDiffTime)
+	defer cancel()
+	now, _, err := effects.New(s.effects()).LiveSpecs(ctx, p.Fingerprint.SwarmID)
+	if err != nil {
+		return nil
+	}
+	return &view.RestoreDiff{Backup: p.Recovery.Backup, Objects: specdiff.Compare(now, held)}
+}

@@ -1,0 +1,263 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+// PlanOptions are the options of Plan.
+type PlanOptions struct {
+	Request
+	Out              string // the file to save the plan in
+	RefreshOnly      bool   // show the drift, and plan nothing
+	DetailedExitCode bool
+}
+
+// Plan makes a plan, shows it and saves it.
+func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
+	if err := opts.Check(s.NoLock); err != nil {
+		return err
+	}
+	if opts.RefreshOnly && (opts.IsSet() || opts.Out != "" || s.NoLock) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-refresh-only does not make a plan",
+			Detail: "So it can't be combined with -out, -backup, -restore, -onto, -only, -exclude, -target or -lock=false.",
+			Remedy: "remove those flags, or remove -refresh-only"}
+	}
+	if err := s.open(); err != nil { // not yet interruptible: a pipe is read that may never end
+		return err
+	}
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if err := s.checkOut(opts.Out); err != nil {
+		return err
+	}
+	if err := opts.Request.fits(s.cfg); err != nil {
+		return err
+	}
+	if opts.RefreshOnly {
+		return s.showDrift(ctx, opts)
+	}
+	if err := s.warnUnfinished(); err != nil {
+		return err
+	}
+	p, err := s.decided(ctx, opts.Request, s.JSON)
+	if err != nil {
+		return err
+	}
+	_, digest, err := planfile.Encode(p)
+	if err != nil {
+		return err
+	}
+	if opts.Out != "" {
+		if err := planfile.Write(opts.Out, p); err != nil {
+			return err
+		}
+		if err := s.noteRestore(p); err != nil {
+			fmt.Fprintf(s.Err, "requeen could not protect the backup that this plan restores (%v): a prune may delete it before you apply the plan.\n", err)
+		}
+	}
+	switch {
+	case opts.Out != "":
+		s.Reasons = s.Review(p, digest, opts.Out).Reasons()
+	case !opts.IsSet() && !s.NoLock && s.State == "" && len(s.Inputs) == 0: // else it would plan something else
+		s.Reasons = view.Typed(s.Chdir, "plan -json")
+	}
+	if err := s.printPlan(p, digest); err != nil {
+		return err
+	}
+	if opts.Out != "" && !s.JSON {
+		s.saved(p, digest, opts.Out)
+	}
+	return planStatus(p, opts.DetailedExitCode)
+}
+
+// saved says what to type next. The digest stays the last line of the standard output.
+func (s *Session) saved(p *plan.Plan, digest, file string) {
+	text := "Saved in " + file + "."
+	if len(p.Steps) > 0 {
+		text += " To run exactly this plan:\n  " + s.Review(p, digest, file).Command()
+	}
+	fmt.Fprintln(s.Err, text)
+}
+
+func (s *Session) printPlan(p *plan.Plan, digest string) error {
+	changes := s.restoreDiff(p)
+	if s.JSON {
+		given := s.recordedLines()
+		if changes != nil {
+			given = append(given, changes.Lines(p.PlannedAt)...)
+		}
+		return terminal.WriteReviewed(s.Out, view.PlanLines(p, digest, given...)...)
+	}
+	s.showRecorded()
+	if changes != nil {
+		s.Screen(s.Out).RestoreDiff(*changes)
+	}
+	s.Screen(s.Out).Plan(p, digest)
+	return nil
+}
+
+// planStatus is the exit status that the help of requeen plan promises.
+func planStatus(p *plan.Plan, detailed bool) error {
+	switch {
+	case len(p.Steps) > 0 && detailed:
+		return terminal.ExitStatus(diag.ExitChanges)
+	case len(p.Steps) == 0 && len(p.Unmet) > 0:
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	return nil
+}
+
+// BuildPlan returns the plan for a request, and does not show it.
+func (s *Session) BuildPlan(ctx context.Context, w Request) (*plan.Plan, error) {
+	if err := w.Check(s.NoLock); err != nil {
+		return nil, err
+	}
+	if err := s.open(); err != nil {
+		return nil, err
+	}
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	if err := w.fits(s.cfg); err != nil {
+		return nil, err
+	}
+	return s.decided(ctx, w, false)
+}
+
+// showDrift shows what differs, of what is there or of what a file says was there.
+func (s *Session) showDrift(ctx context.Context, opts PlanOptions) error {
+	var d *plan.Drift
+	if s.recorded != nil {
+		st := s.recorded
+		d = plan.FindDrift(s.cfg, st, st.ObservedAt)
+	} else {
+		st, err := s.Observe(ctx)
+		if err != nil {
+			return err
+		}
+		d = plan.FindDrift(s.cfg, st, s.Now().UTC())
+	}
+	if s.JSON {
+		if err := terminal.WriteReviewed(s.Out, view.DriftLines(d, s.Version, s.recordedLines()...)...); err != nil {
+			return err
+		}
+	} else {
+		s.showRecorded()
+		terminal.ScreenOf(s.Out).Drift(d)
+	}
+	switch {
+	case opts.DetailedExitCode && d.Drifted():
+		return terminal.ExitStatus(diag.ExitChanges)
+	case opts.DetailedExitCode && !d.Sure():
+		return terminal.ExitStatus(diag.ExitError)
+	}
+	return nil
+}
+
+// lookAgain is how long plan waits between two looks at a swarm whose loss can't
+// be judged yet.
+const lookAgain = 5 * time.Second
+
+// planSizeTime is how long hosts may take to measure new sources for a plan.
+const planSizeTime = 100 * time.Millisecond
+
+// decided is the plan of what is there, or of what a file says was there.
+func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
+	if s.recorded != nil {
+		return s.planOfFile(w)
+	}
+	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime}, quiet)
+	return p, err
+}
+
+// toRun is the plan that a command is about to run. Whoever interrupts the look, the wait for an
+// election or the opening of a backup gets none: nothing is begun after that.
+func (s *Session) toRun(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
+	if err := s.mayBegin(); err != nil {
+		return nil, err
+	}
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	p, err := s.decided(ctx, w, quiet)
+	if err == nil {
+		err = ctx.Err()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// settled builds plans until whether the quorum is lost can be told: it tells how
+// long that is, and ends earlier when a leader is seen or the disks make it certain.
+// The state is that of the last look, also where no plan could be made of it.
+func (s *Session) settled(ctx context.Context, w Request, o observe.Options, quiet bool) (*plan.Plan, *state.State, error) {
+	for told := false; ; {
+		p, st, err := s.build(ctx, w, o, quiet)
+		if err != nil || p.UndecidedUntil.IsZero() || !s.Now().Before(p.UndecidedUntil) {
+			return p, st, err
+		}
+		if !told && !quiet {
+			told = true
+			for _, u := range p.Unmet {
+				if u.Code == diag.Undecided {
+					fmt.Fprintf(s.Err, "%s\nChecking again every %s until %s …\n", u.Reason, lookAgain, p.UndecidedUntil.Local().Format("15:04:05"))
+				}
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return p, st, nil
+		case <-time.After(min(lookAgain, time.Until(p.UndecidedUntil)+time.Second)):
+		}
+	}
+}
+
+// build makes a plan of what is there now. A backup that the plan would restore is
+// opened first, and the plan is made again with what came of that.
+func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet bool) (*plan.Plan, *state.State, error) {
+	o.TryLocks = !s.NoLock
+	st, err := s.look(ctx, o)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.openedInto(st)
+	for {
+		p, err := s.planned(st, s.Now(), w)
+		if err == nil && s.comparesParts(ctx, p, st, w, quiet) {
+			continue
+		}
+		if err != nil || !s.opens(ctx, p, st, quiet) {
+			return p, st, err
+		}
+	}
+}
+
+// planned is the plan of a state. It is the same for the same state and time,
+// whether the state was just looked at or comes from a file.
+func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
+	return plan.Build(plan.Input{
+		Config: s.cfg, State: st, Now: now.UTC(), ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Targets: w.Targets, HelperSystems: helperSystems(), NoLock: s.NoLock, Prune: w.prune, First: w.first, Here: s.hereAnd(st, now),
+	})
+}
+
+// helperSystems are the systems for which a helper is at hand: this program's
+// own, or, where RQ_HELPER names another binary, any.
+func helperSystems() []string {
+	if os.Getenv("RQ_HELPER") != "" {
+		return nil
+	}
+	return []string{runtime.GOOS + "/" + runtime.GOARCH}
+}

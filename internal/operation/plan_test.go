@@ -1,0 +1,54 @@
+package operation
+
+import (
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/schema"
+)
+
+// TestTheReasonsAreThoseOfTheListThatIsShown: a backup is due, too, so that requeen plan -json would tell of another
+// list than backup prune has shown.
+func TestTheReasonsAreThoseOfTheListThatIsShown(t *testing.T) {
+	const asks = "To see the reason for each backup: "
+	for _, c := range goldenCases(t) {
+		if c.name != "prune" {
+			continue
+		}
+		c.state.Repositories[0].URL = "file:///srv/backups" // which a real look always notes
+		file, saved := filepath.Join(t.TempDir(), "observed.json"), filepath.Join(t.TempDir(), "tonight.plan")
+		given := filepath.Join(t.TempDir(), "tonight.rqvars")
+		if err := errors.Join(statefile.Write(file, c.state, "0.1.0"), os.WriteFile(given, nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		t.Chdir(c.dir)
+		for name, want := range map[string]string{"prune": "requeen backup prune -dry-run -json\n", "plan -out": "requeen show -json " + saved + "\n", "plan -state": "", "prune -var-file": ""} {
+			var said strings.Builder
+			s := newSession(&said, io.Discard)
+			s.Journal, s.State = t.TempDir(), file
+			if name == "prune -var-file" {
+				s.Inputs = []schema.Input{{File: given}}
+			}
+			var err error
+			switch name {
+			case "prune", "prune -var-file":
+				err = s.Prune(t.Context(), true)
+			case "plan -out":
+				err = s.Plan(t.Context(), PlanOptions{Out: saved})
+			default:
+				err = s.Plan(t.Context(), PlanOptions{})
+			}
+			_, have, _ := strings.Cut(said.String(), asks)
+			if err != nil || !strings.Contains(said.String(), "Deleted:") || !strings.HasPrefix(have, want) || want == "" && have != "" {
+				t.Errorf("%s: %v\n%s", name, err, said.String())
+			}
+		}
+		return
+	}
+	t.Error("there is no such plan")
+}

@@ -1,0 +1,236 @@
+package operation
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/signal"
+	"os/user"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// runPlan runs a plan and shows what happens.
+func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	if err := s.runSteps(ctx, opts, p, digest, raw, typed); err != nil || len(p.FirstBackups) == 0 || s.NoLock {
+		return err
+	}
+	return s.firstBackups(ctx, opts, p)
+}
+
+func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	interrupt, stop := s.interrupts(p)
+	defer stop()
+	began := s.Now()
+	result, err := apply.Start(ctx, s.ports(p), s.request(opts, p, digest, raw, typed, interrupt))
+	s.hooks(p, result, began, err)
+	s.made = result.Backups
+	return err
+}
+
+// abandon closes a run that can't be finished any more.
+func (s *Session) abandon(ctx context.Context, opts ApplyOptions, c cutRun) error {
+	interrupt, stop := s.interrupts(c.plan)
+	defer stop()
+	return apply.Abandon(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
+}
+
+// giveUp undoes what a run has done that has replaced nothing, and closes it. The error
+// of one that has gone further is a *apply.NotGivenUpError.
+func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error {
+	if c.plan.Recovery != nil {
+		st, err := s.Observe(ctx)
+		if err != nil {
+			return err
+		}
+		for _, l := range cluster.LeftRecoveries(s.cfg, st) {
+			if l.ID == c.plan.Recovery.ID && l.Stuck != "" {
+				return &apply.NotGivenUpError{Reason: l.Stuck}
+			}
+		}
+	}
+	interrupt, stop := s.interrupts(c.plan)
+	defer stop()
+	return apply.GiveUp(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
+}
+
+func (s *Session) ports(p *plan.Plan) apply.Ports {
+	world := effects.New(s.effects())
+	world.Knows(s.world)
+	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
+}
+
+// watched is the sink as it is. The program of the end-to-end tests looks at the
+// engines after every step there.
+var watched = func(_ *Session, _ *plan.Plan, sink apply.Sink) apply.Sink { return sink }
+
+func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool, interrupt <-chan struct{}) apply.Request {
+	return apply.Request{
+		Plan: p, Digest: digest, PlanBytes: raw, JournalRoot: s.journal,
+		Approval:  apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed, AtWork: opts.atWork},
+		Interrupt: interrupt, ToolVersion: s.Version, Owner: owner(), ConfigSHA256: s.cfg.SHA256, NoLock: s.NoLock, Only: s.only,
+		LeaveOut: opts.meant().Unwanted(p), Wanted: opts.meant().Wanted(p),
+		NewID: func(now time.Time) string { return repository.NewID(now, rand.Reader) },
+	}
+}
+
+// interrupts is the function of this name, and remembers that an interrupt came.
+func (s *Session) interrupts(p *plan.Plan) (<-chan struct{}, func()) {
+	first, stop := interrupts(p)
+	return first, func() {
+		stop()
+		select {
+		case <-first:
+			s.interrupted = true
+		default:
+		}
+	}
+}
+
+// mayBegin is an error once somebody has interrupted a run that came to its end all the same, as in
+// its last step, or that met another: nothing is begun after it, and nobody waited for.
+func (s *Session) mayBegin() error {
+	if !s.interrupted {
+		return nil
+	}
+	return &apply.InterruptedError{Done: "the current step has finished, and no other step was started", Next: "to continue with the rest: requeen apply"}
+}
+
+// interrupts gives a channel that is closed at the first interrupt; the second
+// ends the program, and the hosts go on by themselves. Whoever reads what the run says may go away:
+// the terminal with its line, a pager, or tee, which the first Ctrl-C ends too. That is no
+// interrupt, and ends no step in its middle.
+func interrupts(p *plan.Plan) (<-chan struct{}, func()) {
+	signals, unread := make(chan os.Signal, 2), make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	signal.Notify(unread, syscall.SIGHUP, syscall.SIGPIPE)
+	first := make(chan struct{})
+	done := make(chan struct{})
+	go func() {
+		select {
+		case <-signals:
+			close(first)
+		case <-done:
+			return
+		}
+		select {
+		case <-signals:
+			fmt.Fprintln(os.Stderr, endedText(p))
+			os.Exit(diag.ExitInterrupted)
+		case <-done:
+		}
+	}()
+	return first, func() { signal.Stop(signals); signal.Stop(unread); close(done) }
+}
+
+// endedText says what stands after a run that was ended in mid-step.
+func endedText(p *plan.Plan) string {
+	if p.Recovery != nil && p.Recovery.Rung != plan.RungStart {
+		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, even after a reboot. To see where: requeen status. To continue: requeen apply"
+	}
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.RestoresData() }) {
+		return "\nStopped at once. Services that wait for their data stay down. To continue: requeen apply"
+	}
+	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce }) {
+		return "\nStopped at once. Some services may be scaled to 0 and stay down. A stopped manager is restarted by its own host. To continue: requeen apply. To give the run up and start the services again: requeen abandon"
+	}
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.BringsObjects() }) {
+		return "\nStopped at once. Finished steps stay. To continue: requeen apply"
+	}
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.OnRepository() }) {
+		return "\nStopped at once. Deleted backups are gone, and an unfinished copy does not count. To continue: requeen apply"
+	}
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.Schedules() }) {
+		return "\nStopped at once. To continue: requeen apply"
+	}
+	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.Shapes() }) {
+		return "\nStopped at once. The swarm still finishes the current step. To continue: requeen apply"
+	}
+	return "\nStopped at once. A stopped manager is restarted by its own host. To continue: requeen apply"
+}
+
+func owner() string {
+	name := "unknown"
+	if u, err := user.Current(); err == nil {
+		name = u.Username
+	}
+	machine, _ := os.Hostname()
+	return fmt.Sprintf("%s@%s pid %d", name, machine, os.Getpid())
+}
+
+// effects says what the real world is made of for this configuration.
+func (s *Session) effects() effects.Options {
+	o := effects.Options{
+		Pool: s.pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
+		Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
+		ConfiguredKey: func() (string, bool) {
+			key := s.cfg.Cluster.UnlockKey
+			if !key.Known() {
+				return "", false
+			}
+			return key.Reveal(), true
+		},
+	}
+	for _, n := range s.cfg.Nodes {
+		if !n.Connection.None {
+			o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax}
+		}
+	}
+	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn
+	for _, r := range s.cfg.Repositories {
+		o.Repositories[r.Name] = repositoryOptions(s.cfg, r, s.journal)
+	}
+	o.WithheldKey = schema.WithheldUnlockKey
+	for _, file := range s.cfg.Files {
+		o.Files = append(o.Files, effects.File{Name: file.Name, Bytes: file.Bytes})
+	}
+	return o
+}
+
+// sink shows events as lines of JSON or for people.
+func (s *Session) sink(p *plan.Plan) apply.Sink {
+	if s.JSON {
+		_ = terminal.WriteLines(s.Out, view.NewVersionLine("apply", s.Version, s.Now()))
+		return sinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
+	}
+	run := &view.Run{Screen: terminal.ScreenOf(s.Out), Steps: len(p.Steps)}
+	run.Kinds, run.Nodes = view.StepWidths(p)
+	return sinkFunc(run.Event)
+}
+
+type sinkFunc func(apply.Event)
+
+func (f sinkFunc) Event(e apply.Event) { f(e) }
+
+// realClock is time as it passes.
+type realClock struct{}
+
+// programBegan has both readings of the clock.
+var programBegan = time.Now()
+
+// Slept is how far the clock on the wall has gone ahead of that which stands still while a machine sleeps.
+func (realClock) Slept() time.Duration {
+	now := time.Now()
+	return now.Round(0).Sub(programBegan.Round(0)) - now.Sub(programBegan)
+}
+
+func (realClock) Now() time.Time                         { return time.Now() }
+func (realClock) After(d time.Duration) <-chan time.Time { return time.After(d) }
+
+// EventLine is an event of a run as a line of apply -json.
+type EventLine struct {
+	FormatVersion int `json:"format_version"`
+	apply.Event
+}

@@ -1,0 +1,28 @@
+package operation
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/plan"
+)
+
+// TestNoKeyInLines: pipelines keep the lines of plan -json and apply -json, and a released configuration may hold
+// a key in a command or a label.
+func TestNoKeyInLines(t *testing.T) {
+	const key = "SWMTKN-1-3pu6hszjas19xyp7ghgosyx9k8atbfcr8p2is99znpy26u2lkl"
+	var out bytes.Buffer
+	s := newSession(&out, io.Discard)
+	s.JSON = true
+	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Command: "check " + key, Change: &plan.NodeChange{Labels: map[string]string{"join": key}}}}}
+	if err := s.printPlan(p, "sha256:00"); err != nil {
+		t.Fatal(err)
+	}
+	s.sink(p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})
+	if text := out.String(); strings.Contains(text, "SWMTKN") || strings.Count(text, "(sensitive)") != 3 {
+		t.Error(text)
+	}
+}

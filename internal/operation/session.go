@@ -1,0 +1,151 @@
+package operation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/schema"
+)
+
+// Options are what all operations of a session share.
+type Options struct {
+	terminal.Terminal
+	Now     func() time.Time
+	Version string // of this program
+	Chdir   string // the value of -chdir, for the commands that messages suggest
+
+	Inputs      []schema.Input // -var and -var-file, in their order
+	State       string         // a file with an observation, which stands in for hosts and repositories
+	Repository  string         // the one repository to work on; "" for all
+	Journal     string         // the directory of journals; "" for the default
+	Timeout     time.Duration  // for every host; 0 leaves it as declared
+	LockTimeout time.Duration  // how long another run is waited for
+	NoLock      bool
+	AutoApprove bool // nobody is asked; it approves no destructive step
+	JSON        bool
+}
+
+// Session is the work of one command on the cluster in the working directory. Each operation reads the
+// configuration and connects to the hosts when it needs them, and all observations and steps share those
+// connections until Close.
+type Session struct {
+	Options
+
+	cfg     *schema.Config
+	pool    *host.Pool // nil where recorded stands for every look
+	journal string
+	// recorded is what a file says was there; no host, engine or repository is
+	// reached then, and no command run.
+	recorded *state.State
+	finished []string        // see Request.made
+	restored bool            // an interrupted run was the restore that is asked for, and is finished
+	hooked   map[string]bool // backups whose on_failure was run
+	only     string          // the backup block that this command makes a backup of, "" for none
+	// scheduledOn is the node whose schedule this run is, "" where it is none.
+	scheduledOn string
+
+	firstLook time.Time // when no leader was seen for the first time
+	openings  map[backupAt]*state.Opening
+	specs     map[backupAt][]state.Spec // what the backups that were opened hold
+	world     *effects.World            // with the backups that were opened to compare them; nil before
+
+	// roots are where the engines said that their data is, by the nodes' names: one that a
+	// step has stopped says nothing.
+	roots map[string]string
+
+	made []state.Backup // by the last plan that was run
+	seen *state.State   // by the last look
+	slow sync.Map       // the names of the hosts that are said to be slow
+	deaf sync.Map       // and of those whose engines were waited for in vain
+
+	interrupted bool // while a plan was run, see mayBegin
+}
+
+// load reads the configuration, unless that is done, and shows its warnings. environ adds to the environment.
+func (s *Session) load(environ ...string) error {
+	if s.cfg != nil {
+		return nil
+	}
+	cfg, ds := schema.Load(".", schema.Options{Inputs: s.Inputs, Environ: append(os.Environ(), environ...)})
+	if ds.HasErrors() {
+		return ds
+	}
+	if err := s.patient(cfg); err != nil {
+		return err
+	}
+	s.Screen(s.Err).Diagnostics(ds)
+	s.cfg, s.journal = cfg, s.journalRoot()
+	return nil
+}
+
+// open loads the configuration and prepares the connections to its hosts, unless that is done. With the option
+// State it reads that file and makes no pool, so that no host can be reached and no command run.
+func (s *Session) open() (err error) {
+	if err := s.load(); err != nil || s.pool != nil {
+		return err
+	}
+	if s.State != "" {
+		return s.readRecorded()
+	}
+	s.pool, err = host.NewPool(observe.Targets(s.cfg), host.Options{
+		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
+		Helper:    os.Getenv("RQ_HELPER"),
+		Zstd:      archive.Unzstd,
+	})
+	return err
+}
+
+// Close ends the connections to the hosts.
+func (s *Session) Close() {
+	if s.pool != nil {
+		s.pool.Close()
+	}
+}
+
+// patient gives every host the time of the option Timeout.
+func (s *Session) patient(cfg *schema.Config) error {
+	if s.Timeout == 0 {
+		return nil
+	}
+	if !schema.FitsTimeout(s.Timeout) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-timeout is out of range",
+			Detail: fmt.Sprintf("It must be between 5 seconds and one hour, not %s.", s.Timeout), Remedy: "For example: -timeout=5m"}
+	}
+	for i := range cfg.Nodes {
+		cfg.Nodes[i].Connection.Timeout = s.Timeout
+	}
+	return nil
+}
+
+// journalRoot is where journals are kept.
+func (s *Session) journalRoot() string {
+	if s.Journal != "" {
+		return s.Journal
+	}
+	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
+		return filepath.Join(dir, "requeen")
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		home = "/root"
+	}
+	return filepath.Join(home, ".local", "state", "requeen")
+}
+
+// unlockKey returns the configured unlock key, or nil if it is not known here.
+func unlockKey(cfg *schema.Config) []byte {
+	if !cfg.Cluster.UnlockKey.Known() {
+		return nil
+	}
+	return []byte(cfg.Cluster.UnlockKey.Reveal())
+}
