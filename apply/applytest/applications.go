@@ -39,7 +39,7 @@ func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
 	var first *host
 	for _, h := range w.hosts {
 		at := slices.IndexFunc(nodes, func(n state.SwarmNode) bool { return n.ID == h.nodeID && n.Ready() })
-		if at < 0 || len(state.Unfulfilled(&nodes[at], a.Constraints)) > 0 {
+		if at < 0 || len(state.Unfulfilled(&nodes[at], a.constraints())) > 0 {
 			continue
 		}
 		if w.Images != nil && !nodes[at].TakesTasks() {
@@ -56,7 +56,7 @@ func (w *World) placed(a *App, nodes []state.SwarmNode) *host {
 func (w *World) seenApplications(nodes []state.SwarmNode) (list []state.Application) {
 	for _, name := range slices.Sorted(maps.Keys(w.Apps)) {
 		a := w.Apps[name]
-		seen := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(a.Scale), Image: a.Image, Constraints: slices.Clone(a.Constraints)}
+		seen := state.Application{Name: name, Mode: state.ModeReplicated, Replicas: uint64(a.Scale), Image: a.Image, Constraints: a.constraints()}
 		seen.Mounts, _ = a.mount()
 		if a.Scale > 0 {
 			task := state.PlannedTask{ID: "task-" + name, Slot: 1}
@@ -143,8 +143,8 @@ func (p *Process) LoadImage(_ context.Context, l ports.ImageLoad, _ func(ports.S
 // AdaptService changes the constraints and the image of a service.
 func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (changes []string, err error) {
 	err = p.application("AdaptService", change.Shape, true, func(a *App) error {
-		if next := state.WithSuccessors(a.Constraints, change.Successors); !slices.Equal(next, a.Constraints) {
-			a.Constraints, changes = next, append(changes, "other constraints")
+		if next := state.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
+			a.Constraint, changes = next[0], append(changes, "other constraints")
 		}
 		if change.Image != "" && a.Image == change.FormerImage {
 			a.Image, changes = change.Image, append(changes, "another image")

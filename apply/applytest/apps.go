@@ -16,15 +16,22 @@ type App struct {
 	Uses  string // the key in Places, "" none
 	Scale int    // that it has now
 	// Image has to be in World.Images of its host, unless it is empty.
-	Image       string
-	Constraints []string
-	Crashes     bool // its task ends at once
+	Image      string
+	Constraint string // on its placement, "" none
+	Crashes    bool   // its task ends at once
 	// Recorded is the value of state.ScaleLabel, and Waits that of state.ScaleWaitsLabel.
 	Recorded string
 	Waits    string
 	ByHand   bool      // somebody has scaled it since a run brought it to rest
 	want     int       // that AddApplication made it with
 	endsAt   time.Time // of its tasks
+}
+
+func (a *App) constraints() []string {
+	if a.Constraint == "" {
+		return nil
+	}
+	return []string{a.Constraint}
 }
 
 // AddApplication adds a service with so many replicas.

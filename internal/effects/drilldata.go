@@ -74,7 +74,9 @@ func (w *World) drillData(ctx context.Context, d *state.Drill, q dataDrill, prog
 		}
 		one, damaged := q.source(call, h, s, progress)
 		if one.Problem == "" && one.Files > 0 {
-			one.Databases = w.drillDatabases(call, q, s, d.Node)
+			if list := w.drillDatabases(call, q, s, d.Node); list != nil {
+				one.Databases = &list
+			}
 		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)

@@ -37,7 +37,7 @@ func TestOneApplyBringsTheApplicationsBack(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{"db": "node.hostname==new-w1", "web": "node.id==anew-w1"} {
-		if got := s.w.Apps[name].Constraints; !slices.Equal(got, []string{want}) {
+		if got := s.w.Apps[name].Constraint; got != want {
 			t.Errorf("%s has the constraints %q, want %s", name, got, want)
 		}
 	}

@@ -26,8 +26,8 @@ func (s *scene) useApplications() {
 	w.AddApplication("web", 1)
 	s.file["web"], s.wanted["web"] = 1, 1
 	w.Images = map[string][]string{"w1": {"db:1", "proxy:1", pinnedImage}}
-	w.Apps["db"].Image, w.Apps["db"].Constraints = "db:1", []string{"node.hostname==w1"}
-	w.Apps["web"].Image, w.Apps["web"].Constraints = pinnedImage, []string{"node.id==id-w1"}
+	w.Apps["db"].Image, w.Apps["db"].Constraint = "db:1", "node.hostname==w1"
+	w.Apps["web"].Image, w.Apps["web"].Constraint = pinnedImage, "node.id==id-w1"
 	w.Apps["proxy"].Image, w.Apps["proxy"].Uses = "proxy:1", foundSettings
 	for i := range s.cfg.Nodes[:3] { // an image is loaded on several nodes side by side, where no hook can interrupt
 		s.cfg.Nodes[i].Availability = schema.AvailabilityDrain

@@ -88,7 +88,9 @@ func (d DrillDatabase) Words() string { return Database{Kind: d.Kind, Name: d.Na
 // Databases returns those of all sources of a drill.
 func (d *Drill) Databases() (list []DrillDatabase) {
 	for _, source := range d.Data {
-		list = append(list, source.Databases...)
+		if source.Databases != nil {
+			list = append(list, *source.Databases...)
+		}
 	}
 	return list
 }

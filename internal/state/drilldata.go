@@ -14,16 +14,20 @@ type DrillData struct {
 	// Said is what a drill command wrote at its end. That may be of the data, so it is in no manifest.
 	Said string `json:"said,omitempty"`
 	// Databases are the servers that the drill has tried to start from it.
-	Databases []DrillDatabase `json:"databases,omitempty"`
+	Databases *[]DrillDatabase `json:"databases,omitempty"`
 }
 
 // Public is what of a drill a manifest may tell.
 func (d Drill) Public() Drill {
 	d.Data = slices.Clone(d.Data)
 	for i := range d.Data {
-		d.Data[i].Said, d.Data[i].Databases = "", slices.Clone(d.Data[i].Databases)
-		for k := range d.Data[i].Databases {
-			d.Data[i].Databases[k].Said = ""
+		d.Data[i].Said = ""
+		if d.Data[i].Databases != nil {
+			list := slices.Clone(*d.Data[i].Databases)
+			for k := range list {
+				list[k].Said = ""
+			}
+			d.Data[i].Databases = &list
 		}
 	}
 	return d
