@@ -68,6 +68,7 @@ var walls = map[string]struct {
 	"internal/adopt":           {[]string{"schema", "internal/state", "internal/diag"}, "observation to configuration: pure, and knows no plan"},
 	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},
 	"internal/seed":            {nil, "the seed of what tests draw"},
+	"internal/released":        {nil, "tests alone: what a release exported stays"},
 	"internal/lab/bench":       {[]string{"internal/lab"}, "measures the built program from outside"},
 	"internal/lab/objectstore": {nil, "tests alone: repositories at a real S3 server"},
 	"internal/lab/filesystems": {nil, "tests alone: data on file systems that a machine has to be given"},
