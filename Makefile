@@ -18,7 +18,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build package man install demo recording test unit scripts vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version
+.PHONY: build package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version
 
 build: go-version
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/requeen
@@ -84,6 +84,13 @@ unit: vet
 
 scripts: go-version
 	$(GO) test $(ONLY_SLOW) -p 1 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+
+# The quick tests of the packages that start goroutines, with the race detector. It is no part of make
+# test: everything is compiled a second time for it.
+CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.Go\(|AfterFunc\(' . | xargs -n 1 dirname | sort -u)
+race: go-version
+	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
+	CGO_ENABLED=1 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -race -vet=off -count=1 -timeout 60m $(CONCURRENT)
 
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...
