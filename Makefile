@@ -64,7 +64,7 @@ ALL_TAGS := slow,lab,torture
 # ONLY_SLOW runs the tests of the files with the tag, so that make test does not run the quick ones twice.
 SLOW_FILES = $(shell grep -rlx --include='*_test.go' '//go:build slow' .)
 SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
-ONLY_SLOW = -tags slow -count=1 -run "^($$(grep -ho '^func Test[^(]*' $(SLOW_FILES) | cut -c6- | paste -sd'|'))$$"
+ONLY_SLOW = -tags slow -count=1 -run "^($$(grep -Eho '^func (Test|Fuzz)\w*' $(SLOW_FILES) | cut -c6- | paste -sd'|'))$$"
 # The slow tests of these packages start processes by the thousand, and run before the labs. Those of
 # the others only compute, and run beside the labs, which mostly wait.
 SCRIPTED := ./internal/host/% ./internal/cli/%

@@ -104,7 +104,7 @@ func TestStageRefuses(t *testing.T) {
 		"an absolute name":  {member(tar.Header{Name: "/swarm/x"}), nil, "does not belong"},
 		"a link":            {member(tar.Header{Name: "swarm/x", Typeflag: tar.TypeSymlink, Linkname: "/etc"}), nil, "neither a file nor a directory"},
 		"our own mark":      {member(tar.Header{Name: completeName}), nil, "does not belong"},
-		"no certificate":    {member(tar.Header{Name: "swarm/", Typeflag: tar.TypeDir}), ErrGuard, "has no certificates/swarm-node.crt"},
+		"no certificate":    {member(tar.Header{Name: "swarm/", Typeflag: tar.TypeDir, Mode: 0o700}), ErrGuard, "has no certificates/swarm-node.crt"},
 		"no room":           {df("1000"), ErrNoRoom, "1000 bytes are free"},
 		"no inodes":         {df("999999999999"), ErrNoRoom, "3 inodes are free"},
 		"a full disk": {func(o *operation) io.Reader {

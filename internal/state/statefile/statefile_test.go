@@ -65,6 +65,9 @@ func draw(t *rapid.T, v reflect.Value, omitted bool) {
 		if rapid.Bool().Draw(t, "set") {
 			v.Set(reflect.New(v.Type().Elem()))
 			draw(t, v.Elem(), false)
+			if v.Elem().Kind() == reflect.Slice && v.Elem().IsNil() {
+				v.SetZero() // JSON has one null for both
+			}
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
