@@ -92,8 +92,9 @@ var walls = map[string]struct {
 
 // ajar are the parts of a door's vendor that another package may import, too.
 var ajar = map[string][]string{
-	"internal/raftdir":      {"github.com/docker/docker/daemon/cluster/convert"},
-	"internal/swarmobjects": {"github.com/docker/docker/api/types/"},
+	"internal/repository/tarball": {"github.com/klauspost/compress/zstd"},
+	"internal/raftdir":            {"github.com/docker/docker/daemon/cluster/convert"},
+	"internal/swarmobjects":       {"github.com/docker/docker/api/types/"},
 }
 
 // doors are the vendors that one package alone may import.
