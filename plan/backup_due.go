@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -14,17 +15,19 @@ import (
 // NewestWith is the newest backup of the same block as another one, in any repository, that
 // holds a source of data; nil where none does.
 func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
-	m := cluster.Measure{Cluster: like.Cluster, Block: like.Backup, SwarmID: like.SwarmID, Now: st.ObservedAt}
-	var places []*state.Repository
+	in := lineage.Input{Cluster: like.Cluster, SwarmID: like.SwarmID, Now: st.ObservedAt}
 	for i := range st.Repositories {
-		places = append(places, &st.Repositories[i])
+		in.Repositories = append(in.Repositories, &st.Repositories[i])
 	}
 	holds := func(b *state.Backup) bool { return b.Holds(id) }
 	if listed := like.Source(id); listed != nil {
 		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
 	}
-	best, _ := m.NewestHolding(places, holds)
-	return best
+	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
+	if best := selector.Likeliest(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
+		return best.Backup
+	}
+	return nil
 }
 
 // dataBack looks again at the data that could not be read, once the plan has brought nodes
@@ -142,33 +145,6 @@ func (p *planner) unreadHazard(r *state.Repository) {
 	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
 		Text: words.Sentence(fmt.Sprintf("%s in repository %q can't be read now, so %s neither used nor deleted: %s (%s)",
 			words.Count(len(list), "backup", "backups"), r.Name, words.Plural(len(list), "it is", "they are"), words.Some(list), words.Clause(first.Text)))})
-}
-
-// newerUnread says that a backup of this cluster can't be read now and is newer than one
-// that can, "" where none is: nothing silently goes back further than it has to.
-func (p *planner) newerUnread(than *cluster.Candidate) string {
-	if than == nil {
-		return ""
-	}
-	var newest *state.Backup
-	at, places := "", p.cluster.PlacesFirst()
-	given := func(id string) bool { // by another repository
-		return slices.ContainsFunc(places, func(r *state.Repository) bool {
-			return slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.ID == id && b.Problem == nil })
-		})
-	}
-	for _, r := range places {
-		for i := range r.Backups {
-			if b := &r.Backups[i]; cluster.Unread(b) && !given(b.ID) && b.TakenAt.After(than.Backup.TakenAt) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
-				newest, at = b, r.Name
-			}
-		}
-	}
-	if newest == nil {
-		return ""
-	}
-	return fmt.Sprintf("the newest backup, %s in repository %q, can't be read now: %s. To restore the older %s anyway: %s",
-		newest.ID, at, words.Clause(newest.Problem.Text), than.Backup.ID, p.restoreCommand(than.Backup.ID, p.in.Onto))
 }
 
 // restoreCommand restores the parts that are asked for out of another backup, or on another manager.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -63,6 +64,9 @@ type planner struct {
 	err     error // the first invariant that a step breaks
 	busy    []string
 
+	selector lineage.Selector
+	choice   lineage.Choice // the last answer to "latest"
+
 	refill  refill
 	differs []Unmet // the last of the plan's unmet goals
 	// allThere says that the swarm has what was asked for, "" where it lacks any of it.
@@ -85,7 +89,6 @@ func Build(in Input) (*Plan, error) {
 		return nil, err
 	}
 	asked := AskedBy(in.Restore, in.Only, in.Exclude)
-	in.Only, in.Exclude = withDatabaseSources(in.Only, in.State, in.Restore), withDatabaseSources(in.Exclude, in.State, in.Restore)
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && in.wantsPart(PartSwarm) {
 		id = id.ReplaceBegun()
@@ -100,6 +103,8 @@ func Build(in Input) (*Plan, error) {
 		PlannedAt: in.Now.UTC().Round(0), Condition: c.Condition, Targets: in.Targets,
 		Steps: make([]Step, 0, 16), Unmet: []Unmet{}, Hazards: []Hazard{},
 	}}
+	p.selector = c.Selector(c.PlacesFirst(), in.Now)
+	p.in.Only, p.in.Exclude = p.withDatabaseSources(in.Only), p.withDatabaseSources(in.Exclude)
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch
 	}

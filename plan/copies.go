@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/recipients"
 	"github.com/requeen/requeen/internal/state"
@@ -206,13 +207,13 @@ func (p *planner) copied(s Step) *state.Backup {
 
 // firstCopy is the first repository, in the order of copies, from which a backup can
 // be restored; c itself where none of the others serves better. The backup is completed.
-func (p *planner) firstCopy(c *cluster.Candidate) *cluster.Candidate {
+func (p *planner) firstCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
 	}
 	for _, r := range p.cluster.PlacesFirst() {
 		if b := p.copyIn(r, c.Backup); b != nil && p.copyFault(r, b) == "" {
-			return p.completed(&cluster.Candidate{Backup: b, Repository: r.Name})
+			return p.completed(&lineage.Candidate{Backup: b, Repository: r.Name})
 		}
 	}
 	return p.completed(c)
@@ -221,7 +222,7 @@ func (p *planner) firstCopy(c *cluster.Candidate) *cluster.Candidate {
 // copyIn is what a repository holds of the same backup, nil where it does not.
 func (p *planner) copyIn(r *state.Repository, of *state.Backup) *state.Backup {
 	for i := range r.Backups {
-		if b := &r.Backups[i]; r.Looked == state.Present && b.ID == of.ID && (p.cluster.Made(b) || b.SwarmID == of.SwarmID) {
+		if b := &r.Backups[i]; r.Looked == state.Present && b.ID == of.ID && (b.SwarmID == of.SwarmID || b.SwarmID == "") {
 			return b
 		}
 	}
@@ -231,7 +232,7 @@ func (p *planner) copyIn(r *state.Repository, of *state.Backup) *state.Backup {
 // copyFault says why a backup is not restored from a repository while another one
 // serves, "" where it is.
 func (p *planner) copyFault(r *state.Repository, b *state.Backup) string {
-	if fault := p.passedOver(b); fault != "" {
+	if fault := lineage.Fault(b, p.in.Now); fault != "" {
 		return fault
 	}
 	if o := b.Opening; o != nil && o.Problem != nil && (o.Damaged || o.Problem.Code == "") {
@@ -245,7 +246,7 @@ func (p *planner) copyFault(r *state.Repository, b *state.Backup) string {
 
 // otherCopies says of a backup's repositories that come before the one that it is
 // restored from why they are not the ones, "" where there is none.
-func (p *planner) otherCopies(c *cluster.Candidate) string {
+func (p *planner) otherCopies(c *lineage.Candidate) string {
 	block := p.cluster.Declared.Backup(c.Backup.Backup)
 	if block == nil || len(block.Copies) == 0 {
 		return ""

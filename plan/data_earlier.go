@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -12,7 +12,7 @@ import (
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
 // down, comes from the newest earlier backup in the same repository that holds it.
-func (p *planner) completed(c *cluster.Candidate) *cluster.Candidate {
+func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing }
 	repository := p.cluster.Observed.Repository(c.Repository)
 	if repository == nil || !slices.ContainsFunc(c.Backup.Data, isLacking) {
@@ -39,7 +39,7 @@ func (p *planner) completed(c *cluster.Candidate) *cluster.Candidate {
 			}
 		}
 	}
-	return &cluster.Candidate{Backup: &b, Repository: c.Repository}
+	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
 }
 
 // holderOf returns the backup that holds a source of a completed one: its ID and its time.

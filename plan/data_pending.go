@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -155,7 +156,7 @@ func outOf(backup string) string {
 // comesAlong tells what of a backup's data is restored with the swarm. What could not be
 // read when it was made is in no hand's power now: it keeps no swarm down, unless it is
 // asked for by name.
-func (p *planner) comesAlong(c *cluster.Candidate) func(id string) bool {
+func (p *planner) comesAlong(c *lineage.Candidate) func(id string) bool {
 	return func(id string) bool {
 		staysAsItIs := p.in.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
 		return p.wantsPart(id) && !staysAsItIs && (slices.Contains(p.in.Only, id) || !madeWithout(c.Backup, id))
@@ -171,7 +172,7 @@ func madeWithout(b *state.Backup, id string) bool {
 // lackingData tells which declared data a backup that is restored does not hold, as the
 // first one after a recovery does not, and one of another block: services must not start
 // without their data in silence. An older backup that holds it is named.
-func (p *planner) lackingData(c *cluster.Candidate, target *cluster.Node) {
+func (p *planner) lackingData(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
 	for _, block := range p.cluster.Declared.Backups {
 		for _, d := range block.Data {
@@ -219,9 +220,9 @@ func (p *planner) latestData() []string {
 
 // latestHolding is the newest verified backup that holds all of the sources, and anything
 // of them where one does; nil where none holds any.
-func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
+func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	// Each source is to be as good as any backup has it: one that was always empty lowers no other's bar.
-	bars := []func(*state.Backup, string) bool{(*state.Backup).HoldsWhole, (*state.Backup).HoldsAny, (*state.Backup).Holds}
+	bars := lineage.Grades
 	const whole, some = 0, 1
 	bar := map[string]int{}
 	for _, id := range sources {
@@ -229,7 +230,7 @@ func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
 			return p.newestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
 		})
 		if bar[id] < 0 {
-			return nil, ""
+			bar[id] = len(bars) - 1 // another branch may hold it
 		}
 	}
 	all := func(lowest int) func(*state.Backup) bool {
@@ -237,15 +238,9 @@ func (p *planner) latestHolding(sources []string) (*cluster.Candidate, string) {
 			return !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
 		}
 	}
-	best := p.newestUsable(all(whole))
+	best, why := p.latest(p.selector, all(whole), all(some)) // the second with one that was disturbed
 	if best == nil {
-		best = p.newestUsable(all(some)) // with one that was disturbed
-	}
-	if best == nil {
-		return nil, p.heldApart(sources)
-	}
-	if newer := p.newerUnread(best); newer != "" {
-		return nil, newer
+		return nil, cmp.Or(why, p.heldApart(sources))
 	}
 	newest := p.newestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup })
 	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
@@ -268,28 +263,6 @@ func doubtOf(b *state.Backup, sources []string) string {
 		return doubt(&state.BackupData{})
 	}
 	return doubt(b.Source(sources[0]))
-}
-
-// newestUsable is the newest backup of this cluster that has something and is in doubt by
-// nothing, whatever its epoch; no safety copy, which has no data.
-// Of two versions of the swarm, the one that answers comes first.
-func (p *planner) newestUsable(has func(*state.Backup) bool) (best *cluster.Candidate) {
-	return p.newestOf([]string{state.KindRegular}, has)
-}
-
-// newestOf is newestUsable among backups of these kinds.
-func (p *planner) newestOf(kinds []string, has func(*state.Backup) bool) (best *cluster.Candidate) {
-	byVersion := p.cluster.ByVersion()
-	better := func(a, b *state.Backup) bool { return cmp.Or(byVersion(a, b), b.TakenAt.Compare(a.TakenAt)) < 0 }
-	for _, r := range p.cluster.PlacesFirst() {
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			if r.Looked == state.Present && slices.Contains(kinds, b.Kind) && p.cluster.Made(b) && p.passedOver(b) == "" && has(b) && (best == nil || better(b, best.Backup)) {
-				best = &cluster.Candidate{Backup: b, Repository: r.Name}
-			}
-		}
-	}
-	return best
 }
 
 // heldApart says where sources are that no backup holds together.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -28,7 +29,7 @@ type dataRefusal struct{ id, code, node, reason, remedy string }
 
 // dataOf are the volumes and directories of a backup that are wanted, or why some of them can't be
 // restored: then nothing is, since a service must not find half of its data.
-func (p *planner) dataOf(c *cluster.Candidate, wanted func(id string) bool) ([]restoredData, *Unmet) {
+func (p *planner) dataOf(c *lineage.Candidate, wanted func(id string) bool) ([]restoredData, *Unmet) {
 	var list []restoredData
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -40,7 +41,7 @@ func (in Input) wantsPart(part string) bool {
 // dataRestore is a restore of data that is being planned.
 type dataRestore struct {
 	id      string
-	from    *cluster.Candidate
+	from    *lineage.Candidate
 	list    []restoredData
 	images  []imageLoad
 	to      *destination
@@ -106,7 +107,7 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 }
 
 // disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.
-func (p *planner) disturbed(step int, from *cluster.Candidate, held state.BackupData) {
+func (p *planner) disturbed(step int, from *lineage.Candidate, held state.BackupData) {
 	if !held.IsDoubtful() {
 		return
 	}
@@ -169,12 +170,12 @@ func (p *planner) restoreVolumeStep(r dataRestore, d restoredData) {
 	}
 	other := ""
 	if p.in.Restore == "latest" && !r.recovers { // else the swarm's own restore tells of it
-		other = p.otherVersion(r.from.Backup)
+		other = p.otherBranch()
 	}
 	switch {
 	case back:
 	case gone:
-		p.usesOneVersion(r.from.Backup, other)
+		p.usesOneBranch(r.from.Backup, other)
 	case r.replace:
 		unseen := ""
 		if p.in.Restore == "latest" {
@@ -202,16 +203,16 @@ func (p *planner) restoreDataAsked() {
 	if p.in.Restore == "latest" && p.behind(goal) {
 		return
 	}
+	if p.refusesTwoVersions(goal) {
+		return
+	}
 	c, why := p.askedBackup()
 	if c == nil {
-		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"})
+		p.unmet(p.noBackup(goal, why))
 		return
 	}
 	if why := p.unreadable(c); why != "" {
 		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
-		return
-	}
-	if p.refusesTwoVersions(goal) {
 		return
 	}
 	through := p.cluster.Through()
@@ -247,7 +248,7 @@ func (p *planner) restoreDataAsked() {
 
 // newRestoreID names a restore of data as a recovery is named. Each has a name of its own:
 // a host takes one of the same name for done.
-func (p *planner) newRestoreID(c *cluster.Candidate) string {
+func (p *planner) newRestoreID(c *lineage.Candidate) string {
 	sum := sha256.Sum256([]byte(p.plan.Cluster + "\x00" + p.plan.SwarmID + "\x00" + p.plan.ConfigSHA256 + "\x00data\x00" + c.Backup.ID + "\x00" + p.plan.PlannedAt.Format(time.RFC3339Nano)))
 	return p.plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -97,12 +98,11 @@ func (p *planner) vacates(step Step) {
 	}
 }
 
-// readElsewhere tells where the newest copy is that was read on another machine. Where requeen
-// has picked the backup, one of another version of the swarm is left to otherVersion.
-func (p *planner) readElsewhere(from *cluster.Candidate, held state.BackupData) {
-	id, rivals := held.ID(), p.rivalsOf(from.Backup)
+// readElsewhere tells where the newest copy is that was read on another machine.
+func (p *planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
+	id := held.ID()
 	other := p.newestUsable(func(b *state.Backup) bool {
-		return b.HoldsAny(id) && !b.Source(id).SamePlace(&held) && !slices.Contains(rivals, b.Epoch)
+		return b.HoldsAny(id) && !b.Source(id).SamePlace(&held)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return

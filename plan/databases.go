@@ -56,38 +56,32 @@ func (p *planner) homelessHazard() {
 }
 
 // withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
-// in the newest backup that has one. restore is the backup that is asked for.
-func withDatabaseSources(parts []string, st *state.State, restore string) (list []string) {
+// in the backup that is asked for. For latest, that is the newest one that has such a database.
+func (p *planner) withDatabaseSources(parts []string) (list []string) {
 	for _, part := range parts {
-		if ids := databaseSources(part, st, restore); len(ids) > 0 {
-			list = append(list, ids...)
-		} else {
+		var held []state.BackupData
+		if strings.HasPrefix(part, state.DatabasePart+".") {
+			held = p.heldDatabases(part)
+		}
+		if len(held) == 0 {
 			list = append(list, part)
+		}
+		for _, d := range held {
+			list = append(list, d.ID())
 		}
 	}
 	return list
 }
 
-func databaseSources(part string, st *state.State, restore string) (ids []string) {
-	if !strings.HasPrefix(part, state.DatabasePart+".") {
+func (p *planner) heldDatabases(part string) []state.BackupData {
+	c := p.newestUsable(func(b *state.Backup) bool { return len(databasesNamed(b, part)) > 0 })
+	if p.in.Restore != "latest" && p.in.Restore != "" {
+		c, _ = p.backupByID(p.in.Restore)
+	}
+	if c == nil {
 		return nil
 	}
-	var newest *state.Backup
-	for _, r := range st.Repositories {
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			held := databasesNamed(b, part)
-			isAsked := restore == "latest" || strings.HasPrefix(b.ID, restore)
-			if !isAsked || len(held) == 0 || newest != nil && !b.TakenAt.After(newest.TakenAt) {
-				continue
-			}
-			newest, ids = b, nil
-			for _, d := range held {
-				ids = append(ids, d.ID())
-			}
-		}
-	}
-	return ids
+	return databasesNamed(c.Backup, part)
 }
 
 // databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with

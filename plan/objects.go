@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -180,10 +181,10 @@ func (p *planner) restorePartsAsked() {
 }
 
 // candidateOf returns the backup that was opened.
-func (p *planner) candidateOf(parts *state.Parts) *cluster.Candidate {
+func (p *planner) candidateOf(parts *state.Parts) *lineage.Candidate {
 	backups := p.in.State.Repository(parts.Repository).Backups
 	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
-	return &cluster.Candidate{Backup: &backups[at], Repository: parts.Repository}
+	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
 
 // mostSearched is how many backups are opened to find an object in.
@@ -195,7 +196,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	if data || p.in.Restore != "latest" {
 		c, why := p.askedBackup()
 		if c == nil {
-			return nil, &Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"}
+			return nil, new(p.noBackup(goal, why))
 		}
 		parts, u := p.opened(goal, c)
 		if u == nil {
@@ -212,12 +213,12 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	var damaged *Unmet // of the newest backup that is
 	further := false
 	for {
-		c := p.newestOf([]string{state.KindRegular, state.KindImported}, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
+		c, why := p.latest(p.selector, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
+		if isExhausted := len(searched) > 0 && p.choice.IsAmbiguous(); why != "" && !isExhausted {
+			return nil, new(p.noBackup(goal, why))
+		}
 		if further = c != nil && len(searched) == mostSearched; c == nil || further {
 			break
-		}
-		if newer := p.newerUnread(c); newer != "" {
-			return nil, &Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(newer)), Remedy: "Try again once the storage answers."}
 		}
 		searched = append(searched, c.Backup.ID)
 		parts, u := p.opened(goal, p.firstCopy(c))
@@ -236,7 +237,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 			if newest != nil || damaged != nil {
 				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
 			}
-			p.usesOneVersion(c.Backup, p.otherVersion(c.Backup))
+			p.usesOneBranch(c.Backup, p.otherBranch())
 			return parts, nil
 		}
 		if newest == nil {
@@ -248,7 +249,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 		return nil, damaged
 	case newest == nil:
 		_, why := p.newestBackup(false)
-		return nil, &Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"}
+		return nil, new(p.noBackup(goal, why))
 	}
 	_, nothing := askedObjects(p.in.Only, nil, newest)
 	who := "The newest backup, " + newest.Backup + ", does"
@@ -256,6 +257,9 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 		who = fmt.Sprintf("The %d newest backups do", len(searched))
 	}
 	u := p.holdsNot(goal, newest, nothing, who)
+	if p.choice.IsAmbiguous() {
+		u.Remedy = "A backup of another branch of the swarm may hold it: -restore=" + p.choice.Others[0].Backup.ID + ". " + u.Remedy
+	}
 	if further {
 		u.Remedy = "There are older ones. If it was lost earlier, name one of them (requeen backup list): -restore=ID. " + u.Remedy
 	}
@@ -278,7 +282,7 @@ func (p *planner) olderWith(than *state.Backup) *state.Backup {
 }
 
 // opened is what was read of a backup, or why it was not.
-func (p *planner) opened(goal cluster.Goal, c *cluster.Candidate) (*state.Parts, *Unmet) {
+func (p *planner) opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *Unmet) {
 	parts := p.in.State.PartsOf(c.Repository, c.Backup.ID)
 	switch {
 	case parts == nil:

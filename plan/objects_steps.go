@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
@@ -16,7 +17,7 @@ import (
 type objectsBack struct {
 	*planner
 	parts   *state.Parts
-	from    *cluster.Candidate
+	from    *lineage.Candidate
 	to      *destination
 	goal    cluster.Goal
 	through *cluster.Node // the manager by which the swarm is told

@@ -159,7 +159,6 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 	}
 	list, retained := Prune{Rules: rules, Remove: []Judged{}, Keep: []Judged{}}, p.retained(r)
 	var stays []Judged
-	last := p.lastCopies(n)
 	for _, v := range verdicts {
 		if len(v.For) > 0 {
 			p.hazard(diag.KeptForData, 0, "", "Backup %s (%s old) stays in repository %q only because no newer one there holds %s",
@@ -171,9 +170,6 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 		switch j := (Judged{ID: v.ID, TakenAt: v.At.UTC(), Reason: v.Reason}); {
 		case slices.ContainsFunc(made, func(c keeping.Coming) bool { return c.ID == v.ID }):
 		case v.Keep:
-			list.Keep = append(list.Keep, j)
-		case last[v.ID] != "":
-			j.Reason = "newer copies of " + last[v.ID] + " may be a trial's"
 			list.Keep = append(list.Keep, j)
 		case !retained[v.ID].IsZero():
 			j.Reason = document.RetainedByStorage + " until " + words.Time(retained[v.ID])
@@ -203,23 +199,6 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 	p.append(Step{Kind: PruneBackups, Backup: n.Block.Name, Repository: r.Name, Prune: &list, Risk: Deletes, TimeoutSeconds: seconds(pruneTimeout),
 		Reason: fmt.Sprintf("Your keep rules (%s) no longer cover %d of %s%s. Permanently deletes %s, and leftovers of interrupted uploads.",
 			rules, len(list.Remove), ofBlock(len(list.Remove)+len(list.Keep), n.Block.Name), also, words.Plural(len(list.Remove), "it", "them"))})
-}
-
-// lastCopies names, by the ID of a backup, data of which it has the swarm's last copy. The keep rules
-// keep such a backup themselves, unless a trial on a cloned machine has made a newer one.
-func (p *planner) lastCopies(n *cluster.Need) map[string]string {
-	last := map[string]string{}
-	for _, s := range n.Sources {
-		if s.Trial == nil || slices.Contains(n.Block.Keep.Forget, s.Cfg.ID()) {
-			continue
-		}
-		for _, b := range []*state.Backup{s.Newest, s.Emptied} {
-			if b != nil && b.HoldsAny(s.Cfg.ID()) && s.Trial.TakenAt.After(b.TakenAt) {
-				last[b.ID] = s.Cfg.ID()
-			}
-		}
-	}
-	return last
 }
 
 // ofBlock counts the backups of a block: 2 "state" backups.

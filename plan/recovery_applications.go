@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -14,7 +15,7 @@ import (
 
 // restoreApplications ends the restore of a swarm with its applications: new workers, images, data, and the
 // wait for the services.
-func (p *recovering) restoreApplications(c *cluster.Candidate, target *cluster.Node) {
+func (p *recovering) restoreApplications(c *lineage.Candidate, target *cluster.Node) {
 	list, _ := p.dataOf(c, p.comesAlong(c)) // restorable has refused the plan otherwise
 	p.applicationSteps(dataRestore{from: c, list: list, replace: p.in.Restore != "", through: target}, c.Backup.Opening.Content(), nil)
 }
@@ -89,7 +90,7 @@ func (p *recovering) awaitUnprotected(survivor *cluster.Node) {
 }
 
 // unreadable says why a backup can't be decrypted here, "" where it can.
-func (p *planner) unreadable(c *cluster.Candidate) string {
+func (p *planner) unreadable(c *lineage.Candidate) string {
 	if repo := p.cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
 		return fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository)
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -52,7 +53,7 @@ func (p *recovering) restoreAsked() {
 	}
 	c, why := p.askedBackup()
 	if c == nil {
-		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Capital(words.Sentence(why)), Remedy: "To see the existing backups: requeen backup list"})
+		p.unmet(p.noBackup(goal, why))
 		return
 	}
 	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)
@@ -121,7 +122,7 @@ func (p *recovering) restoreNewest() string {
 }
 
 // askedBackup is the backup that the operator asks for.
-func (p *planner) askedBackup() (*cluster.Candidate, string) {
+func (p *planner) askedBackup() (*lineage.Candidate, string) {
 	if sources := p.latestData(); len(sources) > 0 {
 		if c, why := p.latestHolding(sources); c != nil || why != "" {
 			return c, why
@@ -157,7 +158,7 @@ func (p *planner) wholeID(typed string) (id, why string) {
 }
 
 // backupByID finds a backup of this cluster that can be read, whatever its epoch.
-func (p *planner) backupByID(typed string) (*cluster.Candidate, string) {
+func (p *planner) backupByID(typed string) (*lineage.Candidate, string) {
 	id, why := p.wholeID(typed)
 	if why != "" {
 		return nil, why
@@ -165,7 +166,7 @@ func (p *planner) backupByID(typed string) (*cluster.Candidate, string) {
 	return p.backupNamed(id)
 }
 
-func (p *planner) backupNamed(id string) (*cluster.Candidate, string) {
+func (p *planner) backupNamed(id string) (*lineage.Candidate, string) {
 	why := "no repository that could be read has backup " + id
 	for _, r := range p.cluster.PlacesFirst() {
 		for i := range r.Backups {
@@ -177,7 +178,7 @@ func (p *planner) backupNamed(id string) (*cluster.Candidate, string) {
 			case b.Cluster != p.cluster.Declared.Cluster.Name || p.cluster.Identity.ID != "" && b.SwarmID != p.cluster.Identity.ID:
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
-				return p.firstCopy(&cluster.Candidate{Backup: b, Repository: r.Name}), ""
+				return p.firstCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), ""
 			}
 		}
 	}

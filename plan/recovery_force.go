@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -242,16 +243,16 @@ func (p *recovering) behindBackup(step int, target *cluster.Node) {
 
 // backupBeyond is a backup of a log's epoch that reaches further than the log, nil where
 // there is none.
-func (p *recovering) backupBeyond(log *state.RaftReport) *cluster.Candidate {
+func (p *recovering) backupBeyond(log *state.RaftReport) *lineage.Candidate {
 	for _, r := range p.cluster.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if p.passedOver(b) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.cluster.Identity.ID || b.Epoch != log.Epoch {
+			if lineage.Fault(b, p.in.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.cluster.Identity.ID || b.Epoch != log.Epoch {
 				continue
 			}
 			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
 			if b.Raft.Term > log.Term || b.Raft.Term == log.Term && b.Raft.Index > log.Index || b.Raft.Commit > log.Index {
-				return &cluster.Candidate{Backup: b, Repository: r.Name}
+				return &lineage.Candidate{Backup: b, Repository: r.Name}
 			}
 		}
 	}

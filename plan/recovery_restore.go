@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -42,6 +43,10 @@ func (p *recovering) rungRestore() {
 		return
 	}
 	c, why := p.newestBackup(true)
+	if p.choice.IsAmbiguous() {
+		p.unmet(p.noBackup(p.goalLeader(), "No declared manager has the swarm's state ("+p.gone()+"), and "+why))
+		return
+	}
 	if c == nil {
 		p.unmet(Unmet{Code: diag.NothingToRecover, About: p.goalLeader(),
 			Reason: words.Sentence("No declared manager has the swarm's state (" + p.gone() + "), and " + words.Clause(why) + p.movedByHand(time.Time{})), Remedy: diag.Remedy(diag.NothingToRecover)})
@@ -98,7 +103,7 @@ func (p *planner) behind(goal cluster.Goal) bool {
 // restorable is the manager that a backup is restored onto, nil where the
 // configuration does not allow it or the backup does not fit there, which it says.
 // why is what the restore would serve.
-func (p *recovering) restorable(c *cluster.Candidate, why string) *cluster.Node {
+func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node {
 	if !p.cluster.Allowed(schema.AllowRestore) {
 		p.forbidden(schema.AllowRestore, why)
 		return nil
@@ -117,65 +122,9 @@ func (p *recovering) restorable(c *cluster.Candidate, why string) *cluster.Node 
 	return target
 }
 
-// newestBackup is the newest verified backup of this cluster in any repository. A
-// safety copy serves where nothing else is left of the state; who asks for the
-// latest backup does not mean what a cut run has saved just now.
-func (p *planner) newestBackup(safety bool) (*cluster.Candidate, string) {
-	var best *cluster.Candidate
-	var passed *state.Backup
-	why := "no repository that could be read has a backup of it"
-	prefers := p.cluster.Prefers()
-	for _, r := range p.cluster.PlacesFirst() {
-		if r.Looked != state.Present {
-			why = "repository " + r.Name + " can't be read now"
-			continue
-		}
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			if !p.cluster.Made(b) || b.Kind == state.KindSafety && !safety {
-				continue
-			}
-			if fault := p.passedOver(b); fault != "" {
-				if passed == nil || b.TakenAt.After(passed.TakenAt) {
-					passed, why = b, "backup "+b.ID+" can't be used: "+fault
-				}
-				continue
-			}
-			if b.Opening != nil && b.Opening.Damaged {
-				p.hazard(diag.BackupDamaged, 0, "", "Backup %s in repository %q is damaged and can't be restored: %s", b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
-				why = fmt.Sprintf("backup %s in repository %q can't be restored: %s", b.ID, r.Name, words.Clause(b.Opening.Problem.Text))
-				continue
-			}
-			if best == nil || prefers(b, best.Backup) {
-				best = &cluster.Candidate{Backup: b, Repository: r.Name}
-			}
-		}
-	}
-	if newer := p.newerUnread(best); newer != "" {
-		return nil, newer
-	}
-	return p.firstCopy(best), why
-}
-
-// passedOver says why a backup of this cluster is never chosen without being asked
-// for, "" where it may be.
-func (p *planner) passedOver(b *state.Backup) string {
-	switch {
-	case b.Problem != nil:
-		return b.Problem.Text
-	case b.Verified == "":
-		return "it was never verified"
-	case len(b.Suspect) > 0:
-		return "it is suspect: " + strings.Join(trimmed(b.Suspect), "; ")
-	case b.TakenAt.After(p.in.Now.Add(cluster.MaxSkew)):
-		return "it is dated " + words.Time(b.TakenAt) + ", which is in the future"
-	}
-	return ""
-}
-
 // restoreTarget is restore_onto, else the reachable declared host that the backup
 // was taken on or that replaces it.
-func (p *recovering) restoreTarget(c *cluster.Candidate) (*cluster.Node, *Unmet) {
+func (p *recovering) restoreTarget(c *lineage.Candidate) (*cluster.Node, *Unmet) {
 	goal := cluster.RestoreGoal(c.Backup.ID)
 	if name := cmp.Or(p.in.Onto, p.cluster.Rules().RestoreOnto); name != "" {
 		if n := p.cluster.Node(name); n != nil && n.IsManager() && n.Fenceable() {
@@ -221,7 +170,7 @@ func (p *recovering) undeclaredHolders(b *state.Backup) (names []string) {
 }
 
 // otherManager says how a backup is restored on a manager that can be reached, "" where none can.
-func (p *recovering) otherManager(c *cluster.Candidate) string {
+func (p *recovering) otherManager(c *lineage.Candidate) string {
 	var names []string
 	for _, n := range p.cluster.Managers() {
 		if n.Fenceable() {
@@ -240,7 +189,7 @@ func (p *recovering) otherManager(c *cluster.Candidate) string {
 }
 
 // unfit says why a backup can't be restored onto a host.
-func (p *recovering) unfit(c *cluster.Candidate, n *cluster.Node) *Unmet {
+func (p *recovering) unfit(c *lineage.Candidate, n *cluster.Node) *Unmet {
 	b, h := c.Backup, n.Host
 	goal := cluster.Goal{Aspect: cluster.Restored, Subject: b.ID, Value: " onto " + n.Declared.Name}
 	refuse := func(code, format string, args ...any) *Unmet {
@@ -317,7 +266,7 @@ func clearBytes(b *state.Backup) int64 {
 	return compression * sum
 }
 
-func (p *recovering) restoreSteps(c *cluster.Candidate, target *cluster.Node) {
+func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	b := c.Backup
 	r := p.begin(RungRestore, target.Declared.Name)
 	r.Backup, r.Repository, r.ParentEpoch, r.Autolock = b.ID, c.Repository, b.Epoch, b.Autolocked
@@ -386,7 +335,7 @@ func (p *recovering) restoreHazards(b *state.Backup, target *cluster.Node) {
 	p.readmitted(step, b.Opening.Content())
 	o := b.Raft.Objects
 	p.hazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
-		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherVersion(b))
+		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherBranch())
 }
 
 // movedByHand says which managers have a swarm's state beside its place that was written after a

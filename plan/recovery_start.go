@@ -154,12 +154,12 @@ func (p *recovering) startsLater(list []*cluster.Node) {
 // tell: the recovery may have been a trial elsewhere, and its backups may hold what came since.
 func (p *recovering) leftQuorum(old []*cluster.Node) {
 	l := p.cluster.Lineage()
-	if slices.ContainsFunc(l.Newest(), l.Shown) && p.chooseVersion() {
+	if slices.ContainsFunc(l.Newest(), func(epoch string) bool { return l[epoch].Shown }) && p.chooseVersion() {
 		return
 	}
 	var newer []string
 	for _, epoch := range l.Newest() {
-		newer = append(newer, fmt.Sprintf("%s is from %s", l.Where[epoch], cluster.EpochName(epoch)))
+		newer = append(newer, fmt.Sprintf("%s is from %s", l[epoch].Where, cluster.EpochName(epoch)))
 	}
 	holds := "state that may be older"
 	if epoch, known := old[0].Epoch(); known {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -12,7 +13,7 @@ import (
 
 // unfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
 // where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
-func (p *planner) unfinishedFrom() *cluster.Candidate {
+func (p *planner) unfinishedFrom() *lineage.Candidate {
 	if !p.cluster.Usable() || p.cluster.Observed.Swarm.Epoch == "" {
 		return nil
 	}

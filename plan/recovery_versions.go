@@ -7,7 +7,6 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -31,7 +30,7 @@ func (p *planner) holdsOneOfTwo() bool {
 	for _, epoch := range l.Newest() {
 		switch {
 		case cut[epoch]:
-		case len(l.Holders[epoch]) > 0:
+		case len(l[epoch].Holders) > 0:
 			held = append(held, epoch)
 		default:
 			others = append(others, epoch)
@@ -48,11 +47,11 @@ func (p *recovering) chooseVersion() bool {
 	l := p.cluster.Lineage()
 	var seen []string
 	for _, epoch := range l.Newest() {
-		on := "in " + l.Where[epoch]
-		if names := l.Holders[epoch]; len(names) > 0 {
+		on := "in " + l[epoch].Where
+		if names := l[epoch].Holders; len(names) > 0 {
 			on = "on " + words.List(names)
-		} else if l.Shown(epoch) {
-			on = "on " + l.Where[epoch]
+		} else if l[epoch].Shown {
+			on = "on " + l[epoch].Where
 		}
 		seen = append(seen, cluster.EpochName(epoch)+" "+on)
 	}
@@ -86,48 +85,13 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 			continue
 		}
 		h := Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
-			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.", n.Declared.Name, cluster.EpochName(epoch), l.Where[newest[0]], cluster.EpochName(newest[0]))}
-		if !l.Shown(newest[0]) {
+			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.", n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].Where, cluster.EpochName(newest[0]))}
+		if !l[newest[0]].Shown {
 			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial on other machines, move its backups out of the repository, then plan again."
 		}
 		p.plan.Hazards = append(p.plan.Hazards, h)
 	}
 	return kept, true
-}
-
-// rivalsOf are the rivals of a backup that requeen has picked. Who names a backup has chosen a version.
-func (p *planner) rivalsOf(b *state.Backup) []string {
-	if p.in.Restore != "" && p.in.Restore != "latest" {
-		return nil
-	}
-	return p.cluster.Rivals(b.Epoch)
-}
-
-// otherVersion tells of another version of the swarm, where requeen has picked b and can't know that this is of the
-// real one; "" where there is none. Only for a whole swarm is there a command: any backup holds one, but not every part.
-func (p *planner) otherVersion(b *state.Backup) string {
-	rivals := p.rivalsOf(b)
-	if len(rivals) == 0 {
-		return ""
-	}
-	count, which := "two", "the other one"
-	if len(rivals) > 1 {
-		count, which = "several", "another one"
-	}
-	doubt := ". There are " + count + " versions of the swarm, as after a trial on other machines, and this backup may be of the wrong one. "
-	if declared := slices.DeleteFunc(slices.Clone(rivals), func(epoch string) bool { return !p.cluster.RanElsewhere(b.Epoch, epoch) }); len(declared) > 0 {
-		rivals = declared // another trial is no better
-		doubt += "It was made on " + state.HostOf(b.Address) + ", which is not in the configuration. "
-	}
-	other := p.newestUsable(func(o *state.Backup) bool { return slices.Contains(rivals, o.Epoch) })
-	if other == nil {
-		return doubt + words.Capital(which) + " is " + cluster.EpochName(rivals[len(rivals)-1])
-	}
-	age := words.Span(p.in.Now.Sub(other.Backup.TakenAt))
-	if p.plan.Recovery == nil || slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm }) {
-		return fmt.Sprintf("%sThe newest usable backup of %s is %s (%s old). To use another backup, name its ID in -restore", doubt, which, other.Backup.ID, age)
-	}
-	return fmt.Sprintf("%sThe newest usable backup of %s is %s old. To restore that instead: %s", doubt, which, age, p.restoreCommand(other.Backup.ID, p.in.Onto))
 }
 
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
@@ -138,14 +102,4 @@ func (p *planner) refusesTwoVersions(goal cluster.Goal) bool {
 	}
 	p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
 	return true
-}
-
-// usesOneVersion tells what otherVersion has found, in a plan that replaces nothing.
-func (p *planner) usesOneVersion(b *state.Backup, other string) {
-	if other == "" {
-		return
-	}
-	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
-		Text:   words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), other)),
-		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show " + b.ID})
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -45,7 +46,7 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 	if len(hosts) == 0 && !p.namesLostNode(f.to) {
 		return
 	}
-	var backups []*cluster.Candidate
+	var backups []*lineage.Candidate
 	from := map[string][]string{} // the sources by the IDs of their backups
 	for _, listed := range newest.Backup.Data {
 		c := p.bestCopy(listed)
@@ -120,7 +121,7 @@ func (f *refill) refusal(n *cluster.Node) *Unmet {
 }
 
 // bestCopy returns the newest backup with a good copy of a source, else the newest with any, else nil.
-func (p *planner) bestCopy(listed state.BackupData) *cluster.Candidate {
+func (p *planner) bestCopy(listed state.BackupData) *lineage.Candidate {
 	isGood := func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) }
 	if c := p.newestUsable(isGood); c != nil {
 		return c
@@ -144,7 +145,7 @@ func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *desti
 }
 
 // addRefill adds those of the wanted sources of a backup that the hosts lack.
-func (p *planner) addRefill(f *refill, c *cluster.Candidate, wanted func(id string) bool) *Unmet {
+func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id string) bool) *Unmet {
 	b := c.Backup
 	list, u := p.dataOf(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
 	if u != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/keeping"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -48,36 +49,10 @@ func TestATrialOnOtherHostsIsToldOfWhenTheManagersAreLost(t *testing.T) {
 		first := madeOn(c.first, ofEpoch(3*time.Hour, "", ""))
 		keep(st, madeOn(c.later, ofEpoch(time.Hour, epochC, "")), first)
 		for _, p := range []*plan.Plan{build(t, cfg, st), restoring(t, cfg, st, "latest", "")} {
-			for _, text := range []string{"It was made on " + otherHost + ", which is not in the configuration", "requeen plan -restore=" + first.ID} {
-				if p.Recovery == nil || warns(p, diag.StateGoesBack, text) != c.tells {
-					t.Errorf("%s: %q in %s; %+v", name, text, p.Summary, p.Hazards)
-				}
+			isRefused := says(p, diag.BackupUnfit, "(made on "+otherHost+")") && says(p, diag.BackupUnfit, "requeen plan -restore="+first.ID)
+			if isRefused != c.tells || (p.Recovery == nil) != c.tells {
+				t.Errorf("%s: %s; %s", name, p.Summary, unmetText(p))
 			}
-		}
-	}
-}
-
-// TestAMoveToOtherHostsIsNoTrial: an old backup may still be needed, for a volume that later ones lack.
-func TestAMoveToOtherHostsIsNoTrial(t *testing.T) {
-	cfg, st := emptyManagers()
-	keep(st, ofEpoch(time.Hour, epochC, epochA), madeOn(otherHost, ofEpoch(30*time.Hour, epochA, "")))
-	if rivals := cluster.Join(cfg, st).Rivals(epochA); len(rivals) > 0 {
-		t.Errorf("the epoch before the move has the rivals %q", rivals)
-	}
-}
-
-// TestOneNewAddressIsNoTrial: the manager that made each backup since a recovery is replaced at another address.
-func TestOneNewAddressIsNoTrial(t *testing.T) {
-	moved, safety := ofEpoch(time.Hour, epochA, ""), ofEpoch(10*time.Minute, epochA, "")
-	moved.Address, safety.Kind = otherHost, state.KindSafety
-	for name, list := range map[string][]state.Backup{
-		"the other managers are declared":    {moved},
-		"a declared host made a safety copy": {madeOn(otherHost, moved), safety},
-	} {
-		cfg, st := emptyManagers()
-		keep(st, append(list, ofEpoch(10*24*time.Hour, "", ""))...)
-		if rivals := cluster.Join(cfg, st).Rivals(epochA); len(rivals) > 0 {
-			t.Errorf("%s: the rivals are %q", name, rivals)
 		}
 	}
 }
@@ -96,7 +71,7 @@ func TestLatestIsOfTheEpochThatTheSwarmCameFrom(t *testing.T) {
 		if c.host == declaredHost {
 			takes, other = other, takes
 		}
-		if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || p.Recovery.Backup != takes.ID || !warns(p, diag.StateGoesBack, "-restore="+other.ID) {
+		if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || p.Recovery.Backup != takes.ID || warns(p, diag.StateGoesBack, "-restore="+other.ID) != (c.host == otherHost) {
 			t.Errorf("%s: %s; %+v", name, p.Summary, p.Hazards)
 		}
 	}
@@ -107,8 +82,9 @@ func TestATrialIsToldOfAfterTwoRecoveries(t *testing.T) {
 	cfg, st := allAllowed(3), observed(3)
 	st.Swarm.Epoch, st.Swarm.ParentEpoch = "20250310T020000Z-dddddd", epochC
 	own := ofEpoch(30*time.Hour, "", "")
-	keep(st, madeOn(otherHost, ofEpoch(5*time.Hour, epochB, "")), own)
-	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
+	trial := madeOn(otherHost, ofEpoch(5*time.Hour, epochB, ""))
+	keep(st, trial, own)
+	if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || p.Recovery.Backup != own.ID || !warns(p, diag.StateGoesBack, "-restore="+trial.ID) {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
@@ -118,7 +94,7 @@ func TestAfterTwoTrialsTheRealSwarmIsNamed(t *testing.T) {
 	cfg, st := emptyManagers()
 	own := ofEpoch(30*time.Hour, "", "")
 	keep(st, madeOn(otherHost, ofEpoch(time.Hour, epochC, "")), madeOn(otherHost, ofEpoch(25*time.Hour, epochB, "")), own)
-	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "-restore="+own.ID) {
+	if p := restoring(t, cfg, st, "latest", ""); !says(p, diag.BackupUnfit, "swarm: requeen plan -restore="+own.ID) {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
@@ -161,21 +137,22 @@ func trialOfData() (g golden, own, trial state.Backup) {
 	return g, own, trial
 }
 
-// TestATrialsCopyMakesNoDataFresh. An epoch whose name is later by a wrong clock is no trial.
+// TestATrialsCopyMakesNoDataFresh.
 func TestATrialsCopyMakesNoDataFresh(t *testing.T) {
 	for name, c := range map[string]struct {
 		epoch, from, host string
 		counts            bool
 	}{
-		"a trial":                        {epoch: epochA, host: otherHost},
-		"a trial before the recovery":    {epoch: "20250310T020000Z-dddddd", from: epochA, host: otherHost},
-		"a later name on the same hosts": {epoch: epochA, host: declaredHost, counts: true},
+		"a trial":                           {epoch: epochA, host: otherHost},
+		"a trial before the recovery":       {epoch: "20250310T020000Z-dddddd", from: epochA, host: otherHost},
+		"an epoch that the swarm came from": {epoch: epochA, from: epochC, host: declaredHost, counts: true},
 	} {
 		g, want, newer := trialOfData()
 		g.state.Swarm.Epoch, g.state.Swarm.ParentEpoch = c.epoch, c.from
 		keep(g.state, madeOn(c.host, newer), want)
 		if c.counts {
 			want = newer
+			keep(g.state, madeOn(c.host, newer))
 		}
 		sources := cluster.Join(given(t, g).Config, g.state).Needs(observedAt, nil)[0].Sources
 		at := slices.IndexFunc(sources, func(s cluster.Source) bool { return s.Cfg.ID() == "volume.pgdata" })
@@ -220,6 +197,27 @@ func TestTheDeclaredMachineIsCalledByItsName(t *testing.T) {
 			if strings.HasSuffix(sentence, "as it was on w1") != strings.Contains(sentence, own.ID) {
 				t.Errorf("%s is restored: %s", id, p.Hazards[at].Text)
 			}
+		}
+	}
+}
+
+// TestATrialThatPrunesKeepsTheRealSwarmsLastBackup: to the trial, the real swarm looks like its past.
+func TestATrialThatPrunesKeepsTheRealSwarmsLastBackup(t *testing.T) {
+	for name, c := range map[string]struct {
+		host  string
+		age   time.Duration
+		stays bool
+	}{
+		"it runs on other hosts":        {host: otherHost, age: 30 * time.Hour, stays: true},
+		"it was recovered on its hosts": {host: declaredHost, age: 30 * time.Hour},
+		"it has long made no backup":    {host: otherHost, age: 31 * 24 * time.Hour},
+	} {
+		older, last := madeOn(c.host, ofEpoch(c.age+time.Hour, "", "")), madeOn(c.host, ofEpoch(c.age, "", ""))
+		own := madeOn(declaredHost, ofEpoch(90*time.Minute, epochC, ""))
+		m := cluster.Measure{Cluster: own.Cluster, Block: own.Backup, SwarmID: own.SwarmID, Epoch: epochC, EpochKnown: true, Now: observedAt}
+		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 1, TimeZone: "UTC"}, []state.Backup{own, last, older})
+		if err != nil || verdicts[1].Keep != c.stays || verdicts[2].Keep {
+			t.Errorf("%s: %+v (%v)", name, verdicts, err)
 		}
 	}
 }

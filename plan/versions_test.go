@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // Three recoveries, one after the other.
@@ -76,31 +77,31 @@ func TestARestoreOverASurvivorTellsOfTrials(t *testing.T) {
 	cfg.Repositories[0].Identity = "/root/identity.txt"
 	wiped(st, "m2")
 	wiped(st, "m3")
-	own := ofEpoch(30*time.Hour, "", "")
-	keep(st, ofEpoch(time.Hour, epochC, epochB), ofEpoch(25*time.Hour, epochB, ""), own)
+	keep(st, ofEpoch(time.Hour, epochC, epochB), ofEpoch(25*time.Hour, epochB, ""), ofEpoch(30*time.Hour, "", ""))
 	p := build(t, cfg, st)
-	if !warns(p, diag.SurvivorBehind, "only a trial") || !warns(p, diag.StateGoesBack, "requeen plan -restore="+own.ID) {
+	if !warns(p, diag.SurvivorBehind, "only a trial") || p.Recovery == nil {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
 
 // TestLatestAmongVersions: the swarm that answers gets its own backup, and the plan names a version that it passes over.
+// All ran on the same addresses. It refuses where backup verify, which asks no host, would take another backup.
 func TestLatestAmongVersions(t *testing.T) {
 	older, newer := 90*time.Minute, 10*time.Minute
 	for name, c := range map[string]struct {
-		answers, anew bool
-		epoch         string
-		takes, other  state.Backup
-		tells         bool
+		answers, anew  bool
+		epoch          string
+		takes, other   state.Backup
+		tells, refuses bool
 	}{
 		"a trial has the newest backup":              {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, epochB), tells: true},
-		"a trial follows the swarm directly":         {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
+		"a trial follows the swarm directly":         {answers: true, takes: ofEpoch(older, "", ""), other: ofEpoch(newer, epochC, ""), refuses: true},
 		"a manager began anew without its log":       {answers: true, anew: true, takes: ofEpoch(older, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
-		"old managers answer, days after it":         {answers: true, takes: ofEpoch(older, epochA, ""), other: ofEpoch(10*24*time.Hour, "", ""), tells: true},
-		"the first epoch went on long after a trial": {takes: ofEpoch(8*24*time.Hour, epochA, ""), other: ofEpoch(newer, "", ""), tells: true},
-		"the swarm that answers has no backup yet":   {answers: true, epoch: epochB, takes: ofEpoch(30*time.Hour, "", ""), other: ofEpoch(newer, epochC, ""), tells: true},
-		"the swarm that was left has":                {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", "")},
-		"no host has either":                         {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), tells: true},
+		"old managers answer, days after it":         {answers: true, takes: ofEpoch(older, epochA, ""), other: ofEpoch(10*24*time.Hour, "", ""), refuses: true},
+		"the first epoch went on long after a trial": {takes: ofEpoch(8*24*time.Hour, epochA, ""), other: ofEpoch(newer, "", ""), refuses: true},
+		"the swarm that answers has no backup yet":   {answers: true, epoch: epochB, takes: ofEpoch(30*time.Hour, "", ""), other: ofEpoch(newer, epochC, ""), refuses: true},
+		"the swarm that was left has":                {answers: true, epoch: epochC, takes: ofEpoch(older, epochC, epochB), other: ofEpoch(newer, "", ""), tells: true},
+		"no host has either":                         {takes: ofEpoch(newer, epochC, epochB), other: ofEpoch(older, "", ""), refuses: true},
 		"one recovery, and no host has state":        {takes: ofEpoch(newer, epochC, ""), other: ofEpoch(30*time.Hour, "", "")},
 	} {
 		cfg, st := allAllowed(3), observed(3)
@@ -115,10 +116,14 @@ func TestLatestAmongVersions(t *testing.T) {
 		}
 		keep(st, c.takes, c.other)
 		p := restoring(t, cfg, st, "latest", "")
-		if p.Recovery == nil || p.Recovery.Backup != c.takes.ID || warns(p, diag.StateGoesBack, "-restore="+c.other.ID) != c.tells {
+		if c.refuses {
+			if p.Recovery != nil || !says(p, diag.BackupUnfit, "-restore="+c.takes.ID) || !says(p, diag.BackupUnfit, "-restore="+c.other.ID) {
+				t.Errorf("%s: %s; %s", name, p.Summary, unmetText(p))
+			}
+		} else if p.Recovery == nil || p.Recovery.Backup != c.takes.ID || warns(p, diag.StateGoesBack, "-restore="+c.other.ID) != c.tells {
 			t.Errorf("%s: %s; %+v", name, p.Summary, p.Hazards)
 		}
-		if p := restoring(t, cfg, st, c.takes.ID, ""); warns(p, diag.StateGoesBack, "two versions") {
+		if p := restoring(t, cfg, st, c.takes.ID, ""); warns(p, diag.StateGoesBack, "another branch") {
 			t.Errorf("%s: who names a backup has chosen: %+v", name, p.Hazards)
 		}
 	}
@@ -133,7 +138,7 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 	}{
 		"a trial":                 {own: epochA, other: epochC, tells: true},
 		"the volume is gone":      {own: epochA, other: epochC, gone: true, tells: true},
-		"the swarm that was left": {own: epochC},
+		"the swarm that was left": {own: epochC, tells: true},
 	} {
 		g := heldCase("versions", "", []string{"volume.pgdata"}, nil)
 		own, other := heldData(90*time.Minute), heldData(10*time.Minute)
@@ -171,12 +176,12 @@ func TestThreeVersionsAreNotCalledTwo(t *testing.T) {
 	for _, m := range []string{"m1", "m2", "m3"} {
 		wiped(st, m)
 	}
-	if p := restoring(t, cfg, st, "latest", ""); !warns(p, diag.StateGoesBack, "There are several versions of the swarm") || warns(p, diag.StateGoesBack, "the other one") {
+	if p := restoring(t, cfg, st, "latest", ""); slices.ContainsFunc(trials, func(b state.Backup) bool { return !says(p, diag.BackupUnfit, "-restore="+b.ID) }) {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
 
-// TestATrialsVolumeIsToldOf: no backup of the swarm itself serves, so that of a trial is taken.
+// TestATrialsVolumeIsToldOf: no backup of the swarm itself serves, and that of a trial is only named.
 func TestATrialsVolumeIsToldOf(t *testing.T) {
 	for name, spoil := range map[string]func(*state.Backup){
 		"it lacks the volume": func(b *state.Backup) { b.Data = nil },
@@ -192,8 +197,8 @@ func TestATrialsVolumeIsToldOf(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if !warns(p, diag.DataReplaced, "two versions") || warns(p, diag.DataReplaced, "-restore=") {
-			t.Errorf("%s: %+v", name, p.Hazards)
+		if len(p.Steps) > 0 || !says(p, diag.BackupUnfit, "-restore="+trial.ID) {
+			t.Errorf("%s: %s; %s", name, p.Summary, unmetText(p))
 		}
 	}
 }
@@ -223,7 +228,7 @@ func TestAnObjectOfOneVersionNamesTheOther(t *testing.T) {
 	if p := planned("network.shop_net", own); len(p.Steps) == 0 || !warns(p, diag.OlderHoldsData, other.ID) {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
-	if p := planned("network.shop_net", other); len(p.Steps) == 0 || warns(p, diag.OlderHoldsData, "-restore="+own.ID) || !warns(p, diag.OlderHoldsData, "two versions") {
+	if p := planned("network.shop_net", other); len(p.Steps) > 0 || !says(p, diag.PartUnfit, "-restore="+other.ID) {
 		t.Errorf("%s; %+v; %s", p.Summary, p.Hazards, unmetText(p))
 	}
 	other.ParentEpoch = epochA
@@ -253,8 +258,8 @@ func TestNoRivalWithoutATrial(t *testing.T) {
 			}
 			keep(st, list...)
 			for _, b := range list {
-				if rivals := cluster.Join(cfg, st).Rivals(b.Epoch); len(rivals) > 0 {
-					t.Errorf("%d recoveries, kinds %b: %q has the rivals %q", last, drawn, b.Epoch, rivals)
+				if rivals := rivalsOf(cfg, st, b); rivals > 0 {
+					t.Errorf("%d recoveries, kinds %b: %q has %d rivals", last, drawn, b.Epoch, rivals)
 				}
 			}
 		}
@@ -270,25 +275,15 @@ func TestASafetyCopyIsNoRival(t *testing.T) {
 	between := ofEpoch(2*time.Hour, "20250310T000000Z-bbbbbb", "")
 	between.Kind = state.KindSafety
 	keep(st, ofEpoch(time.Hour, epochC, ""), between, ofEpoch(30*time.Hour, "", ""))
-	if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || warns(p, diag.StateGoesBack, "two versions") {
+	if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || warns(p, diag.StateGoesBack, "another branch") {
 		t.Errorf("%s; %+v", p.Summary, p.Hazards)
 	}
 }
 
-// TestWhereTheSwarmCameFromIsARival of a trial whose backup is newer, while the swarm has made none since its recovery.
-func TestWhereTheSwarmCameFromIsARival(t *testing.T) {
-	for parent, trial := range map[string]string{epochA: epochB, epochB: epochA} {
-		for _, left := range []string{state.KindRegular, state.KindSafety, state.KindImported} { // of the parent
-			cfg, st := allAllowed(3), observed(3)
-			st.Swarm.Epoch, st.Swarm.ParentEpoch = epochC, parent
-			own := ofEpoch(4*time.Hour, parent, "")
-			own.Kind = left
-			keep(st, ofEpoch(3*time.Hour, trial, ""), own)
-			if rivals := cluster.Join(cfg, st).Rivals(trial); !slices.Equal(rivals, []string{parent}) {
-				t.Errorf("%s: the rivals of %s are %q", left, trial, rivals)
-			}
-		}
-	}
+// rivalsOf counts the backups of other branches that are named where only b holds what is asked for.
+func rivalsOf(cfg *schema.Config, st *state.State, b state.Backup) int {
+	c := cluster.Join(cfg, st)
+	return len(c.Selector(c.PlacesFirst(), observedAt).Select(func(o *state.Backup) bool { return o.ID == b.ID }).Others)
 }
 
 // TestLatestOfManyBackups: what it takes to choose does not grow by their square.

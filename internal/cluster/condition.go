@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -87,7 +88,7 @@ func (c *Cluster) forked() (ConditionName, string) {
 
 // begunAfter tells whether the swarm that answers was begun after backups of it were taken, and lists all
 // managers: then it is no old line, and what was before is in the backups alone.
-func (c *Cluster) begunAfter(backups []Candidate) bool {
+func (c *Cluster) begunAfter(backups []lineage.Candidate) bool {
 	for _, one := range backups {
 		if !c.Observed.Swarm.CreatedAt.After(one.Backup.TakenAt.Add(MaxSkew)) {
 			return false
@@ -97,33 +98,17 @@ func (c *Cluster) begunAfter(backups []Candidate) bool {
 }
 
 // ofNewerLines are the backups of epochs that descend from that of the swarm that answers.
-func (c *Cluster) ofNewerLines() (list []Candidate) {
+func (c *Cluster) ofNewerLines() (list []lineage.Candidate) {
 	if c.Observed.Swarm == nil {
 		return nil
 	}
-	parent := map[string]string{}
-	var all []Candidate
+	l, live := c.Lineage(), c.Observed.Swarm.Epoch
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
-			if b.Problem != nil || b.SwarmID != c.Identity.ID || b.Epoch == "" {
-				continue
-			}
-			if _, known := parent[b.Epoch]; !known {
-				parent[b.Epoch] = b.ParentEpoch
-			}
-			all = append(all, Candidate{b, r.Name})
-		}
-	}
-	for _, one := range all {
-		at := one.Backup.Epoch
-		for range parent { // no chain is longer than this, and a ring ends
-			up, known := parent[at]
-			if at == c.Observed.Swarm.Epoch || !known {
-				break
-			}
-			if at = up; at == c.Observed.Swarm.Epoch {
-				list = append(list, one)
+			isLater := b.Problem == nil && b.SwarmID == c.Identity.ID && b.Epoch != "" && b.Epoch != live
+			if isLater && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
+				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}
 		}
 	}

@@ -174,9 +174,3 @@ func (c *Cluster) UsedRepositories() []*state.Repository {
 	sort.SliceStable(list, func(i, j int) bool { return list[i].Name < list[j].Name })
 	return list
 }
-
-// Made tells whether a backup is of this cluster, also where its manifest
-// can't be read: then its place in the repository tells.
-func (c *Cluster) Made(b *state.Backup) bool {
-	return b.Cluster == c.Declared.Cluster.Name && (c.Identity.ID == "" || b.SwarmID == c.Identity.ID || b.SwarmID == "" && b.Problem != nil)
-}

@@ -7,6 +7,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -14,7 +15,7 @@ import (
 )
 
 // MaxSkew is how far clocks may differ (safety rule 25).
-const MaxSkew = 5 * time.Minute
+const MaxSkew = lineage.MaxSkew
 
 // Need is a backup block with what its repository holds for it.
 type Need struct {
@@ -196,10 +197,4 @@ func SortedBackups(cfg *schema.Config) []schema.Backup {
 // Unsigned tells whether a backup's signature does not hold.
 func Unsigned(b *state.Backup) bool {
 	return b.Problem != nil && b.Problem.Code == diag.BackupNotSigned
-}
-
-// Candidate is a backup that could be restored.
-type Candidate struct {
-	Backup     *state.Backup
-	Repository string
 }

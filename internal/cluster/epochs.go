@@ -1,104 +1,51 @@
 package cluster
 
 import (
-	"cmp"
-	"maps"
 	"slices"
-	"sort"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
 
-// Lineage is how the epochs that are seen follow each other: every force or
-// restore opens one. Term and index compare logs of one epoch only (safety rule
-// 5).
-type Lineage struct {
-	parent map[string]string // by epoch
-	Where  map[string]string // where an epoch was seen first
-	// Holders are the managers that are in an epoch, as they say or as their logs do.
-	Holders map[string][]string
-	shown   map[string]string    // where, of those that a host shows
-	last    map[string]time.Time // when the newest backup of an epoch was taken, safety copies apart
-}
-
-// Lineage reads the epochs off hosts and backups.
-func (c *Cluster) Lineage() Lineage {
-	l := Lineage{parent: map[string]string{}, Where: map[string]string{}, Holders: map[string][]string{}, last: map[string]time.Time{}}
-	add := func(epoch, parent, where string) {
-		if _, known := l.Where[epoch]; !known {
-			l.Where[epoch] = where
-		}
-		if epoch != "" && l.parent[epoch] == "" {
-			l.parent[epoch] = parent
-		}
-	}
+// Lineage reads the epochs from backups and hosts. Term and index compare logs of one epoch only (safety rule 5).
+func (c *Cluster) Lineage() lineage.Lineage {
+	l := lineage.New(LineageInput(c.Declared, c.Identity.ID, c.PlacesFirst(), time.Time{}))
 	for _, n := range c.Nodes {
-		if r := n.Host.SwarmDir.Raft; r != nil && Opened(r) {
-			add(r.Epoch, r.ParentEpoch, n.Declared.Name)
-			l.Holders[r.Epoch] = append(l.Holders[r.Epoch], n.Declared.Name)
+		if r := n.Host.SwarmDir.Raft; Opened(r) {
+			l.Show(r.Epoch, r.ParentEpoch, n.Declared.Name, true)
 		}
 		if a := n.Host.Account; a != nil {
-			add(a.Epoch, a.ParentEpoch, n.Declared.Name)
-		}
-	}
-	l.shown = maps.Clone(l.Where)
-	for _, r := range c.Observed.Repositories {
-		for _, b := range r.Backups {
-			if b.Problem != nil || b.SwarmID != c.Identity.ID || b.Cluster != c.Declared.Cluster.Name || b.Kind == state.KindImported {
-				continue // what was imported may come out of a trial: no swarm was left for it
-			}
-			add(b.Epoch, cmp.Or(b.ParentEpoch, b.Raft.ParentEpoch), "backup "+b.ID)
-			if b.Kind != state.KindSafety && b.TakenAt.After(l.last[b.Epoch]) {
-				l.last[b.Epoch] = b.TakenAt
-			}
+			l.Show(a.Epoch, a.ParentEpoch, n.Declared.Name, false)
 		}
 	}
 	return l
 }
 
+// LineageInput returns what a lineage is read from without a host.
+func LineageInput(cfg *schema.Config, swarmID string, repositories []*state.Repository, now time.Time) lineage.Input {
+	isDeclared := func(address string) bool {
+		return slices.ContainsFunc(cfg.Nodes, func(n schema.Node) bool { return Canonical(n.Address) == Canonical(address) })
+	}
+	return lineage.Input{Cluster: cfg.Cluster.Name, SwarmID: swarmID, Repositories: repositories, IsDeclared: isDeclared, Now: now}
+}
+
+// Selector returns the selector of "latest" among the backups in some repositories. A swarm that was begun after a
+// backup of it is not the live one: a manager started without its log, and what the swarm was is in the backups alone.
+func (c *Cluster) Selector(repositories []*state.Repository, now time.Time) lineage.Selector {
+	live := c.Observed.Swarm
+	isBefore := func(b state.Backup) bool {
+		return b.Problem == nil && b.Kind == state.KindRegular && live.CreatedAt.After(b.TakenAt.Add(MaxSkew))
+	}
+	if live != nil && (live.ID != c.Identity.ID || slices.ContainsFunc(c.Manifests(), isBefore)) {
+		live = nil
+	}
+	return lineage.NewSelector(LineageInput(c.Declared, c.Identity.ID, repositories, now), live)
+}
+
 // Opened tells whether a log was read with its key: else its epoch is not known.
 func Opened(r *state.RaftReport) bool { return r != nil && len(r.Members) > 0 }
-
-// Newest are the epochs that none of the others follows: one, unless the swarm's
-// history was split. One that a host shows follows the first, also where nothing shows those between
-// any more; of one that only backups show, a person has to decide.
-func (l Lineage) Newest() []string {
-	followed := map[string]bool{}
-	for epoch := range l.Where {
-		if epoch != "" {
-			followed[l.parent[epoch]] = true
-			followed[""] = followed[""] || l.Shown(epoch)
-		}
-	}
-	var list []string
-	for epoch := range l.Where {
-		if !followed[epoch] {
-			list = append(list, epoch)
-		}
-	}
-	sort.Strings(list)
-	ends := slices.Clone(list)
-	return slices.DeleteFunc(list, func(epoch string) bool {
-		return slices.ContainsFunc(ends, func(later string) bool { return l.replaced(epoch, later) })
-	})
-}
-
-// replaced tells whether a later epoch came in the place of one that no host shows: that one has no
-// backup since, and the later one has gone on. Both follow the same epoch where somebody restored one
-// of its backups, and then another.
-func (l Lineage) replaced(epoch, later string) bool {
-	since := BegunAt(later).Add(clocksApart)
-	return !l.Shown(epoch) && later > epoch && !l.last[epoch].After(since) && (l.Shown(later) || l.last[later].After(since))
-}
-
-// Shown tells whether a host is in an epoch, by its log or by what its engine says.
-func (l Lineage) Shown(epoch string) bool { return l.shown[epoch] != "" }
-
-// Outlived tells whether an epoch made backups long after the last one of another, which no host shows.
-func (l Lineage) Outlived(epoch, by string) bool {
-	return !l.Shown(epoch) && l.last[by].After(l.last[epoch].Add(clocksApart))
-}
 
 // Epoch is that of the state that a host holds, where its log was read.
 func (n *Node) Epoch() (epoch string, known bool) {
@@ -111,13 +58,12 @@ func (n *Node) Epoch() (epoch string, known bool) {
 // leftEpochs are those that another one follows in which a cluster was made.
 func (c *Cluster) leftEpochs() map[string]bool {
 	l, cut, left := c.Lineage(), c.Cut(), map[string]bool{}
-	for epoch := range l.Where {
+	for epoch := range l {
 		if epoch == "" || cut[epoch] {
 			continue
 		}
-		left[""] = true
-		for at := l.parent[epoch]; at != "" && !left[at]; at = l.parent[at] {
-			left[at] = true
+		for _, ancestor := range append(l.Ancestors(epoch), "") {
+			left[ancestor] = true
 		}
 	}
 	return left

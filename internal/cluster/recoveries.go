@@ -3,9 +3,8 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -93,9 +92,6 @@ func (c *Cluster) stuck(l LeftRecovery) string {
 	return ""
 }
 
-// clocksApart is how far the clocks of two operators may be apart.
-const clocksApart = 24 * time.Hour
-
 // outlived tells whether a recovery may have made its cluster after another one stopped the
 // engines that it holds. It came before where it has let one of them go, where the log of
 // one is of its cluster, or where the swarm has one among its managers. Else only the IDs
@@ -110,13 +106,8 @@ func (c *Cluster) outlived(l LeftRecovery, by string) bool {
 
 // LongBefore tells whether a recovery came before another one by their IDs, whatever the
 // clocks of those who planned them.
-func LongBefore(id, other string) bool { return BegunAt(other).Sub(BegunAt(id)) > clocksApart }
-
-// BegunAt is when a recovery was planned, by the clock of who did, as its ID says; zero where that does not.
-func BegunAt(id string) time.Time {
-	stamp, _, _ := strings.Cut(id, "-")
-	at, _ := time.Parse(state.IDTime, stamp)
-	return at
+func LongBefore(id, other string) bool {
+	return lineage.BegunAt(other).Sub(lineage.BegunAt(id)) > lineage.ClocksApart
 }
 
 // unseen names a manager that may have become a new cluster by a recovery that holds

@@ -16,7 +16,7 @@ import (
 // made night after night without it.
 type Source struct {
 	Cfg    schema.Data
-	Newest *state.Backup // the newest that holds it, of any epoch but a trial's; nil where none does
+	Newest *state.Backup // the newest that holds it, on the swarm's branch; nil where none does
 	In     *state.Repository
 	Late   bool // none younger than max_age holds it
 	// Elsewhere says that the data are not those with which the service works now, "" where they
@@ -26,7 +26,6 @@ type Source struct {
 	// that was not disturbed, where Newest was. EmptiedIn has it.
 	Emptied   *state.Backup
 	EmptiedIn *state.Repository
-	Trial     *state.Backup // the newest of a trial that holds anything of it
 }
 
 // ofData measures what a backup holds beside the swarm: data is what it is, whatever epoch
@@ -42,33 +41,23 @@ func (m Measure) Sound(b *state.Backup) bool {
 	return fault == ""
 }
 
-// NewestHolding is the newest sound backup of a block that has something, with the first
-// of the repositories that have it; nil where none does.
-func (m Measure) NewestHolding(places []*state.Repository, holds func(*state.Backup) bool) (best *state.Backup, in *state.Repository) {
-	for _, r := range places {
-		for i := range r.Backups {
-			if b := &r.Backups[i]; holds(b) && m.Sound(b) && (best == nil || b.TakenAt.After(best.TakenAt)) {
-				best, in = b, r
-			}
-		}
-	}
-	return best, in
-}
-
 // sources judges each volume and directory of a block by itself.
 func (c *Cluster) sources(n *Need, now time.Time) []Source {
 	m, list := c.Measure(n.Block.Name, now), make([]Source, 0, len(n.Block.Data))
 	if len(n.Block.Data) == 0 {
 		return list
 	}
-	trial := c.trials()
+	selector := c.Selector(n.Places, now)
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
-		return m.NewestHolding(n.Places, func(b *state.Backup) bool { return holds(b, id) && !trial(b.Epoch) })
+		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
+		if best == nil {
+			return nil, nil
+		}
+		return best.Backup, c.Observed.Repository(best.Repository)
 	}
 	for _, d := range n.Block.Data {
 		s := Source{Cfg: d}
 		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
-		s.Trial, _ = m.NewestHolding(n.Places, func(b *state.Backup) bool { return b.HoldsAny(d.ID()) && trial(b.Epoch) })
 		s.Elsewhere = c.WorksElsewhere(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -95,7 +96,7 @@ func judgeAside(a *Aside, cfg *schema.Config, st *state.State, h state.Host) {
 		keep("the swarm has no leader now, so this may be the last copy of its state", "To see how the swarm can be recovered: requeen plan")
 		return
 	}
-	since := cluster.BegunAt(a.Recovery)
+	since := lineage.BegunAt(a.Recovery)
 	if at := a.ChangedAt.Add(-h.ClockSkew); !a.ChangedAt.IsZero() && at.After(since) {
 		since = at
 	}

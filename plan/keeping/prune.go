@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/retention"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
@@ -25,11 +26,20 @@ func Item(m cluster.Measure, b *state.Backup, forget []string) retention.Item {
 	return retention.Item{ID: b.ID, At: b.TakenAt, Fault: fault, Holds: retention.Sources(cluster.HeldBy(b, forget)), Doubtful: !m.Sound(b)}
 }
 
+// branchKept is how long the last backup of another branch stays after that branch has made its last.
+// The swarm that prunes may be the trial, and the other one the real swarm.
+const branchKept = 30 * 24 * time.Hour
+
+func lineageOf(m cluster.Measure, list []state.Backup) lineage.Lineage {
+	return lineage.New(lineage.Input{Cluster: m.Cluster, SwarmID: m.SwarmID, Repositories: []*state.Repository{{Backups: list}}, Now: m.Now})
+}
+
 // Judge says of a block's backups which stay, with those that the plan makes. Another
 // block's, another swarm's and a recovery's safety copies are in no list.
 func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, made ...Coming) ([]retention.Verdict, error) {
 	var items []retention.Item
 	stored := map[string]time.Time{}
+	l, kept := lineageOf(m, list), map[string]string{}
 	for _, c := range made {
 		items, stored[c.ID] = append(items, c.Item), c.Stored
 	}
@@ -38,7 +48,13 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		if _, concerns := m.Fault(b); !concerns || m.SwarmID == "" || b.SwarmID != m.SwarmID {
 			continue
 		}
-		items, stored[b.ID] = append(items, Item(m, b, rules.Forget)), StoredAt(b)
+		it := Item(m, b, rules.Forget)
+		mayBeInUse := b.Epoch != m.Epoch && m.Now.Sub(l[b.Epoch].Last) < branchKept && l.MayRun(b.Epoch)
+		if mayBeInUse && !it.Doubtful && b.ID > kept[b.Epoch] { // IDs begin with their time
+			kept[b.Epoch] = b.ID
+		}
+		it.Doubtful = it.Doubtful || !l.Precedes(b, m.Epoch) // the data of another branch replace none of this one's
+		items, stored[b.ID] = append(items, it), StoredAt(b)
 	}
 	keepApart(items, func(id, source string) *state.BackupData {
 		if at := slices.IndexFunc(made, func(c Coming) bool { return c.ID == id }); at >= 0 {
@@ -51,7 +67,11 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	})
 	inUse(items, stored, m.Now)
 	pinned(items, list)
+	lastOfBranch := slices.Collect(maps.Values(kept))
 	for i := range items {
+		if items[i].InUse == "" && slices.Contains(lastOfBranch, items[i].ID) {
+			items[i].InUse = "the last backup of a swarm that may still run on other hosts"
+		}
 		if slices.Contains(m.Restoring, items[i].ID) {
 			items[i].InUse = "a saved plan or an interrupted run restores it"
 		}
@@ -241,15 +261,22 @@ func restoredNow(prune document.Step, st *state.State) (ids []string) {
 // holders are the backups that take over from each one that a step removes, as the newest
 // that hold its data.
 func holders(m cluster.Measure, p *document.Prune, r *state.Repository) map[string][]string {
-	list := map[string][]string{}
+	list, l := map[string][]string{}, lineageOf(m, r.Backups)
 	for i := range r.Backups {
 		b := &r.Backups[i]
 		if !slices.ContainsFunc(p.Remove, func(j document.Judged) bool { return j.ID == b.ID }) {
 			continue
 		}
 		for _, id := range cluster.HeldBy(b, p.Rules.Forget) {
-			best, _ := m.NewestHolding([]*state.Repository{r}, func(o *state.Backup) bool { return o.HoldsAsWell(id, b) && o.Source(id).SamePlace(b.Source(id)) })
-			if best != nil && best.ID != b.ID && !slices.Contains(list[b.ID], best.ID) {
+			best := b
+			for j := range r.Backups {
+				o := &r.Backups[j]
+				counts := o.TakenAt.After(best.TakenAt) && m.Sound(o) && l.Precedes(o, m.Epoch)
+				if counts && o.HoldsAsWell(id, b) && o.Source(id).SamePlace(b.Source(id)) {
+					best = o
+				}
+			}
+			if best != b && !slices.Contains(list[b.ID], best.ID) {
 				list[b.ID] = append(list[b.ID], best.ID)
 			}
 		}
