@@ -119,10 +119,10 @@ func (opts CopyOptions) source(ctx context.Context, open opened, id string) (*re
 	if opts.From != "" && open.repositories[opts.From] == nil {
 		return nil, state.Backup{}, noRepository(open, opts.From, "-from")
 	}
-	var places []place
+	places := map[string]*repository.Repository{}
 	for _, r := range open.cfg.Repositories {
 		if r.Name != opts.To && (opts.From == "" || r.Name == opts.From) {
-			places = append(places, place{open.repositories[r.Name], open.cfg.Cluster.Name})
+			places[r.Name] = open.repositories[r.Name]
 		}
 	}
 	if len(places) == 0 {
@@ -130,7 +130,8 @@ func (opts CopyOptions) source(ctx context.Context, open opened, id string) (*re
 			Detail: fmt.Sprintf("The configuration has only %q, and -to names it.", opts.To),
 			Remedy: "add a repository block for the other one. To copy out of " + opts.To + ", use -to-url URL instead of -to"}
 	}
-	return findWholeIn(ctx, places, id, func(b state.Backup) bool { return b.Problem == nil })
+	open.repositories = places
+	return open.findWhole(ctx, id, func(b *state.Backup) bool { return b.Problem == nil })
 }
 
 // copied copies under a lock.

@@ -83,7 +83,7 @@ func compared(args []string, open func(id string) (state.Backup, []state.Spec, e
 // specs opens a backup and tells what it holds, with its data.
 func (o opened) specs(ctx context.Context, id string) (state.Backup, []state.Spec, error) {
 	key := unlockKey(o.cfg)
-	repo, b, err := o.findWhole(ctx, id)
+	repo, b, err := o.findWhole(ctx, id, anyBackup)
 	if err != nil {
 		return b, nil, err
 	}

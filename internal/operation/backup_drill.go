@@ -36,7 +36,8 @@ func (s *Session) DrillBackup(ctx context.Context, id, on string) error {
 	if _, err := drillTarget(s.cfg, on); err != nil {
 		return err
 	}
-	repo, b, err := open.findWhole(ctx, id)
+	copies, err := open.find(ctx, id, true, anyBackup)
+	repo, b, err := open.bestCopy(copies, err, whole)
 	if err != nil {
 		return err
 	}

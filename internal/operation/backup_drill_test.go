@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/schema"
 )
 
 // TestADrillIsNotedWithEachCopy: one of them may be all that is left one day. Damage in one storage is none in the
@@ -54,8 +53,8 @@ func TestTheWholeCopyIsDrilled(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "prod", id, "swarm.tar.zst")); err != nil {
 		t.Fatal(err)
 	}
-	open := opened{&schema.Config{Repositories: []schema.Repository{{Name: "nas"}, {Name: "offsite"}}}, map[string]*repository.Repository{"nas": nas.repo, "offsite": offsite.repo}}
-	if repo, b, err := open.findWhole(t.Context(), "latest"); err != nil || repo != offsite.repo || b.ID != id {
+	open := openedOf(nas, offsite)
+	if repo, b, err := open.findWhole(t.Context(), "latest", anyBackup); err != nil || repo != offsite.repo || b.ID != id {
 		t.Errorf("%+v, %v", b, err)
 	}
 	if repo, b, err := open.findHolder(t.Context(), id, "pgdata"); err != nil || repo != offsite.repo {

@@ -149,12 +149,18 @@ func databaseNames(b state.Backup, list []heldDatabase) string {
 // findDatabase returns the one database that a name means. latest is the newest backup that holds it.
 func (o opened) findDatabase(ctx context.Context, id, name string) (heldDatabase, error) {
 	holder := func(name string) (*repository.Repository, state.Backup, error) {
-		return findWholeIn(ctx, o.places(), id, func(b state.Backup) bool { return b.Problem == nil && len(databasesNamed(b, name)) > 0 })
+		return o.findWhole(ctx, id, byGrade(func(b *state.Backup) string {
+			if found := databasesNamed(*b, name); len(found) > 0 {
+				return found[0].source.ID()
+			}
+			return ""
+		})...)
 	}
 	repo, b, err := holder(name)
-	if err != nil && id == "latest" { // another backup shows what there is
+	var told diag.Diagnostic
+	if id == "latest" && errors.As(err, &told) && told.Code == "" { // no backup holds it, and another one shows what there is
 		if repo, b, _ = holder(""); repo == nil {
-			repo, b, err = o.findWhole(ctx, id)
+			repo, b, err = o.findWhole(ctx, id, anyBackup)
 		} else if len(databasesNamed(b, name)) == 0 {
 			err = nil
 		}

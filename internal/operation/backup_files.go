@@ -65,21 +65,21 @@ func (s *Session) GetFiles(ctx context.Context, id, source string, paths []strin
 
 // findHolder is findWhole, of which latest is the newest backup that holds a source of data.
 func (o opened) findHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
-	if id != "latest" {
-		return o.findWhole(ctx, id)
-	}
 	var none error // of the newest backup that holds any data
 	known := false
-	repo, b, err := findWholeIn(ctx, o.places(), id, func(b state.Backup) bool {
-		if len(sourcesNamed(&b, source)) > 1 { // an older backup that has one of them is not what is meant
-			return b.Problem == nil
+	repo, b, err := o.findWhole(ctx, id, byGrade(func(b *state.Backup) string {
+		if found := sourcesNamed(b, source); len(found) > 1 { // an older backup that has one of them is not what is meant
+			return found[0].ID()
 		}
-		_, err := sourceIn(&b, source)
+		d, err := sourceIn(b, source)
 		if none == nil || !known && len(b.Data) > 0 {
 			none, known = err, len(b.Data) > 0
 		}
-		return err == nil && b.Problem == nil
-	})
+		if err != nil {
+			return ""
+		}
+		return d.ID()
+	})...)
 	var told diag.Diagnostic
 	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds it
 		return nil, b, none

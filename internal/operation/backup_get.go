@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
 
 // GetOptions are the options of GetConfig.
@@ -34,11 +35,11 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	if err := vacant(opts.Out); err != nil {
 		return err
 	}
-	places, err := s.placesOf(ctx, opts)
+	open, err := s.placesOf(ctx, opts)
 	if err != nil {
 		return err
 	}
-	repo, b, err := findWholeIn(ctx, places, id, holdsConfig)
+	repo, b, err := open.findWhole(ctx, id, func(b *state.Backup) bool { return holdsConfig(*b) })
 	if err != nil {
 		return err
 	}
@@ -115,31 +116,28 @@ func vacant(dir string) error {
 
 // placesOf are where the backup is looked for: the declared repositories, or the
 // one of -url, of which a single cluster may be meant without being named.
-func (s *Session) placesOf(ctx context.Context, opts GetOptions) ([]place, error) {
+func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error) {
 	if opts.URL == "" {
-		open, err := s.openRepositories(ctx, s.Repository, "")
-		if err != nil {
-			return nil, err
-		}
-		return open.places(), nil
+		return s.openRepositories(ctx, s.Repository, "")
 	}
 	clusters, err := repository.Clusters(ctx, opts.URL)
 	if err != nil {
-		return nil, err
+		return opened{}, err
 	}
 	name := opts.Cluster
 	switch {
 	case name == "" && len(clusters) == 1:
 		name = clusters[0]
 	case len(clusters) == 0:
-		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
+		return opened{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
 	case name == "":
-		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
+		return opened{}, diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
 			Detail: "They are: " + strings.Join(clusters, ", ") + ".", Remedy: "add -cluster NAME"}
 	}
 	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
-	return []place{{repo, name}}, err
+	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
+	return opened{cfg, map[string]*repository.Repository{opts.URL: repo}, s.Now, s.Err}, err
 }
 
 func holdsConfig(b state.Backup) bool {

@@ -33,7 +33,7 @@ func (s *Session) changePin(ctx context.Context, id, is string, change func(cont
 	if err != nil {
 		return err
 	}
-	_, b, err := open.findBackupThat(ctx, id, func(b state.Backup) bool { return canBeRestored(&b) })
+	_, b, err := open.findWhole(ctx, id, canBeRestored)
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,7 @@ func (s *Session) ShowBackup(ctx context.Context, opts ShowOptions, id string) e
 	if err != nil {
 		return err
 	}
-	repo, b, err := open.findWhole(ctx, id)
+	repo, b, err := open.findWhole(ctx, id, anyBackup)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ import (
 type opened struct {
 	cfg          *schema.Config
 	repositories map[string]*repository.Repository
+	now          func() time.Time
+	notes        io.Writer // for the backups that "latest" passes over
 }
 
 // openRepositories reads the configuration and opens the repositories that it
@@ -31,7 +34,7 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 	if err != nil {
 		return opened{}, err
 	}
-	o := opened{s.cfg, map[string]*repository.Repository{}}
+	o := opened{s.cfg, map[string]*repository.Repository{}, s.Now, s.Err}
 	var names []string
 	for _, r := range s.cfg.Repositories {
 		names = append(names, r.Name)

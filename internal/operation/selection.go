@@ -1,142 +1,22 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/agext/levenshtein"
 
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
-
-// place is a repository that a backup is looked for in.
-type place struct {
-	repo    *repository.Repository
-	cluster string // the cluster block's label
-}
-
-// findBackup finds one backup by its ID, a unique prefix of it, or "latest",
-// over all opened repositories.
-func (o opened) findBackup(ctx context.Context, id string) (*repository.Repository, state.Backup, error) {
-	return o.findBackupThat(ctx, id, func(state.Backup) bool { return true })
-}
-
-// whole tells whether nothing is known to be wrong with what is stored of a backup.
-func whole(b state.Backup) bool { return b.Problem == nil && !b.StoredDamaged() }
-
-// findWhole is findBackup, and gives a copy that is whole where one is.
-func (o opened) findWhole(ctx context.Context, id string) (*repository.Repository, state.Backup, error) {
-	return findWholeIn(ctx, o.places(), id, func(state.Backup) bool { return true })
-}
-
-// findBackupThat is findBackup, and latest is the newest one that serves.
-func (o opened) findBackupThat(ctx context.Context, id string, serves func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
-	return findIn(ctx, o.places(), id, serves)
-}
-
-// places are the opened repositories, in the order of the configuration.
-func (o opened) places() (list []place) {
-	for _, r := range o.cfg.Repositories {
-		if repo := o.repositories[r.Name]; repo != nil {
-			list = append(list, place{repo, o.cfg.Cluster.Name})
-		}
-	}
-	return list
-}
-
-// findWholeIn is findIn, and gives of several copies that serve one that is whole.
-func findWholeIn(ctx context.Context, places []place, id string, serves func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
-	repo, b, err := findIn(ctx, places, id, serves)
-	if err != nil || whole(b) {
-		return repo, b, err
-	}
-	better := func(b state.Backup) bool { return serves(b) && whole(b) }
-	if other, copied, err := findIn(ctx, places, b.ID, better); err == nil && better(copied) {
-		return other, copied, nil
-	}
-	return repo, b, ctx.Err()
-}
-
-// findIn finds one backup in any of the places: the newest of those that serve, or the
-// one that is named, where several places hold it in the first in which it serves. One
-// that is named is found also where another place can't be looked at. The newest is not
-// known where a storage does not give the manifest of one that is newer.
-func findIn(ctx context.Context, places []place, id string, serves func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
-	if err := checkLatest(id, ""); err != nil {
-		return nil, state.Backup{}, err
-	}
-	var found []state.Backup
-	var in []*repository.Repository
-	var unlisted []error
-	var unread []state.Backup
-	read, clusters := map[string]bool{}, map[string]bool{}
-	lists := make([]state.Repository, len(places))
-	for i, p := range places {
-		clusters[p.cluster] = true
-		backups, err := p.repo.List(ctx)
-		if err != nil && (id == "latest" || ctx.Err() != nil) {
-			return nil, state.Backup{}, err
-		}
-		if err != nil {
-			unlisted = append(unlisted, err)
-		}
-		lists[i].Backups = backups
-	}
-	state.ShareDrills(lists)
-	for i, p := range places {
-		for _, b := range lists[i].Backups {
-			if b.Problem != nil && b.Problem.Code == diag.BackupUnread {
-				unread = append(unread, b)
-			} else {
-				read[b.ID] = true
-			}
-			newest := id == "latest" && serves(b) && (len(found) == 0 || b.TakenAt.After(found[0].TakenAt))
-			if newest {
-				found, in = nil, nil
-			}
-			if newest || (id != "latest" && strings.HasPrefix(b.ID, id)) {
-				found, in = append(found, b), append(in, p.repo)
-			}
-		}
-	}
-	if id == "latest" {
-		for _, b := range unread {
-			if !read[b.ID] && (len(found) == 0 || b.TakenAt.After(found[0].TakenAt)) {
-				return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Code: diag.BackupUnread, Summary: "requeen can't tell which backup is the latest",
-					Detail: "It may be " + b.ID + ": " + words.Sentence(b.Problem.Text), Remedy: words.Sentence(b.Problem.Remedy) + " Or use the ID of a verified backup: requeen backup list"}
-			}
-		}
-	}
-	switch {
-	case len(found) == 0 && len(unlisted) > 0:
-		return nil, state.Backup{}, errors.Join(unlisted...)
-	case len(found) == 0 && id == "latest":
-		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: `There is no backup "latest"`,
-			Detail: "These repositories contain no backup of cluster " + strings.Join(slices.Sorted(maps.Keys(clusters)), ", ") + " that can be used for this.",
-			Remedy: "to see all backups: requeen backup list"}
-	case len(found) == 0:
-		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", id),
-			Detail: "No backup of cluster " + strings.Join(slices.Sorted(maps.Keys(clusters)), ", ") + " in these repositories has this ID.",
-			Remedy: "to see all backups: requeen backup list"}
-	}
-	ids := map[string]bool{}
-	for _, b := range found {
-		ids[b.ID] = true
-	}
-	if len(ids) > 1 {
-		return nil, state.Backup{}, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q matches %d backups", id, len(ids)),
-			Remedy: "type more of the ID"}
-	}
-	at := max(0, slices.IndexFunc(found, serves))
-	return in[at], found[at], nil
-}
 
 // checkLatest refuses a word that is no backup's ID and was probably meant to be latest. before is what
 // stands in front of it where it is typed.
@@ -146,4 +26,143 @@ func checkLatest(typed, before string) error {
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed),
 		Detail: "Nothing was done.", Remedy: fmt.Sprintf("Did you mean %slatest?", before)}
+}
+
+func anyBackup(*state.Backup) bool { return true }
+
+// whole reports whether nothing is known to be wrong with what is stored of a backup.
+func whole(b state.Backup) bool { return b.Problem == nil && !b.StoredDamaged() }
+
+// findBackup finds a backup to check or to remove, in the first repository that has it. Its "latest" passes over
+// no damaged or suspect backup: a check that succeeds on an older one would hide that.
+func (o opened) findBackup(ctx context.Context, id string) (*repository.Repository, state.Backup, error) {
+	copies, err := o.find(ctx, id, true, anyBackup)
+	return o.bestCopy(copies, err, func(state.Backup) bool { return true })
+}
+
+// findWhole finds a backup to read, and a whole copy of it where there is one. For wants, see [lineage.Selector.Select].
+func (o opened) findWhole(ctx context.Context, id string, wants ...lineage.Want) (*repository.Repository, state.Backup, error) {
+	copies, err := o.find(ctx, id, false, wants...)
+	return o.bestCopy(copies, err, whole)
+}
+
+func (o opened) bestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
+	if err != nil {
+		return nil, state.Backup{}, err
+	}
+	c := copies[max(0, slices.IndexFunc(copies, func(c lineage.Candidate) bool { return isGood(*c.Backup) }))]
+	return o.repositories[c.Repository], *c.Backup, nil
+}
+
+// find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that,
+// or "latest". A backup that is named is found also where another repository can't be listed.
+func (o opened) find(ctx context.Context, id string, checks bool, wants ...lineage.Want) (copies []lineage.Candidate, err error) {
+	if err := checkLatest(id, ""); err != nil {
+		return nil, err
+	}
+	var lists []state.Repository
+	var unlisted error
+	for _, r := range o.cfg.Repositories {
+		if repo := o.repositories[r.Name]; repo != nil {
+			backups, err := repo.List(ctx)
+			if err != nil && (id == "latest" || ctx.Err() != nil) {
+				return nil, err
+			}
+			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
+		}
+	}
+	state.ShareDrills(lists)
+	if id == "latest" {
+		if id, err = o.latest(lists, checks, wants); err != nil {
+			return nil, err
+		}
+	}
+	ids := map[string]bool{}
+	for _, r := range lists {
+		for i := range r.Backups {
+			if b := &r.Backups[i]; strings.HasPrefix(b.ID, id) {
+				copies, ids[b.ID] = append(copies, lineage.Candidate{Backup: b, Repository: r.Name}), true
+			}
+		}
+	}
+	switch {
+	case len(ids) == 0 && unlisted != nil:
+		return nil, unlisted
+	case len(ids) == 0:
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", id),
+			Detail: "No backup of cluster " + o.cfg.Cluster.Name + " in these repositories has this ID.", Remedy: "to see all backups: requeen backup list"}
+	case len(ids) > 1:
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q matches %d backups", id, len(ids)), Remedy: "type more of the ID"}
+	}
+	return copies, nil
+}
+
+// latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
+func (o opened) latest(lists []state.Repository, checks bool, wants []lineage.Want) (string, error) {
+	c, now := o.selector(lists).Select(wants...), o.now()
+	refuse := func(code, summary, detail, remedy string) (string, error) {
+		return "", diag.Diagnostic{Severity: diag.Error, Code: code, Summary: summary, Detail: detail, Remedy: remedy}
+	}
+	const unknown = "requeen can't tell which backup is the latest"
+	switch {
+	case c.Unread != nil:
+		b := c.Unread.Backup
+		return refuse(diag.BackupUnread, unknown, "It may be "+b.ID+": "+words.Sentence(b.Problem.Text),
+			words.Sentence(b.Problem.Remedy)+" Or use the ID of a verified backup: requeen backup list")
+	case c.IsAmbiguous():
+		return refuse(diag.BackupUnfit, unknown, words.Capital(words.Sentence(c.Ambiguity())), "instead of latest, type the ID of the real swarm's backup")
+	case c.Latest == nil: // no plan restores any, but the newest can still be shown, checked or read
+		for _, n := range c.Newer {
+			fault := lineage.Fault(n.Backup, now)
+			if fault != "" && slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(n.Backup) }) {
+				fmt.Fprintf(o.notes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
+				return n.Backup.ID, nil
+			}
+		}
+		return refuse("", `There is no backup "latest"`,
+			"These repositories contain no backup of cluster "+o.cfg.Cluster.Name+" that can be used for this.", "to see all backups: requeen backup list")
+	}
+	latest := c.Latest.Backup
+	if at := slices.IndexFunc(c.Newer, func(n lineage.Candidate) bool { return lineage.Fault(n.Backup, now) != "" }); at >= 0 {
+		b := c.Newer[at].Backup
+		unusable := words.Sentence("Backup " + b.ID + " can't be used: " + words.Clause(lineage.Fault(b, now)))
+		if checks && lineage.Fault(b, b.TakenAt) != "" { // more is wrong with it than its date
+			return refuse(diag.BackupUnfit, "The newest backup is not the one that a restore would use", unusable,
+				fmt.Sprintf("instead of latest, type %s for the newest one, or %s for the one that a restore would use", b.ID, latest.ID))
+		}
+		fmt.Fprintf(o.notes, "%s Using the older %s.\n", unusable, latest.ID)
+	}
+	for _, other := range c.Others {
+		fmt.Fprintf(o.notes, "Backup %s is from another branch of the swarm. Using %s.\n", other.Backup.ID, latest.ID)
+	}
+	lacks := func(n lineage.Candidate) bool {
+		return n.Backup.Backup == latest.Backup && lineage.Fault(n.Backup, now) == ""
+	}
+	if at := slices.IndexFunc(c.Newer, lacks); at >= 0 && len(c.Others) == 0 {
+		fmt.Fprintf(o.notes, "Backup %s has no good copy of what you asked for. Using the older %s.\n", c.Newer[at].Backup.ID, latest.ID)
+	}
+	return latest.ID, nil
+}
+
+// selector chooses among the backups of the swarm that cluster.id names, else of the one that has made the newest.
+func (o opened) selector(lists []state.Repository) lineage.Selector {
+	var repositories []*state.Repository
+	var newest state.Backup
+	for i := range lists {
+		repositories = append(repositories, &lists[i])
+		for _, b := range lists[i].Backups {
+			if b.Problem == nil && b.Kind == state.KindRegular && b.TakenAt.After(newest.TakenAt) {
+				newest = b
+			}
+		}
+	}
+	return lineage.NewSelector(cluster.LineageInput(o.cfg, cmp.Or(o.cfg.Cluster.ID, newest.SwarmID), repositories, o.now()), nil)
+}
+
+// byGrade returns the wants for a source of data, the best copy first. held returns the source's ID in a backup, or "".
+func byGrade(held func(*state.Backup) string) (wants []lineage.Want) {
+	for _, grade := range lineage.Grades {
+		wants = append(wants, func(b *state.Backup) bool { return grade(b, held(b)) })
+	}
+	return wants
 }

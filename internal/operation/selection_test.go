@@ -3,6 +3,7 @@ package operation
 import (
 	"bytes"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,7 +13,20 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
 )
+
+// place is a repository of the cluster prod.
+type place struct{ repo *repository.Repository }
+
+// openedOf returns repositories as a command opens them.
+func openedOf(places ...place) opened {
+	o := opened{&schema.Config{Cluster: schema.Cluster{Name: "prod"}}, map[string]*repository.Repository{}, time.Now, io.Discard}
+	for _, p := range places {
+		o.cfg.Repositories, o.repositories[p.repo.Name()] = append(o.cfg.Repositories, schema.Repository{Name: p.repo.Name()}), p.repo
+	}
+	return o
+}
 
 // holding makes a repository that holds backups of these IDs, in clear.
 func holding(t *testing.T, name string, ids ...string) (place, string) {
@@ -30,13 +44,13 @@ func holding(t *testing.T, name string, ids ...string) (place, string) {
 		}
 		if err == nil {
 			taken, _ := repository.ParseID(id)
-			err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, TakenAt: taken, UploadedAt: time.Now()})
+			err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, Verified: "raft", TakenAt: taken, UploadedAt: time.Now()})
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	return place{repo, "prod"}, dir
+	return place{repo}, dir
 }
 
 // A part of an ID that fits several backups names none of them, whichever repositories
@@ -45,11 +59,10 @@ func TestAPartOfAnIDThatFitsSeveral(t *testing.T) {
 	const older, newer = "20260301T031000Z-0a1b2c", "20260302T031000Z-0a1b2c"
 	first, _ := holding(t, "nas", older, newer)
 	second, _ := holding(t, "offsite", newer)
-	any := func(state.Backup) bool { return true }
-	if _, b, err := findIn(t.Context(), []place{first, second}, "202603", any); err == nil || !strings.Contains(err.Error(), "matches 2 backups") {
+	if _, b, err := openedOf(first, second).findWhole(t.Context(), "202603", anyBackup); err == nil || !strings.Contains(err.Error(), "matches 2 backups") {
 		t.Errorf("it is %s (%v)", b.ID, err)
 	}
-	if _, b, err := findIn(t.Context(), []place{first, second}, "20260302", any); err != nil || b.ID != newer {
+	if _, b, err := openedOf(first, second).findWhole(t.Context(), "20260302", anyBackup); err != nil || b.ID != newer {
 		t.Errorf("it is %q (%v)", b.ID, err)
 	}
 }
@@ -62,11 +75,11 @@ func TestTheCopyThatServesIsFound(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "prod", id, "swarm.tar.zst")); err != nil {
 		t.Fatal(err)
 	}
-	repo, b, err := findIn(t.Context(), []place{damaged, whole}, id, func(b state.Backup) bool { return b.Problem == nil })
+	repo, b, err := openedOf(damaged, whole).findWhole(t.Context(), id, anyBackup)
 	if err != nil || repo.Name() != "offsite" || b.Problem != nil {
 		t.Errorf("%v, %+v (%v)", repo, b.Problem, err)
 	}
-	repo, b, err = findIn(t.Context(), []place{damaged}, id, func(b state.Backup) bool { return b.Problem == nil })
+	repo, b, err = openedOf(damaged).findWhole(t.Context(), id, anyBackup)
 	if err != nil || repo.Name() != "nas" || b.Problem == nil {
 		t.Errorf("one that does not serve is found to be told of: %+v (%v)", b.Problem, err)
 	}
@@ -81,17 +94,16 @@ func TestTheLatestIsNotGuessed(t *testing.T) {
 	if err := errors.Join(os.Remove(manifest), os.Symlink("/proc/self/mem", manifest)); err != nil { // which gives no byte
 		t.Fatal(err)
 	}
-	whole := func(b state.Backup) bool { return b.Problem == nil }
-	_, b, err := findIn(t.Context(), []place{silent}, "latest", whole)
+	_, b, err := openedOf(silent).findWhole(t.Context(), "latest", anyBackup)
 	var told diag.Diagnostic
 	if !errors.As(err, &told) || told.Code != diag.BackupUnread || !strings.Contains(told.Detail, newer) {
 		t.Errorf("it is %q (%v)", b.ID, err)
 	}
-	if _, b, err := findIn(t.Context(), []place{silent}, older, whole); err != nil || b.ID != older {
+	if _, b, err := openedOf(silent).findWhole(t.Context(), older, anyBackup); err != nil || b.ID != older {
 		t.Errorf("one that is named is %q (%v)", b.ID, err)
 	}
 	other, _ := holding(t, "offsite", newer)
-	if repo, b, err := findIn(t.Context(), []place{silent, other}, "latest", whole); err != nil || b.ID != newer || repo.Name() != "offsite" {
+	if repo, b, err := openedOf(silent, other).findWhole(t.Context(), "latest", anyBackup); err != nil || b.ID != newer || repo.Name() != "offsite" {
 		t.Errorf("where another repository holds it, it is %q (%v)", b.ID, err)
 	}
 }
