@@ -30,7 +30,7 @@ func withDatabases(t *testing.T) {
 	check(err)
 	defer repo.Close()
 	taken := time.Now().Add(-4 * time.Hour).UTC()
-	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-bbbbbb", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: "s1", TakenAt: taken, Verified: "raft"}
+	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-bbbbbb", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: swarmIn(t, repo), TakenAt: taken, Verified: "raft"}
 	into, err := repo.Create(t.Context(), b.ID)
 	check(err)
 	add := func(volume, kind, service string, files ...string) {

@@ -32,7 +32,7 @@ func keptVolume(t *testing.T, files string) string {
 	}
 	defer repo.Close()
 	taken := time.Now().Add(-time.Minute).UTC()
-	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-bbbbbb", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: "s1", TakenAt: taken, Verified: "raft"}
+	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-bbbbbb", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: swarmIn(t, repo), TakenAt: taken, Verified: "raft"}
 	into, err := repo.Create(t.Context(), b.ID)
 	if err != nil {
 		t.Fatal(err)

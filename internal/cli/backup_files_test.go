@@ -54,7 +54,7 @@ func withData(t *testing.T) (id, place string) {
 	}
 	defer repo.Close()
 	taken := time.Now().Add(-3 * time.Hour).UTC()
-	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-aaaaaa", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: "s1", TakenAt: taken, Verified: "raft"}
+	b := state.Backup{ID: taken.Format("20060102T150405Z") + "-aaaaaa", FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod", Backup: "state", SwarmID: swarmIn(t, repo), TakenAt: taken, Verified: "raft"}
 	into, err := repo.Create(ctx, b.ID)
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +107,9 @@ func TestBackupFiles(t *testing.T) {
 		{[]string{"2001", "web"}, 1, `^$`, `There is no backup "2001"`},
 	} {
 		status, out, errOut := typed(slices.Concat(files, tt.args)...)
+		if tt.args[0] == "latest" && tt.status == 0 { // the newest backup lacks the data
+			tt.err = "Using the older " + id
+		}
 		if status != tt.status || !regexp.MustCompile(tt.out).MatchString(out) || !strings.Contains(errOut, tt.err) || (tt.err == "") != (errOut == "") {
 			t.Errorf("%q: status %d\n%s\n%s", tt.args, status, out, errOut)
 		}
@@ -150,4 +153,14 @@ func TestBackupFiles(t *testing.T) {
 	if _, err := os.Lstat("damaged"); err == nil {
 		t.Error("something of a damaged archive stays")
 	}
+}
+
+// swarmIn returns the ID of the swarm whose backups a repository holds.
+func swarmIn(t *testing.T, repo *repository.Repository) string {
+	t.Helper()
+	list, err := repo.List(t.Context())
+	if err != nil || len(list) == 0 {
+		t.Fatalf("%d backups (%v)", len(list), err)
+	}
+	return list[0].SwarmID
 }

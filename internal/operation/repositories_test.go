@@ -56,7 +56,7 @@ func TestLookAtRepositories(t *testing.T) {
 // copy would be on the machine's own disk.
 func TestACopyTellsWhereItBegins(t *testing.T) {
 	dir := t.TempDir()
-	backup := state.Backup{Kind: state.KindRegular, Backup: "state", SwarmID: "swarm", TakenAt: time.Now()}
+	backup := state.Backup{Kind: state.KindRegular, Backup: "state", SwarmID: "swarm", Verified: "raft", TakenAt: time.Now()}
 	text := "cluster \"prod\" {}\nnode \"m1\" {\n  address = \"10.0.0.11\"\n  role = \"manager\"\n}\nrepository \"nas\" {\n  url = \"file://" + filepath.Join(dir, "nas") + "\"\n  plaintext = true\n}\n"
 	put(t, filepath.Join(dir, "c.rq.hcl"), text)
 	stick := filepath.Join(dir, "stick")
