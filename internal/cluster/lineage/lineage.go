@@ -3,7 +3,6 @@ package lineage
 import (
 	"cmp"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -71,10 +70,7 @@ func (e Epoch) with(b *state.Backup, in Input) Epoch {
 		e.Last = b.TakenAt
 	}
 	add := func(address string) {
-		if host, _, err := net.SplitHostPort(address); err == nil {
-			address = host
-		}
-		if address != "" && !slices.Contains(e.hosts, address) {
+		if address = state.HostOf(address); address != "" && !slices.Contains(e.hosts, address) {
 			e.hosts = append(e.hosts, address)
 			e.declared = e.declared || (in.IsDeclared != nil && in.IsDeclared(address))
 		}
