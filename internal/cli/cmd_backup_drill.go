@@ -9,7 +9,7 @@ func newBackupDrillCommand(a *app) *cobra.Command {
 		Short: "Test a backup by restoring it in isolation",
 		Long: `Tests a backup by restoring it, and throws the result away. requeen starts a second
 Docker on a host, creates a cluster from the backup, and checks that every service,
-secret, config, network and node is there. Without an ID it tests the newest backup.
+secret, config, network and node is there. Without an ID it tests the latest backup.
 
 The host's own Docker is not affected by that. The second one has no network, starts no
 container, and writes only to memory (about 300 MB plus the size of the swarm state).

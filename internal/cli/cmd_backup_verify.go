@@ -22,6 +22,9 @@ levels:
 Without -level, requeen goes as far as raft if it has the keys, and says what was
 missing. With -level, it is an error if that level is not reached.
 
+latest is the backup that plan -restore=latest would restore. If a newer one is damaged or
+suspect, or a trial has stored backups beside the swarm's, requeen asks for an ID.
+
 The result is recorded in the manifest, so that requeen status can tell when a backup
 was last test-decrypted. A damaged backup is suspect until a later check finds it intact;
 one with volumes or directories until a drill does (requeen backup drill).

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // stored is a backup in a history. Its epoch and parent are given by how many hours ago they began, 0 for the first.
@@ -113,8 +114,10 @@ func withHistory(t *testing.T, history []stored) (in plan.Input, ids []string) {
 	must(os.WriteFile(filepath.Join(dir, "prod.rq.hcl"), []byte(config), 0o600))
 	t.Setenv("XDG_STATE_HOME", filepath.Join(dir, "state"))
 	t.Chdir(dir)
-	in.Config, err = (&app{}).load(&configFlags{})
-	must(err)
+	cfg, ds := schema.Load(".", schema.Options{})
+	if in.Config = cfg; ds.HasErrors() {
+		t.Fatal(ds)
+	}
 	repo, err := repository.Open(t.Context(), repository.Options{Name: "local", URL: "file://" + dir + "/backups", Cluster: "prod", Plaintext: true})
 	must(err)
 	defer repo.Close()
