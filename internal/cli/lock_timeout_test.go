@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 )
 
 // once does something when a text is written for the first time.
@@ -36,7 +37,7 @@ func TestWaitsForALivingRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer repo.Close()
-	held, err := repo.Acquire(t.Context(), repository.LockOptions{Owner: "bob@ci pid 7", HeartbeatEvery: 20 * time.Millisecond})
+	held, err := repo.Lock().Acquire(t.Context(), lock.Options{Owner: "bob@ci pid 7", HeartbeatEvery: 20 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

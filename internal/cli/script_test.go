@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -151,7 +152,7 @@ func storeBackup(t *testing.T, dir, recipient string, o raftdirtest.Options, age
 	}
 	defer repo.Close()
 	taken := time.Now().Add(-age).UTC()
-	b := state.Backup{ID: repository.NewID(taken, rand.Reader), FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod",
+	b := state.Backup{ID: layout.NewID(taken, rand.Reader), FormatVersion: 1, Kind: state.KindRegular, Cluster: "prod",
 		Backup: "state", SwarmID: report.ClusterID, Node: "m2", NodeID: report.NodeID, EngineVersion: "28.5.2",
 		Consistency: "stopped", TakenAt: taken, UploadedAt: taken, Raft: report, Verified: "raft", VerifiedAt: taken,
 		Recipients: []string{recipient}}

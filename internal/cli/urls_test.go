@@ -31,7 +31,7 @@ func TestURLsAreJudgedAlike(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg, found := schema.Load(dir, schema.Options{})
-		if err := repository.CheckURL(url); (err == nil) != (cfg != nil && len(found) == 0) {
+		if _, err := repository.Open(t.Context(), repository.Options{URL: url, Cluster: "c"}); (err == nil) != (cfg != nil && len(found) == 0) {
 			t.Errorf("%q: the language says %v, the repository %v", url, found, err)
 		}
 	}

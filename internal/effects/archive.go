@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -39,7 +40,7 @@ func (w *World) Lock(ctx context.Context, name, runDigest string, minNumber uint
 	w.mu.Lock()
 	seen, alone := w.holders[name], w.unlocked
 	w.mu.Unlock()
-	held, err := repo.Acquire(ctx, repository.LockOptions{Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, Seen: seen})
+	held, err := repo.Lock().Acquire(ctx, lock.Options{Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, Seen: seen})
 	if err == nil {
 		return held, nil
 	}
@@ -49,7 +50,7 @@ func (w *World) Lock(ctx context.Context, name, runDigest string, minNumber uint
 
 // noLock tells a run why it has no lock of a repository, where it can go on for that reason.
 func noLock(name string, err error) error {
-	var locked *repository.LockedError
+	var locked *lock.LockedError
 	switch {
 	case errors.As(err, &locked):
 		return &ports.HeldError{Repository: name, Lock: locked.Lock, Age: locked.Age}
@@ -76,7 +77,7 @@ func (w *World) watchHolder(ctx context.Context, name string) {
 	w.mu.Lock()
 	before := w.holders[name]
 	w.mu.Unlock()
-	if seen, err := repo.Sight(ctx, before); err == nil {
+	if seen, err := repo.Lock().Sight(ctx, before); err == nil {
 		w.mu.Lock()
 		w.holders[name] = seen
 		w.mu.Unlock()

@@ -25,7 +25,7 @@ func TestALockSaysThatItIsAlone(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if held, err := repo.ReadLock(t.Context()); err != nil || held == nil || held.Cluster == alone {
+		if held, err := repo.Lock().ReadLock(t.Context()); err != nil || held == nil || held.Cluster == alone {
 			t.Errorf("alone %v: %+v, %v", alone, held, err)
 		}
 		if err := errors.Join(repo.Close(), lock.Release(t.Context())); err != nil {

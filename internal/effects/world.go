@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -89,7 +90,7 @@ type World struct {
 	// unlocked tells that no manager gave it then.
 	unlocked bool
 	// holders are what was seen of repositories' locks while the cluster's was waited for.
-	holders map[string]repository.Sight
+	holders map[string]lock.Sight
 
 	nonce string // tells this world's lock of the cluster from others'
 }
@@ -98,7 +99,7 @@ type World struct {
 func New(o Options) *World {
 	return &World{o: o, nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
 		survivors: map[string]survivor{},
-		held:      map[string]*swarmobjects.Objects{}, holders: map[string]repository.Sight{}}
+		held:      map[string]*swarmobjects.Objects{}, holders: map[string]lock.Sight{}}
 }
 
 func (w *World) host(node string) (*host.Host, error) {

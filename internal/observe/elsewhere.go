@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -28,7 +28,7 @@ func elsewhere(s *state.State) {
 				r.Problem = &state.Problem{Code: diag.RepositoryElsewhere,
 					Text: fmt.Sprintf("the schedule of backup %s on %s keeps backups in %s, and there are none in that directory as the machine sees it that runs requeen", made.Backup, h.Name, dir),
 					Remedy: fmt.Sprintf("Mount the disk or share that belongs there; where it is on %s alone, run requeen there. If this machine is to have a repository of its own: %s",
-						h.Name, repository.TouchCommand(dir))}
+						h.Name, layout.TouchCommand(dir))}
 			}
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -84,5 +85,8 @@ func openRepository(ctx context.Context, cluster string, d schema.Repository, o 
 	if err != nil {
 		return nil, err
 	}
-	return r, nil
+	return struct {
+		*repository.Repository
+		*lock.Locker
+	}{r, r.Lock()}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -30,7 +31,7 @@ func putInto(t *testing.T, url, id, private string, verify ...string) (*reposito
 		_, err = w.Put(t.Context(), "config.tar", bytes.NewReader(make([]byte, 1024)), nil)
 	}
 	if err == nil {
-		taken, _ := repository.ParseID(id)
+		taken, _ := layout.ParseID(id)
 		err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, TakenAt: taken, UploadedAt: time.Now()})
 	}
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
@@ -194,7 +195,7 @@ func nodeOf(cfg *schema.Config, b state.Backup) string {
 // there and damaged keeps its ID.
 func idOf(p effects.Proved, list []state.Backup) string {
 	for identity := p.Identity(); ; identity = sha256.Sum256(identity[:]) {
-		id := repository.NewID(p.Manifest.TakenAt, bytes.NewReader(identity[:]))
+		id := layout.NewID(p.Manifest.TakenAt, bytes.NewReader(identity[:]))
 		if !slices.ContainsFunc(list, func(b state.Backup) bool { return b.ID == id }) {
 			return id
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
@@ -87,7 +88,7 @@ func (s *Session) removeFrom(ctx context.Context, r *removal, repo *repository.R
 			return err
 		}
 		if full {
-			return repo.RemoveWithoutRoom(ctx, id, repository.LockOptions{Run: run, FindDead: true})
+			return repo.RemoveWithoutRoom(ctx, id, lock.Options{Run: run, FindDead: true})
 		}
 		return repo.Remove(ctx, id)
 	})

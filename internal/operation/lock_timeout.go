@@ -9,7 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -74,7 +74,7 @@ func (t *turn) again(ctx context.Context, why string) (bool, error) {
 func inTheWay(err error) bool {
 	var held *apply.HeldError
 	var busy *apply.BusyError
-	var locked *repository.LockedError
+	var locked *lock.LockedError
 	var told diag.Diagnostic
 	return errors.As(err, &held) || errors.As(err, &busy) || errors.As(err, &locked) || errors.As(err, &told) && told.Code == diag.LockHeld
 }
@@ -82,7 +82,7 @@ func inTheWay(err error) bool {
 // who is what such an error says of the other run: the same at each try, and without what to do about it.
 func who(err error) string {
 	var held *apply.HeldError
-	var locked *repository.LockedError
+	var locked *lock.LockedError
 	var told diag.Diagnostic
 	switch {
 	case errors.As(err, &held):

@@ -11,7 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -29,7 +29,7 @@ func TestLockTimeout(t *testing.T) {
 	}{
 		"nobody is in the way": {limit: time.Hour, errs: []error{nil}, tries: 1},
 		"it ends":              {limit: time.Hour, errs: []error{held, held, nil}, tries: 3, told: "Waiting for another run, at most 1h: repository nas is locked by another run: bob@ci pid 7"},
-		"a copy's lock":        {limit: time.Hour, errs: []error{&repository.LockedError{Lock: held.Lock}, &repository.LockedError{Lock: held.Lock, Age: time.Minute}, nil}, tries: 3, told: "bob@ci pid 7"},
+		"a copy's lock":        {limit: time.Hour, errs: []error{&lock.LockedError{Lock: held.Lock}, &lock.LockedError{Lock: held.Lock, Age: time.Minute}, nil}, tries: 3, told: "bob@ci pid 7"},
 		"this machine's":       {limit: time.Hour, errs: []error{&apply.BusyError{Journal: "/x"}, nil}, tries: 2, told: "Another process on this machine"},
 		"in words of its own":  {limit: time.Hour, errs: []error{keptOut(held, "Nothing was changed", "wait until it ends"), nil}, tries: 2, told: "Another run holds the lock of repository nas"},
 		"without the flag":     {errs: []error{held}, want: held, tries: 1},

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -108,8 +109,8 @@ func (s *Session) clusterLocker(ctx context.Context, run string) clusterLocker {
 
 // copyLock takes the lock of the repository that is written to; where its storage can't
 // hold one, the cluster's, which keeps every other run of this cluster away.
-func copyLock(ctx context.Context, to *repository.Repository, run string, cluster clusterLocker) (lock apply.Lock, err error) {
-	own, refused := to.Acquire(ctx, repository.LockOptions{Run: run, FindDead: true})
+func copyLock(ctx context.Context, to *repository.Repository, run string, cluster clusterLocker) (apply.Lock, error) {
+	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
 	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
 		return own, refused
 	}
@@ -190,12 +191,12 @@ func (s *Session) ForceUnlock(ctx context.Context, number uint64) error {
 		tell(lock, "the swarm", err)
 	}
 	for _, repo := range open.all() {
-		lock, err := repo.ReadLock(ctx)
+		lock, err := repo.Lock().ReadLock(ctx)
 		if lock != nil && lock.Number != number {
 			lock = nil
 		}
 		if err == nil && lock != nil {
-			err = repo.ForceUnlock(ctx, number)
+			err = repo.Lock().ForceUnlock(ctx, number)
 		}
 		tell(lock, "repository "+repo.Name(), err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/savedtext"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/words"
@@ -60,7 +60,7 @@ func beginsAsPlan(file string) bool {
 
 // namesBackup tells whether somebody has typed the name of a backup.
 func namesBackup(typed string) bool {
-	_, err := repository.ParseID(typed)
+	_, err := layout.ParseID(typed)
 	return typed == "latest" || err == nil
 }
 

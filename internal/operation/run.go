@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
@@ -82,7 +83,7 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 		Approval:  apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed, AtWork: opts.atWork},
 		Interrupt: interrupt, ToolVersion: s.Version, Owner: owner(), ConfigSHA256: s.cfg.SHA256, NoLock: s.NoLock, Only: s.only,
 		LeaveOut: opts.meant().Unwanted(p), Wanted: opts.meant().Wanted(p),
-		NewID: func(now time.Time) string { return repository.NewID(now, rand.Reader) },
+		NewID: func(now time.Time) string { return layout.NewID(now, rand.Reader) },
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -43,7 +44,7 @@ func holding(t *testing.T, name string, ids ...string) (place, string) {
 			_, err = w.Put(t.Context(), "swarm.tar", bytes.NewReader(make([]byte, 1024)), nil)
 		}
 		if err == nil {
-			taken, _ := repository.ParseID(id)
+			taken, _ := layout.ParseID(id)
 			err = w.Commit(t.Context(), state.Backup{Kind: state.KindRegular, Verified: "raft", TakenAt: taken, UploadedAt: time.Now()})
 		}
 		if err != nil {

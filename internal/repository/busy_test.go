@@ -8,24 +8,26 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/object"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 // TestAStorageThatIsBusyForSomeSecondsIsAskedAgain: a storage throttles, or its server starts anew, for some seconds.
 // An upload and a reading outlive two minutes of that (patience). The look whether a backup is there, which comes
 // right before the upload, when services and a manager were stopped for it already, ends with the third refusal.
 func TestAStorageThatIsBusyForSomeSecondsIsAskedAgain(t *testing.T) {
-	defer func(d time.Duration) { pause = d }(pause)
-	pause = time.Millisecond
-	server := &s3Objects{objects: map[string][]byte{}}
+	defer func(d time.Duration) { object.Pause = d }(object.Pause)
+	object.Pause = time.Millisecond
+	server := &storetest.S3Objects{Objects: map[string][]byte{}}
 	var asked atomic.Int32
 	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
 		if asked.Add(1) <= 5 {
-			refusal(503, "SlowDown")(w, q)
+			storetest.S3Refusal(503, "SlowDown")(w, q)
 			return
 		}
 		server.ServeHTTP(w, q)
 	})
-	bare(r.store).(*objectStore).insists = true // as Options.Patient has it
+	r.store, _ = openStore(Options{URL: r.opts.URL, Patient: true})
 	began := time.Now()
 	if _, err := r.Get(ctx, "20260301T030000Z-0a1b2c"); !errors.Is(err, repoerr.ErrNotFound) {
 		t.Errorf("after %d requests in %s: %v", asked.Load(), time.Since(began).Round(100*time.Millisecond), err)

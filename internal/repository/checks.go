@@ -6,10 +6,12 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -29,7 +31,7 @@ const atOnce = 10 * time.Minute
 
 // sameMoment tells whether two notes may be of the same moment. The storage's own clock tells it: those of two machines
 // may be hours apart.
-func sameMoment(a, b object) bool { return a.modified.Sub(b.modified).Abs() < atOnce }
+func sameMoment(a, b store.Object) bool { return a.Modified.Sub(b.Modified).Abs() < atOnce }
 
 // laterChecks are the fields of a manifest that later looks change.
 type laterChecks struct {
@@ -46,17 +48,17 @@ func (c laterChecks) encode() ([]byte, error) {
 }
 
 // notes are the notes beside a manifest, the newest first. An empty one is a note no more, see dropNotes.
-func notes(prefix string, there []object) []object {
-	list := slices.DeleteFunc(slices.Clone(there), func(o object) bool {
-		return o.size == 0 || notedAt(o).IsZero() || !strings.HasPrefix(o.key, prefix+checksPrefix)
+func notes(prefix string, there []store.Object) []store.Object {
+	list := slices.DeleteFunc(slices.Clone(there), func(o store.Object) bool {
+		return o.Size == 0 || notedAt(o).IsZero() || !strings.HasPrefix(o.Key, prefix+checksPrefix)
 	})
-	slices.SortFunc(list, func(a, b object) int { return strings.Compare(b.key, a.key) })
+	slices.SortFunc(list, func(a, b store.Object) int { return strings.Compare(b.Key, a.Key) })
 	return list
 }
 
 // notedAt is the time in a note's name, zero for any other object.
-func notedAt(o object) time.Time {
-	_, text, _ := strings.Cut(o.key, "/"+checksPrefix)
+func notedAt(o store.Object) time.Time {
+	_, text, _ := strings.Cut(o.Key, "/"+checksPrefix)
 	if !strings.HasSuffix(text, checksSuffix) || len(text) < len(checksTime) {
 		return time.Time{}
 	}
@@ -65,8 +67,8 @@ func notedAt(o object) time.Time {
 }
 
 // newNote is a name that nobody else has, and newer than those that are there: the clocks of two machines differ.
-func (r *Repository) newNote(id string, there []object) string {
-	at := r.clock.now().UTC().Truncate(time.Millisecond)
+func (r *Repository) newNote(id string, there []store.Object) string {
+	at := r.clock.Now().UTC().Truncate(time.Millisecond)
 	if all := notes(r.backupPrefix(id), there); len(all) > 0 && !at.After(notedAt(all[0])) {
 		at = notedAt(all[0]).Add(time.Millisecond)
 	}
@@ -77,16 +79,16 @@ func (r *Repository) newNote(id string, there []object) string {
 
 // dropNotes removes the notes that a manifest has taken in. Where there is one of somebody else who may be
 // writing yet, it and this one's own stay for the next to see.
-func (r *Repository) dropNotes(ctx context.Context, prefix string, there []object, own string) {
+func (r *Repository) dropNotes(ctx context.Context, prefix string, there []store.Object, own string) {
 	all := notes(prefix, there)
-	others := slices.ContainsFunc(all, func(o object) bool { return o.key != own && sameMoment(all[0], o) })
+	others := slices.ContainsFunc(all, func(o store.Object) bool { return o.Key != own && sameMoment(all[0], o) })
 	for _, o := range slices.Backward(all) { // the newest goes last: an older one may tell of damage that it takes back
 		if others && sameMoment(all[0], o) {
 			continue
 		}
-		err := r.store.remove(ctx, o.key)
-		if declined(err) { // as with credentials that may only add: each listing would read it
-			err = writeAll(ctx, r.store, o.key, nil)
+		err := r.store.Remove(ctx, o.Key)
+		if errors.Is(err, store.ErrDeclined) { // as with credentials that may only add: each listing would read it
+			err = store.WriteAll(ctx, r.store, o.Key, nil)
 		}
 		if err != nil {
 			return // what stays says nothing that the manifest does not
@@ -96,13 +98,13 @@ func (r *Repository) dropNotes(ctx context.Context, prefix string, there []objec
 
 // addChecks adds what stands beside a manifest to what is in it, and gives which damage that takes back. Nothing
 // that is restored rests on that, so a note that can't be read is passed over.
-func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, there []object) (takenBack time.Time) {
+func (r *Repository) addChecks(ctx context.Context, b *state.Backup, id string, there []store.Object) (takenBack time.Time) {
 	all := notes(r.backupPrefix(id), there)
 	for _, o := range all {
 		if !sameMoment(all[0], o) {
 			continue
 		}
-		data, err := readAll(ctx, r.store, o.key, lockLimit)
+		data, err := store.ReadAll(ctx, r.store, o.Key, store.RecordLimit)
 		var c laterChecks
 		if err != nil || json.Unmarshal(data, &c) != nil {
 			continue

@@ -8,27 +8,29 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // clinging is a storage that removes so many objects, and refuses the next ones. It counts what is read.
 type clinging struct {
-	store
+	store.Store
 	removes, reads int
 	refusal        error
 }
 
-func (s *clinging) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (s *clinging) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	s.reads++
-	return s.store.open(ctx, key)
+	return s.Store.Open(ctx, key)
 }
 
-func (s *clinging) remove(ctx context.Context, key string) error {
+func (s *clinging) Remove(ctx context.Context, key string) error {
 	if s.removes == 0 {
 		return s.refusal
 	}
 	s.removes--
-	return s.store.remove(ctx, key)
+	return s.Store.Remove(ctx, key)
 }
 
 // TestDamageThatIsTakenBackStaysSo: a note of it was left, and who has noted that the backup is whole is cut while the
@@ -37,7 +39,7 @@ func TestDamageThatIsTakenBackStaysSo(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	s := &clinging{store: r.store, refusal: errors.New("the line is cut")}
+	s := &clinging{Store: r.store, refusal: errors.New("the line is cut")}
 	r.store = s
 	if err := r.RecordDrill(ctx, testID, state.Drill{At: openedAt, Node: "here", Problem: "swarm.tar is damaged", Damaged: true}); err != nil {
 		t.Fatal(err)
@@ -57,7 +59,7 @@ func TestOldNotesGo(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	s := &clinging{store: r.store, refusal: errors.New("the line is cut")}
+	s := &clinging{Store: r.store, refusal: errors.New("the line is cut")}
 	r.store = s
 	check := func(hours int) {
 		t.Helper()
@@ -66,12 +68,12 @@ func TestOldNotesGo(t *testing.T) {
 		}
 	}
 	check(0)
-	old := keys(t, s, "prod/")
+	old := storetest.Keys(t, s, "prod/")
 	r.store = anHourLater(t, s)
 	check(1)
 	s.removes = 9
 	check(1 + 1)
-	if left := strings.Fields(keys(t, s, "prod/")); len(left) != len(strings.Fields(old))+1 || strings.Contains(old, left[0]) {
+	if left := strings.Fields(storetest.Keys(t, s, "prod/")); len(left) != len(strings.Fields(old))+1 || strings.Contains(old, left[0]) {
 		t.Errorf("of %s there is left %s", old, left)
 	}
 }
@@ -82,7 +84,7 @@ func TestChecksCostListingsNothing(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	s := &clinging{store: r.store, refusal: service{}.explain(&googleRefusal{answer{403, "AccessDenied", "Access Denied"}})}
+	s := &clinging{Store: r.store, refusal: store.ErrDeclined}
 	r.store = s
 	for day := range 3 {
 		at := openedAt.AddDate(0, 0, day)

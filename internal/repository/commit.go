@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -46,21 +48,21 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 	if err := w.complete(ctx); err != nil {
 		return err
 	}
-	if err := r.store.settle(ctx, prefix); err != nil {
+	if err := r.store.Settle(ctx, prefix); err != nil {
 		return err
 	}
 	if len(sharedOf(w.stored)) > 0 {
-		if err := r.store.settle(ctx, r.sharedPrefix()); err != nil {
+		if err := r.store.Settle(ctx, r.sharedPrefix()); err != nil {
 			return err
 		}
 	}
-	key := prefix + manifestName
-	err := writeAll(ctx, r.store, key, data)
+	key := prefix + layout.ManifestName
+	err := store.WriteAll(ctx, r.store, key, data)
 	if err == nil {
 		err = r.sameBytes(ctx, key, data)
 	}
 	if err == nil {
-		err = r.store.settle(ctx, prefix)
+		err = r.store.Settle(ctx, prefix)
 	}
 	if err == nil {
 		return nil
@@ -78,7 +80,7 @@ func (w *Writer) complete(ctx context.Context) error {
 		return err
 	}
 	r := w.repo
-	objects, err := r.store.list(ctx, r.backupPrefix(w.id))
+	objects, err := r.store.List(ctx, r.backupPrefix(w.id))
 	if err != nil {
 		return err
 	}
@@ -125,7 +127,7 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	}
 	m.ID, m.Cluster, m.FormatVersion = w.id, w.repo.cluster, formatOf(w.stored)
 	m.TakenAt = m.TakenAt.UTC()
-	m.UploadedAt = w.repo.clock.now().UTC()
+	m.UploadedAt = w.repo.clock.Now().UTC()
 	m.PlainStored, m.Recipients = w.repo.opts.Plaintext, w.repo.recipients.Texts
 	m.Stored = w.stored
 	return sign(m, key)

@@ -13,7 +13,9 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/recipients"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -71,10 +73,7 @@ func (r *Repository) Copy(ctx context.Context, from *Repository, id string, prog
 // toCopy is the backup that is to be copied, and its manifest's bytes, where it is
 // whole and this repository would count it.
 func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (state.Backup, []byte, error) {
-	b, err := from.Get(ctx, id)
-	if err == nil {
-		err = from.trusted(b)
-	}
+	b, err := from.getTrusted(ctx, id)
 	if err != nil {
 		return b, nil, err
 	}
@@ -84,7 +83,7 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 	if b.Cluster != r.cluster {
 		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
 	}
-	raw, err := readAll(ctx, from.store, from.key(id, manifestName), manifestLimit)
+	raw, err := store.ReadAll(ctx, from.store, from.key(id, layout.ManifestName), manifestLimit)
 	if err != nil {
 		return b, nil, repoerr.Failed(from.url, "the manifest of backup "+id+" can't be read", "It can't be copied", "fix what the message names", err)
 	}
@@ -177,7 +176,7 @@ func (r *Repository) copier(ctx context.Context, id string) (*Writer, error) {
 	if err != nil && !errors.Is(err, repoerr.ErrRetained) {
 		return nil, err
 	}
-	_, locked, _ := r.lockedBy(ctx)
+	_, locked, _ := r.Lock().LockedBy(ctx)
 	return &Writer{repo: r, id: id, busy: map[string]bool{}, kept: err != nil, locked: locked}, nil
 }
 
@@ -237,7 +236,7 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 	}
 	defer in.Close()
 	key := w.repo.objectKey(w.id, o)
-	out, err := w.repo.store.create(withSize(ctx, o.Size), key)
+	out, err := w.repo.store.Create(store.WithSize(ctx, o.Size), key)
 	if err != nil {
 		return err
 	}
@@ -248,10 +247,10 @@ func (w *Writer) putAsIs(ctx context.Context, from *Repository, o state.StoredOb
 		err = from.compare(w.id, o, sum.size, sum.hex())
 	}
 	if err != nil {
-		out.cancel()
+		out.Cancel()
 		return err
 	}
-	if err = out.commit(); err == nil {
+	if err = out.Commit(); err == nil {
 		err = w.repo.checkStored(ctx, w.id, o)
 	}
 	if err != nil {
@@ -288,7 +287,7 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 			}
 			continue
 		}
-		stored, err := w.putAnew(ctx, from, o, plainName(o.Name), progress)
+		stored, err := w.putAnew(ctx, from, o, layout.PlainName(o.Name), progress)
 		if err != nil {
 			return err
 		}
@@ -320,5 +319,5 @@ func (w *Writer) putAnew(ctx context.Context, from *Repository, o state.StoredOb
 		return state.StoredObject{}, err
 	}
 	defer in.Close()
-	return w.add(withSize(ctx, o.Size), name, o.Shared, in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
+	return w.add(store.WithSize(ctx, o.Size), name, o.Shared, in, func(n int64) { progress(CopyProgress{Object: o.Name, Bytes: n, Total: o.Size}) })
 }

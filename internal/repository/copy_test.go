@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -12,7 +13,10 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -121,13 +125,13 @@ func TestCopyAnew(t *testing.T) {
 }
 
 // lockless is a store that does not tell who has the lock.
-type lockless struct{ store }
+type lockless struct{ store.Store }
 
-func (s lockless) list(ctx context.Context, prefix string) ([]object, error) {
-	if strings.HasSuffix(prefix, "/"+lockDir+"/") {
+func (s lockless) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	if strings.HasSuffix(prefix, "/"+layout.LockDir+"/") {
 		return nil, errors.New("a server error")
 	}
-	return s.store.list(ctx, prefix)
+	return s.Store.List(ctx, prefix)
 }
 
 // A run whose lock another one has taken over, as while a laptop slept, leaves what lies there: the other
@@ -144,7 +148,7 @@ func TestACopyLeavesWhatAnotherRunStores(t *testing.T) {
 			}
 			switch lock {
 			case "another run's":
-				if err := to.store.createOnce(ctx, to.lockKey(2, lockSuffix), []byte("{}")); err != nil {
+				if err := to.store.CreateOnce(ctx, "prod/lock/000002.json", []byte("{}")); err != nil {
 					t.Error(err)
 				}
 			case "not to be seen":
@@ -170,7 +174,7 @@ func TestACopyLeavesWhatAnotherRunHasFinished(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	lock := acquire(t, to, LockOptions{Run: "one"})
+	lock := acquire(t, to, lock.Options{Run: "one"})
 	finished := false
 	_, err = to.Copy(ctx, from, testID, func(p CopyProgress) {
 		if p.Object != b.Stored[1].Name || finished {
@@ -178,7 +182,7 @@ func TestACopyLeavesWhatAnotherRunHasFinished(t *testing.T) {
 		}
 		finished = true
 		_, copied := other.Copy(ctx, from, testID, nil)
-		if err := errors.Join(copied, other.endLock(ctx, lock.Number()+1)); err != nil {
+		if err := errors.Join(copied, other.store.CreateOnce(ctx, fmt.Sprintf("prod/lock/%06d.released", lock.Number()+1), []byte("released\n"))); err != nil {
 			t.Error(err)
 		}
 	})
@@ -264,7 +268,7 @@ func TestEveryFaultWhileCopying(t *testing.T) {
 	everyFault(t, faultKinds, func(t *testing.T, f *faulty, to *Repository) {
 		to.recipients = from.recipients
 		_, err := to.Copy(ctx, from, testID, nil)
-		to.store = f.store
+		to.store = f.Store
 		b, found := to.Get(ctx, testID)
 		switch {
 		case err == nil && (found != nil || b.Problem != nil):

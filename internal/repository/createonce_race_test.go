@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 const (
@@ -25,7 +27,7 @@ func init() { roles["creator"] = creator }
 // got.
 func creator() {
 	dir, me := os.Getenv("CREATE_DIR"), os.Getenv("CREATE_ME")
-	s, err := openStore(os.Getenv("CREATE_URL"))
+	s, err := openStore(Options{URL: os.Getenv("CREATE_URL")})
 	if err != nil {
 		fmt.Println("error", err)
 		return
@@ -45,7 +47,7 @@ func creator() {
 				}
 			}
 		}
-		err := s.createOnce(ctx, fmt.Sprintf("prod/lock/%06d.json", round), []byte(me))
+		err := s.CreateOnce(ctx, fmt.Sprintf("prod/lock/%06d.json", round), []byte(me))
 		switch {
 		case err == nil:
 			fmt.Println("won", round)
@@ -88,13 +90,13 @@ func TestCreateOnceBetweenProcesses(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	s, err := openStore(url)
+	s, err := openStore(Options{URL: url})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for round := range rounds(creatorRounds) {
 		winners := won[strconv.Itoa(round)]
-		data, err := readAll(ctx, s, fmt.Sprintf("prod/lock/%06d.json", round), 10)
+		data, err := store.ReadAll(ctx, s, fmt.Sprintf("prod/lock/%06d.json", round), 10)
 		if err != nil || len(winners) != 1 || string(data) != winners[0] {
 			t.Fatalf("round %d: %v created it, %q is in it: %v", round, winners, data, err)
 		}

@@ -5,7 +5,10 @@ import (
 	"io"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -15,7 +18,7 @@ import (
 // without that they are leftovers of a cut upload. It ends with its context, also where the
 // storage hangs: services may be at rest for it.
 func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
-	stored, err := unlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
+	stored, err := wait.UnlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
 	if err != nil {
 		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "The backup does not exist", "fix what the message names, then run it again", err)
 	}
@@ -28,10 +31,10 @@ func (r *Repository) putAhead(ctx context.Context, id, name string, src io.Reade
 		return state.StoredObject{}, err
 	}
 	w.later = true
-	key := r.key(id, storedName(name, r.opts.Plaintext))
+	key := r.key(id, layout.StoredName(name, r.opts.Plaintext))
 	for _, o := range there {
-		if o.key == key {
-			if err := r.store.remove(ctx, key); err != nil {
+		if o.Key == key {
+			if err := r.store.Remove(ctx, key); err != nil {
 				return state.StoredObject{}, r.notRemoved(id, err)
 			}
 		}
@@ -70,8 +73,8 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 }
 
 // writer is one of a backup that has no manifest, with what lies under its ID.
-func (r *Repository) writer(ctx context.Context, id string) (*Writer, []object, error) {
-	if _, err := ParseID(id); err != nil {
+func (r *Repository) writer(ctx context.Context, id string) (*Writer, []store.Object, error) {
+	if _, err := layout.ParseID(id); err != nil {
 		return nil, nil, r.refuse(repoerr.ErrManifest, "a backup can't be stored under this ID", "", "use an ID that requeen made", err)
 	}
 	if r.isReadOnly() {
@@ -81,14 +84,14 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []object, 
 	if _, err := r.opts.signer(); err != nil {
 		return nil, nil, err
 	}
-	there, err := r.store.list(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "No backup can be stored there", "fix what the message names, then run it again", err)
 	}
 	if hasManifest(r.backupPrefix(id), there) {
 		return nil, nil, r.occupied(id, there)
 	}
-	_, locked, err := r.lockedBy(ctx)
+	_, locked, err := r.Lock().LockedBy(ctx)
 	if err != nil {
 		return nil, nil, repoerr.Failed(r.url, "its lock can't be looked at", "Another run may store the same backup", "fix what the message names, then run it again", err)
 	}
@@ -96,13 +99,13 @@ func (r *Repository) writer(ctx context.Context, id string) (*Writer, []object, 
 }
 
 // removeOthers removes what lies under the ID and was not stored ahead.
-func (w *Writer) removeOthers(ctx context.Context, there []object) error {
+func (w *Writer) removeOthers(ctx context.Context, there []store.Object) error {
 	r := w.repo
 	for _, o := range ownObjects(r.backupPrefix(w.id), there) {
-		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.key }) {
+		if slices.ContainsFunc(w.ahead, func(a state.StoredObject) bool { return r.objectKey(w.id, a) == o.Key }) {
 			continue
 		}
-		if err := r.store.remove(ctx, o.key); err != nil {
+		if err := r.store.Remove(ctx, o.Key); err != nil {
 			return r.notRemoved(w.id, err)
 		}
 	}

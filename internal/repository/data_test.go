@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -20,7 +23,7 @@ func TestAheadObjectsBecomePartOfTheBackup(t *testing.T) {
 	r, _ := newRepository(t)
 	ctx := t.Context()
 	put := func(name string, seed uint64) state.StoredObject {
-		o, err := r.PutAhead(ctx, testID, name, bytes.NewReader(content(seed, 5000)), nil)
+		o, err := r.PutAhead(ctx, testID, name, bytes.NewReader(storetest.Content(seed, 5000)), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +37,7 @@ func TestAheadObjectsBecomePartOfTheBackup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := w.Put(ctx, "swarm.tar", bytes.NewReader(content(4, 100)), nil); err != nil {
+		if _, err := w.Put(ctx, "swarm.tar", bytes.NewReader(storetest.Content(4, 100)), nil); err != nil {
 			t.Fatal(err)
 		}
 		if giveUp {
@@ -47,7 +50,7 @@ func TestAheadObjectsBecomePartOfTheBackup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := readObject(t, r, testID, "volume-a.tar"); !bytes.Equal(got, content(3, 5000)) {
+	if got := readObject(t, r, testID, "volume-a.tar"); !bytes.Equal(got, storetest.Content(3, 5000)) {
 		t.Error("the archive is another")
 	}
 	list, err := r.List(ctx)
@@ -79,13 +82,13 @@ func TestForeignFilesKeepNoBackupFromBeingMade(t *testing.T) {
 		return path
 	}
 	desktop := foreign(".DS_Store")
-	volume, err := r.PutAhead(t.Context(), testID, "volume-a.tar", bytes.NewReader(content(1, 5000)), nil)
+	volume, err := r.PutAhead(t.Context(), testID, "volume-a.tar", bytes.NewReader(storetest.Content(1, 5000)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	w, err := r.Continue(t.Context(), testID, []state.StoredObject{volume})
 	if err == nil {
-		_, err = w.Put(t.Context(), "swarm.tar", bytes.NewReader(content(2, 100)), nil)
+		_, err = w.Put(t.Context(), "swarm.tar", bytes.NewReader(storetest.Content(2, 100)), nil)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +108,7 @@ func TestForeignFilesKeepNoBackupFromBeingMade(t *testing.T) {
 // TestAheadObjectThatWasChanged is found before it is a part of a backup.
 func TestAheadObjectThatWasChanged(t *testing.T) {
 	r, _ := newRepository(t)
-	o, err := r.PutAhead(t.Context(), testID, "volume-a.tar", bytes.NewReader(content(1, 5000)), nil)
+	o, err := r.PutAhead(t.Context(), testID, "volume-a.tar", bytes.NewReader(storetest.Content(1, 5000)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -118,17 +121,17 @@ func TestAheadObjectThatWasChanged(t *testing.T) {
 // stuck is a store that takes the bytes of an object only when it is let go, whatever the
 // context says: a share whose server is gone.
 type stuck struct {
-	store
+	store.Store
 	begun, until chan struct{}
 }
 
 type stuckWriter struct {
-	objectWriter
+	store.Writer
 	s *stuck
 }
 
-func (s *stuck) create(ctx context.Context, key string) (objectWriter, error) {
-	w, err := s.store.create(ctx, key)
+func (s *stuck) Create(ctx context.Context, key string) (store.Writer, error) {
+	w, err := s.Store.Create(ctx, key)
 	return stuckWriter{w, s}, err
 }
 
@@ -138,22 +141,22 @@ func (w stuckWriter) Write(p []byte) (int, error) {
 	default:
 	}
 	<-w.s.until
-	return w.objectWriter.Write(p)
+	return w.Writer.Write(p)
 }
 
 // Services are at rest while their data is stored: who gives that up is not kept by a share
 // whose server is gone, and nothing is stored when it is back.
 func TestPutAheadEndsThoughItsShareHangs(t *testing.T) {
-	was := hungFor
-	hungFor = time.Millisecond
-	defer func() { hungFor = was }()
+	was := wait.HungFor
+	wait.HungFor = time.Millisecond
+	defer func() { wait.HungFor = was }()
 	r, _ := newRepository(t)
-	s := &stuck{store: r.store, begun: make(chan struct{}, 1), until: make(chan struct{})}
+	s := &stuck{Store: r.store, begun: make(chan struct{}, 1), until: make(chan struct{})}
 	r.store = s
 	call, cancel := context.WithCancel(t.Context())
 	ended := make(chan error)
 	go func() {
-		_, err := r.PutAhead(call, testID, "volume-a.tar", bytes.NewReader(content(1, 5000)), nil)
+		_, err := r.PutAhead(call, testID, "volume-a.tar", bytes.NewReader(storetest.Content(1, 5000)), nil)
 		ended <- err
 	}()
 	<-s.begun
@@ -168,7 +171,7 @@ func TestPutAheadEndsThoughItsShareHangs(t *testing.T) {
 	}
 	close(s.until)
 	eventually(t, "nothing is left", func() bool {
-		there, err := r.store.list(t.Context(), r.backupPrefix(testID))
+		there, err := r.store.List(t.Context(), r.backupPrefix(testID))
 		return err == nil && len(there) == 0
 	})
 }

@@ -1,14 +1,14 @@
 // Package repository keeps backups at rest: it writes them so that one exists
-// only when all of it does, lists and reads them back, and holds the lock that
-// lets one run at a time change a cluster.
+// only when all of it does, and lists, reads, copies, pins and removes them.
 //
 //	.requeen, which says that it is a repository
 //	<cluster>/<backup>/swarm.tar.zst.age, config.tar.zst.age, …  then, last:  manifest.json
+//	<cluster>/<backup>/checked-…, pinned-…, unpinned-…, kept-…, which are added later
 //	<cluster>/images/image-….tar.zst.age, each named by one manifest or by several
 //	<cluster>/lock/000012.json, 000012.heartbeat, 000011.released
 //
-// Nothing else is ever in a repository. Without requeen a backup opens with
-// age -d | zstd -d | tar x.
+// For a moment there may be a probe or a file that ends in .tmp. Without requeen a backup
+// opens with age -d | zstd -d | tar x.
 //
 // What it must not do:
 //   - decide which backup is kept, due, suspect or restored: plan does
@@ -17,9 +17,8 @@
 //   - let a partial backup be seen: the manifest is written last, after every
 //     object was made durable and read back
 //   - put a secret in clear on a disk: what is decrypted goes to the caller's
-//     reader or to a Private directory, which is in memory or is not at all
+//     reader or to a privatedir.Directory, which is in memory or is not at all
 //   - take "could not look" for "is not there" (safety rule 4)
 //
-// It is the only importer of gocloud.dev and the storage services' libraries, of
-// filippo.io/age and klauspost's zstd, and none of their types are in its own signatures.
+// Its parts are the packages below it: store and one for each storage, lock, encryption and archive.
 package repository

@@ -13,12 +13,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 // faulty is a store in which one operation fails, or all from one on.
 type faulty struct {
-	store
+	store.Store
 	faultKind
 	mu     sync.Mutex
 	count  int
@@ -57,65 +60,65 @@ func (f *faulty) do(what string, op func() error) error {
 	return f.err
 }
 
-func (f *faulty) create(ctx context.Context, key string) (w objectWriter, err error) {
+func (f *faulty) Create(ctx context.Context, key string) (w store.Writer, err error) {
 	if f.next("create " + path.Base(key)) {
 		return nil, f.err
 	}
-	if w, err = f.store.create(ctx, key); err != nil {
+	if w, err = f.Store.Create(ctx, key); err != nil {
 		return nil, err
 	}
-	return &faultyWriter{objectWriter: w, f: f, name: path.Base(key)}, nil
+	return &faultyWriter{Writer: w, f: f, name: path.Base(key)}, nil
 }
 
-func (f *faulty) open(ctx context.Context, key string) (r io.ReadCloser, err error) {
+func (f *faulty) Open(ctx context.Context, key string) (r io.ReadCloser, err error) {
 	if f.next("open " + path.Base(key)) {
 		return nil, f.err
 	}
-	return f.store.open(ctx, key)
+	return f.Store.Open(ctx, key)
 }
 
-func (f *faulty) list(ctx context.Context, prefix string) (l []object, err error) {
+func (f *faulty) List(ctx context.Context, prefix string) (l []store.Object, err error) {
 	if f.next("list") {
 		return nil, f.err
 	}
-	return f.store.list(ctx, prefix)
+	return f.Store.List(ctx, prefix)
 }
 
-func (f *faulty) remove(ctx context.Context, key string) error {
-	return f.do("remove "+path.Base(key), func() error { return f.store.remove(ctx, key) })
+func (f *faulty) Remove(ctx context.Context, key string) error {
+	return f.do("remove "+path.Base(key), func() error { return f.Store.Remove(ctx, key) })
 }
 
-func (f *faulty) settle(ctx context.Context, prefix string) error {
-	return f.do("settle", func() error { return f.store.settle(ctx, prefix) })
+func (f *faulty) Settle(ctx context.Context, prefix string) error {
+	return f.do("settle", func() error { return f.Store.Settle(ctx, prefix) })
 }
 
-func (f *faulty) createOnce(ctx context.Context, key string, data []byte) error {
-	return f.do("create once "+path.Base(key), func() error { return f.store.createOnce(ctx, key, data) })
+func (f *faulty) CreateOnce(ctx context.Context, key string, data []byte) error {
+	return f.do("create once "+path.Base(key), func() error { return f.Store.CreateOnce(ctx, key, data) })
 }
 
 type faultyWriter struct {
-	objectWriter
+	store.Writer
 	f    *faulty
 	name string
 }
 
 func (w *faultyWriter) Write(p []byte) (int, error) {
 	if w.f.next("write " + w.name) {
-		n, _ := w.objectWriter.Write(p[:len(p)/2])
+		n, _ := w.Writer.Write(p[:len(p)/2])
 		return n, w.f.err
 	}
-	return w.objectWriter.Write(p)
+	return w.Writer.Write(p)
 }
 
-// commit fails as a sync, a close or a rename does.
-func (w *faultyWriter) commit() error {
+// Commit fails as a sync, a close or a rename does.
+func (w *faultyWriter) Commit() error {
 	if !w.f.next("commit " + w.name) {
-		return w.objectWriter.commit()
+		return w.Writer.Commit()
 	}
 	if w.f.late {
-		return errors.Join(w.objectWriter.commit(), w.f.err)
+		return errors.Join(w.Writer.Commit(), w.f.err)
 	}
-	w.objectWriter.cancel()
+	w.Writer.Cancel()
 	return w.f.err
 }
 
@@ -129,7 +132,7 @@ func everyFault(t *testing.T, kinds []faultKind, body func(t *testing.T, f *faul
 			t.Parallel()
 			for n := 1; ; n++ {
 				r, _ := newRepository(t)
-				f := &faulty{store: r.store, fail: n, faultKind: kind}
+				f := &faulty{Store: r.store, fail: n, faultKind: kind}
 				r.store = f
 				body(t, f, r)
 				if f.failed == "" {
@@ -153,10 +156,10 @@ var faultKinds = []faultKind{
 // backup, and trying again works.
 func TestEveryFaultWhileStoring(t *testing.T) {
 	t.Parallel()
-	objects := map[string][]byte{"swarm.tar": content(5, 200_000)}
+	objects := map[string][]byte{"swarm.tar": storetest.Content(5, 200_000)}
 	everyFault(t, faultKinds, func(t *testing.T, f *faulty, r *Repository) {
 		err := tryStore(ctx, r, testID, objects)
-		healthy := f.store
+		healthy := f.Store
 		r.store = healthy
 		if f.failed == "" {
 			if err != nil {
@@ -170,7 +173,7 @@ func TestEveryFaultWhileStoring(t *testing.T) {
 		if errors.Is(f.err, syscall.ENOSPC) != errors.Is(err, repoerr.ErrNoSpace) {
 			t.Errorf("%s: the error is %v", f.failed, err)
 		}
-		left := keys(t, healthy, "prod/")
+		left := storetest.Keys(t, healthy, "prod/")
 		list, listErr := r.List(ctx)
 		if len(list) == 1 && f.sticky && strings.Contains(err.Error(), "can't be removed either") {
 			// The store died right after the manifest: a backup, and all of it.
@@ -200,7 +203,7 @@ func TestEveryFaultWhileStoring(t *testing.T) {
 // A Put or a Commit that failed may be called again on the same Writer.
 func TestRetryOnTheSameWriter(t *testing.T) {
 	t.Parallel()
-	data := content(6, 50_000)
+	data := storetest.Content(6, 50_000)
 	everyFault(t, faultKinds[:1], func(t *testing.T, f *faulty, r *Repository) {
 		w, err := r.Create(ctx, testID)
 		if err != nil {
@@ -233,27 +236,27 @@ func TestRetryOnTheSameWriter(t *testing.T) {
 func TestEveryFaultWhileLocking(t *testing.T) {
 	t.Parallel()
 	everyFault(t, faultKinds, func(t *testing.T, f *faulty, r *Repository) {
-		h, err := r.Acquire(ctx, LockOptions{Run: "one"})
-		r.store = f.store
+		h, err := r.Lock().Acquire(ctx, lock.Options{Run: "one"})
+		r.store = f.Store
 		if f.failed != "" && (err != nil || !f.late) { // a lost answer may be no loss
 			if err == nil {
 				t.Fatalf("%s failed, and nobody noticed", f.failed)
 			}
-			left := keys(t, r.store, "prod/")
-			if strings.Contains(left, lockSuffix) && !f.sticky {
+			left := storetest.Keys(t, r.store, "prod/")
+			if strings.Contains(left, ".json") && !f.sticky {
 				t.Errorf("%s: left %s", f.failed, left)
 			}
 			if f.sticky {
 				return
 			}
-			if h, err = r.Acquire(ctx, LockOptions{Run: "one"}); err != nil {
+			if h, err = r.Lock().Acquire(ctx, lock.Options{Run: "one"}); err != nil {
 				t.Fatalf("%s: trying again: %v", f.failed, err)
 			}
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if other, err := r.Acquire(ctx, LockOptions{Run: "two"}); !errors.Is(err, repoerr.ErrLocked) {
+		if other, err := r.Lock().Acquire(ctx, lock.Options{Run: "two"}); !errors.Is(err, repoerr.ErrLocked) {
 			t.Fatalf("a second run: %v, %v", other, err)
 		}
 		if err := h.Release(ctx); err != nil && f.failed == "" {
@@ -266,7 +269,7 @@ func TestEveryFaultWhileLocking(t *testing.T) {
 func TestEveryFaultWhileSweeping(t *testing.T) {
 	t.Parallel()
 	everyFault(t, faultKinds[:2], func(t *testing.T, f *faulty, r *Repository) {
-		healthy := f.store
+		healthy := f.Store
 		r.store = healthy
 		store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x")})
 		for i := range 4 {
@@ -293,7 +296,7 @@ func TestEveryFaultWhileSweeping(t *testing.T) {
 		if err := r.VerifyObjects(ctx, testID); err != nil {
 			t.Error(err)
 		}
-		if names, err := healthy.names(ctx, "prod/"); err != nil || len(names) != 1 {
+		if names, err := healthy.Names(ctx, "prod/"); err != nil || len(names) != 1 {
 			t.Errorf("%v, %v", names, err)
 		}
 	})

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -25,12 +27,12 @@ const manifestLimit = 8 << 20
 // did not give the manifest, the Problem's code is diag.BackupUnread: nothing is known of
 // such a backup but its ID. A place without a manifest is no backup and is left out.
 func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
-	objects, err := r.store.list(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
 	}
 	if len(objects) == 0 {
-		if err := r.outside(ctx); err != nil {
+		if err := store.CheckRoot(ctx, r.store, r.url); err != nil {
 			return nil, err
 		}
 	}
@@ -46,22 +48,18 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 }
 
 // byPlace divides the cluster's objects into those under each backup's ID, and the shared ones.
-func (r *Repository) byPlace(objects []object) (places map[string][]object, shared []object) {
-	places = map[string][]object{}
+func (r *Repository) byPlace(objects []store.Object) (places map[string][]store.Object, shared []store.Object) {
+	places = map[string][]store.Object{}
 	for _, o := range objects {
-		id, _, _ := strings.Cut(strings.TrimPrefix(o.key, r.clusterPrefix()), "/")
-		if id == sharedDir {
+		id, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
+		if id == layout.SharedDir {
 			shared = append(shared, o)
-		} else if isBackup(id) {
+		} else if layout.IsBackup(id) {
 			places[id] = append(places[id], o)
 		}
 	}
 	return places, shared
 }
-
-// manifestsAtOnce is how many manifests are read side by side: each takes a server's
-// answer, and a repository may hold thousands.
-const manifestsAtOnce = 8
 
 // errNoTime is why the last manifests of a long list are not read.
 var errNoTime = &unread{repoerr.Plain("the storage did not give the manifests of all backups in time, the newest first", "Let a keep block remove old backups, or look at the line to the storage.", nil)}
@@ -76,10 +74,10 @@ func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // readEach reads the manifests of the places that have one, the newest first.
-func (r *Repository) readEach(ctx context.Context, places map[string][]object, shared []object) (list []state.Backup) {
+func (r *Repository) readEach(ctx context.Context, places map[string][]store.Object, shared []store.Object) (list []state.Backup) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
-	turn := make(chan struct{}, manifestsAtOnce)
+	turn := make(chan struct{}, store.RequestsAtOnce)
 	for _, id := range slices.Backward(slices.Sorted(maps.Keys(places))) {
 		there := places[id]
 		if !hasManifest(r.backupPrefix(id), there) {
@@ -90,7 +88,7 @@ func (r *Repository) readEach(ctx context.Context, places map[string][]object, s
 			defer func() { <-turn }()
 			b, err := state.Backup{}, context.Cause(ctx)
 			if err == nil {
-				b, err = r.read(ctx, id, there, func() ([]object, error) { return shared, nil })
+				b, err = r.read(ctx, id, there, func() ([]store.Object, error) { return shared, nil })
 			}
 			if err != nil && ctx.Err() != nil {
 				err = context.Cause(ctx)
@@ -124,7 +122,7 @@ func unreadable(id, cluster string, err error) state.Backup {
 	var silent *unread
 	if errors.As(err, &silent) {
 		row, _ := diag.Lookup(diag.BackupUnread)
-		taken, _ := ParseID(id)
+		taken, _ := layout.ParseID(id)
 		return state.Backup{ID: id, Cluster: cluster, TakenAt: taken, Problem: &state.Problem{
 			Code: diag.BackupUnread, Text: "its manifest can't be read now: " + err.Error(), Remedy: repoerr.RemedyOf(err, row.Remedy),
 		}}
@@ -141,17 +139,17 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 	missing := func() error {
 		return r.refuse(repoerr.ErrNotFound, "there is no backup "+id+" of cluster "+r.cluster, "", "requeen backup list shows what there is", nil)
 	}
-	if _, err := ParseID(id); err != nil {
+	if _, err := layout.ParseID(id); err != nil {
 		return state.Backup{}, missing()
 	}
-	there, err := r.store.list(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {
 		return state.Backup{}, repoerr.Failed(r.url, "backup "+id+" can't be listed", "Whether it is there is unknown", "fix what the message names", err)
 	}
 	if !hasManifest(r.backupPrefix(id), there) {
 		return state.Backup{}, missing()
 	}
-	b, err := r.read(ctx, id, there, func() ([]object, error) { return r.store.list(ctx, r.sharedPrefix()) })
+	b, err := r.read(ctx, id, there, func() ([]store.Object, error) { return r.store.List(ctx, r.sharedPrefix()) })
 	if errors.Is(err, fs.ErrNotExist) { // somebody has removed it since the listing
 		return state.Backup{}, missing()
 	}
@@ -173,8 +171,8 @@ func (u *unread) Unwrap() error { return u.error }
 
 // read decodes a manifest and compares it with what is there. listShared is called only where the
 // manifest names a shared object.
-func (r *Repository) read(ctx context.Context, id string, there []object, listShared func() ([]object, error)) (state.Backup, error) {
-	data, err := readAll(ctx, r.store, r.key(id, manifestName), manifestLimit)
+func (r *Repository) read(ctx context.Context, id string, there []store.Object, listShared func() ([]store.Object, error)) (state.Backup, error) {
+	data, err := store.ReadAll(ctx, r.store, r.key(id, layout.ManifestName), manifestLimit)
 	if err != nil && !errors.Is(err, repoerr.ErrTooLong) && !errors.Is(err, fs.ErrNotExist) {
 		err = &unread{err}
 	}
@@ -188,7 +186,7 @@ func (r *Repository) read(ctx context.Context, id string, there []object, listSh
 	if err := checkManifest(b, id, r.cluster); err != nil {
 		return state.Backup{}, err
 	}
-	var shared []object
+	var shared []store.Object
 	if len(sharedOf(b.Stored)) > 0 {
 		if shared, err = listShared(); err != nil {
 			return state.Backup{}, &unread{err}
@@ -211,8 +209,8 @@ func (r *Repository) read(ctx context.Context, id string, there []object, listSh
 // lead elsewhere, another backup's manifest, a newer format.
 func checkManifest(b state.Backup, id, cluster string) error {
 	switch {
-	case b.FormatVersion > sharedFormat:
-		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, sharedFormat)
+	case b.FormatVersion > layout.SharedFormat:
+		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.SharedFormat)
 	case b.FormatVersion < 1:
 		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
@@ -229,22 +227,22 @@ func checkManifest(b state.Backup, id, cluster string) error {
 	seen := map[string]bool{}
 	for _, o := range b.Stored {
 		digest, err := hex.DecodeString(o.SHA256)
-		if !isStoredName(o.Name) || seen[plainName(o.Name)] || o.Size < 0 || err != nil || len(digest) != 32 {
+		if !layout.IsStoredName(o.Name) || seen[layout.PlainName(o.Name)] || o.Size < 0 || err != nil || len(digest) != 32 {
 			return fmt.Errorf("it names an object that can't be one: %q", o.Name)
 		}
-		if strings.HasSuffix(o.Name, plainSuffix) != b.PlainStored {
+		if strings.HasSuffix(o.Name, layout.PlainSuffix) != b.PlainStored {
 			return fmt.Errorf("it says of %q that it is encrypted, or not, and the name says otherwise", o.Name)
 		}
-		seen[plainName(o.Name)] = true
+		seen[layout.PlainName(o.Name)] = true
 	}
 	return nil
 }
 
 // checkSizes tells what of a manifest's objects is missing or of another size.
-func (r *Repository) checkSizes(id string, want []state.StoredObject, there []object) *state.Problem {
+func (r *Repository) checkSizes(id string, want []state.StoredObject, there []store.Object) *state.Problem {
 	sizes := map[string]int64{}
 	for _, o := range there {
-		sizes[o.key] = o.size
+		sizes[o.Key] = o.Size
 	}
 	var faults []string
 	for _, o := range want {
@@ -264,9 +262,9 @@ func (r *Repository) checkSizes(id string, want []state.StoredObject, there []ob
 	}
 }
 
-func hasManifest(prefix string, there []object) bool {
+func hasManifest(prefix string, there []store.Object) bool {
 	for _, o := range there {
-		if o.key == prefix+manifestName {
+		if o.Key == prefix+layout.ManifestName {
 			return true
 		}
 	}

@@ -11,19 +11,20 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // slow lets nobody read a manifest before enough are being read.
 type slow struct {
-	store
+	store.Store
 	mu      sync.Mutex
 	waiting int
 	enough  chan struct{}
 }
 
-func (s *slow) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (s *slow) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	s.mu.Lock()
-	if s.waiting++; s.waiting == manifestsAtOnce {
+	if s.waiting++; s.waiting == store.RequestsAtOnce {
 		close(s.enough)
 	}
 	s.mu.Unlock()
@@ -32,7 +33,7 @@ func (s *slow) open(ctx context.Context, key string) (io.ReadCloser, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	return s.store.open(ctx, key)
+	return s.Store.Open(ctx, key)
 }
 
 // A repository of thousands of backups is listed before an observation gives it up:
@@ -40,12 +41,12 @@ func (s *slow) open(ctx context.Context, key string) (io.ReadCloser, error) {
 func TestManifestsAreReadSideBySide(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
-	storeMany(t, r, manifestsAtOnce+3)
-	r.store = &slow{store: r.store, enough: make(chan struct{})}
+	storeMany(t, r, store.RequestsAtOnce+3)
+	r.store = &slow{Store: r.store, enough: make(chan struct{})}
 	call, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	list, err := r.List(call)
-	if err != nil || len(list) != manifestsAtOnce+3 {
+	if err != nil || len(list) != store.RequestsAtOnce+3 {
 		t.Fatalf("%d are listed (%v)", len(list), err)
 	}
 	for i := 1; i < len(list); i++ {
@@ -77,29 +78,29 @@ func storeMany(t *testing.T, r *Repository, n int) {
 
 // tired is a store that gives no object before a key in time.
 type tired struct {
-	store
+	store.Store
 	first string
 }
 
-func (s *tired) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (s *tired) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	if key < s.first {
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return s.store.open(ctx, key)
+	return s.Store.Open(ctx, key)
 }
 
 // A storage that is too slow for all that it holds gives the newest backups: whether one is
 // due is known, and the others are neither damaged nor gone.
 func TestTheNewestManifestsAreReadFirst(t *testing.T) {
 	r, _ := newRepository(t)
-	storeMany(t, r, 2*manifestsAtOnce)
+	storeMany(t, r, 2*store.RequestsAtOnce)
 	newest := "20260301T031014Z-0a1b2c"
-	r.store = &tired{store: r.store, first: r.backupPrefix(newest)}
+	r.store = &tired{Store: r.store, first: r.backupPrefix(newest)}
 	call, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	list, err := r.List(call)
-	if err != nil || len(list) != 2*manifestsAtOnce {
+	if err != nil || len(list) != 2*store.RequestsAtOnce {
 		t.Fatalf("%d are listed (%v)", len(list), err)
 	}
 	for _, b := range list {

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // dayID is the ID of the backup of a day in March.
@@ -56,18 +58,18 @@ func TestListOrderAndProblems(t *testing.T) {
 		storeDay(t, r, day)
 	}
 	path := func(day int, name string) string { return filepath.Join(root, "prod", dayID(day), name) }
-	spoil(t, path(2, manifestName), func(b []byte) []byte { return b[:50] })
+	spoil(t, path(2, layout.ManifestName), func(b []byte) []byte { return b[:50] })
 	spoil(t, path(3, "swarm.tar.zst.age"), func(b []byte) []byte { return b[:1] })
-	spoilManifest(t, path(4, manifestName), func(m map[string]any) {
+	spoilManifest(t, path(4, layout.ManifestName), func(m map[string]any) {
 		m["stored"].([]any)[0].(map[string]any)["name"] = "../../../x.tar.zst.age"
 	})
-	spoilManifest(t, path(5, manifestName), func(m map[string]any) { m["format_version"], m["more"] = 99, true })
-	spoilManifest(t, path(6, manifestName), func(m map[string]any) { m["id"] = dayID(7) })
-	if err := os.Remove(path(7, manifestName)); err != nil { // no backup any more
+	spoilManifest(t, path(5, layout.ManifestName), func(m map[string]any) { m["format_version"], m["more"] = 99, true })
+	spoilManifest(t, path(6, layout.ManifestName), func(m map[string]any) { m["id"] = dayID(7) })
+	if err := os.Remove(path(7, layout.ManifestName)); err != nil { // no backup any more
 		t.Fatal(err)
 	}
 	for _, other := range []string{"notes", "20260399T000000Z-000000", "lock"} {
-		if err := writeAll(ctx, r.store, "prod/"+other+"/manifest.json", []byte("{}")); err != nil {
+		if err := store.WriteAll(ctx, r.store, "prod/"+other+"/manifest.json", []byte("{}")); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 )
 
@@ -27,7 +28,7 @@ func racer() {
 		fmt.Println("error", err)
 		return
 	}
-	var held *Held
+	var held *lock.Held
 	in := bufio.NewScanner(os.Stdin)
 	for in.Scan() {
 		words := strings.Fields(in.Text())
@@ -41,7 +42,7 @@ func racer() {
 			continue
 		}
 		low, _ := strconv.ParseUint(words[1], 10, 64)
-		held, err = r.Acquire(ctx, LockOptions{Run: words[2], MinNumber: low})
+		held, err = r.Lock().Acquire(ctx, lock.Options{Run: words[2], MinNumber: low})
 		switch {
 		case err == nil:
 			fmt.Println("won", held.Number())
@@ -200,7 +201,7 @@ func TestLockRaceOfGoroutines(t *testing.T) {
 		var (
 			wg   sync.WaitGroup
 			mu   sync.Mutex
-			held []*Held
+			held []*lock.Held
 		)
 		for range 8 {
 			wg.Go(func() {
@@ -209,7 +210,7 @@ func TestLockRaceOfGoroutines(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				h, err := r.Acquire(ctx, LockOptions{Run: "r"})
+				h, err := r.Lock().Acquire(ctx, lock.Options{Run: "r"})
 				if err != nil && !errors.Is(err, repoerr.ErrLocked) {
 					t.Error(err)
 				}

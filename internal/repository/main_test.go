@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/store/object"
 )
 
 // roles are what the test binary does when it is started again as another
@@ -49,7 +51,7 @@ func TestMain(m *testing.M) {
 		role()
 		os.Exit(0)
 	}
-	pause = time.Millisecond // nothing is learnt from waiting between two tries
+	object.Pause = time.Millisecond // nothing is learnt from waiting between two tries
 	os.Exit(m.Run())
 }
 

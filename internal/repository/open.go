@@ -4,19 +4,18 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
-	"net/url"
-	"path"
-	"path/filepath"
 	"slices"
 	"sort"
-	"strings"
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
-	"github.com/requeen/requeen/internal/repourl"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -71,10 +70,10 @@ type Repository struct {
 	url         string // for people: without credentials
 	cluster     string
 	opts        Options
-	store       store
+	store       store.Store
 	recipients  encryption.Recipients // none where backups are stored in clear, or not at all
 	compressors int
-	clock       clock
+	clock       wait.Clock
 	identity    string
 	verify      []ed25519.PublicKey
 }
@@ -82,21 +81,15 @@ type Repository struct {
 // Open checks the options and gives the repository. It contacts and creates
 // nothing: a directory is made by the first write.
 func Open(_ context.Context, o Options) (*Repository, error) {
-	s, err := openStore(o.URL)
+	s, err := openStore(o)
 	if err != nil {
 		return nil, err
 	}
-	if files, ok := s.(awaited); ok {
-		files.seen, files.noNewBackups = o.Seen, o.NoNewBackups
-	}
-	if bucket, ok := s.(*objectStore); ok {
-		bucket.insists = o.Patient
-	}
 	r := &Repository{
-		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: logs(s, o.Name),
-		compressors: archive.Compressors(), clock: realClock, identity: o.IdentityFile,
+		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: store.Logged(s, o.Name),
+		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
-	if err := checkCluster(o.Cluster); err != nil {
+	if err := layout.CheckCluster(o.Cluster); err != nil {
 		return nil, r.refuse(repoerr.ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
 	}
 	if r.verify, err = encryption.ParseVerifyKeys(o.VerifyKeys); err != nil {
@@ -113,7 +106,7 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		}
 		r.recipients = *to
 	}
-	if _, bucket := s.(*objectStore); bucket || o.SideBySide { // a bucket's line is slower than one compressor, and its parts take memory
+	if _, remote := store.As[store.Remote](s); remote || o.SideBySide { // a network link is slower than one compressor, and its parts take memory
 		r.compressors = 1
 	}
 	return r, nil
@@ -131,11 +124,11 @@ func (r *Repository) URL() string { return r.url }
 // FirstUse tells where a file:// repository would begin in which nothing was ever stored;
 // nil of any other.
 func (r *Repository) FirstUse() (*state.FirstUse, error) {
-	files, ok := bare(r.store).(awaited)
+	files, ok := store.As[store.Directory](r.store)
 	if !ok {
 		return nil, nil
 	}
-	first, err := files.firstUse()
+	first, err := files.FirstUse()
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be looked at", "Whether it was used before is unknown", "fix what the message names", err)
 	}
@@ -143,110 +136,38 @@ func (r *Repository) FirstUse() (*state.FirstUse, error) {
 }
 
 // Close lets go of what was opened.
-func (r *Repository) Close() error { return r.store.close() }
-
-// CheckURL tells whether a URL can be a repository's, without looking at it.
-func CheckURL(raw string) error {
-	s, err := openStore(raw)
-	if err != nil {
-		return err
-	}
-	return s.close()
-}
+func (r *Repository) Close() error { return r.store.Close() }
 
 // Clusters tells the labels that have a place in a repository, for when there
 // is a URL and nothing else.
 func Clusters(ctx context.Context, raw string) ([]string, error) {
-	s, err := openStore(raw)
+	s, err := openStore(Options{URL: raw, NoNewBackups: true})
 	if err != nil {
 		return nil, err
 	}
-	defer s.close()
-	if files, ok := s.(awaited); ok {
-		files.noNewBackups = true
-	}
-	s = logs(s, redact(raw))
-	all, err := s.names(ctx, "")
+	defer s.Close()
+	s = store.Logged(s, redact(raw))
+	all, err := s.Names(ctx, "")
 	if err != nil {
 		return nil, repoerr.Failed(redact(raw), "it can't be listed", "Which clusters have backups there is unknown", "fix what the message names", err)
 	}
-	if err := notTop(redact(raw), all); err != nil {
+	if err := layout.CheckTop(redact(raw), all); err != nil {
 		return nil, err
 	}
 	var list []string
 	for _, label := range all {
-		if checkCluster(label) == nil {
+		if layout.CheckCluster(label) == nil {
 			list = append(list, label)
 		}
 	}
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {
-			inside, err := s.names(ctx, label+"/")
-			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, isBackup)
+			inside, err := s.Names(ctx, label+"/")
+			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, layout.IsBackup)
 		})
 	}
 	sort.Strings(list)
 	return list, nil
-}
-
-func isBackup(name string) bool {
-	_, err := ParseID(name)
-	return err == nil
-}
-
-// notTop is an error where the names are those in a directory within a repository: a repository in
-// a repository would hold backups that nobody finds.
-func notTop(shown string, names []string) error {
-	u, err := url.Parse(shown)
-	if err != nil {
-		return nil
-	}
-	u.Path = strings.TrimSuffix(u.Path, "/")
-	switch {
-	case isBackup(path.Base(u.Path)) && slices.Contains(names, manifestName):
-		u.Path = path.Dir(path.Dir(u.Path))
-	case slices.ContainsFunc(names, isBackup):
-		u.Path = path.Dir(u.Path)
-	default:
-		return nil
-	}
-	if u.Host != "" && u.Path == "/" { // a bucket
-		u.Path = ""
-	}
-	return &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, URL: shown, What: "this is a directory within a repository",
-		Why: "Backups are found from the repository's own directory on", Remedy: "use " + u.String()}
-}
-
-// buckets open the object storages that repourl knows, by the URL's scheme.
-var buckets = map[string]func(url string, p place) store{"s3": openS3, "gs": openGS, "azblob": openAzure}
-
-func openStore(raw string) (store, error) {
-	u, wrong := repourl.Parse(raw)
-	for _, p := range wrong {
-		if !p.Untidy && !p.Odd { // a path that is typed may have // or ..
-			return nil, &repoerr.Error{Kind: repoerr.ErrURL, Code: diag.RepositoryUnusable, What: strings.ToLower(p.Text[:1]) + p.Text[1:], URL: redact(raw),
-				Why: "Backups can be neither stored there nor found", Remedy: p.Remedy}
-		}
-	}
-	if open, ok := buckets[u.Scheme]; ok {
-		return open(redact(raw), placeAt(u)), nil
-	}
-	return awaited{newFileStore(filepath.Clean(u.Path))}, nil
-}
-
-// redact takes credentials out of a URL: the password, and parameters, which
-// for some schemes carry keys.
-func redact(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return "(a URL that can't be read)"
-	}
-	u.User = nil
-	if u.RawQuery != "" {
-		u.RawQuery = "…"
-	}
-	u.Fragment = ""
-	return u.String()
 }
 
 func (r *Repository) refuse(kind error, what, why, remedy string, cause error) error {
@@ -256,3 +177,6 @@ func (r *Repository) refuse(kind error, what, why, remedy string, cause error) e
 	}
 	return &repoerr.Error{Kind: kind, Code: code, URL: r.url, What: what, Why: why, Remedy: remedy, Cause: cause}
 }
+
+// Lock returns the lock that lets one run at a time change the cluster.
+func (r *Repository) Lock() *lock.Locker { return lock.New(r.store, r.url, r.cluster, r.clock) }

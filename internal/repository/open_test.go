@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repourl"
 )
 
 func TestURLs(t *testing.T) {
 	for _, good := range []string{"file:///srv/backups", "file://localhost/srv/backups/", "file:///srv/with%20space", "file:///$HOME/backups", "file:///~/backups"} {
-		if err := CheckURL(good); err != nil {
+		if _, err := openStore(Options{URL: good}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -18,7 +19,7 @@ func TestURLs(t *testing.T) {
 		"", "/srv/backups", "file:srv", "file://srv/backups", "file://./srv", "file:///", "file:////", "file:///srv?create_dir=1",
 		"file:///srv#x", "file://user:hush@/srv", "s3://AKIA:hush@bucket?secret=hush", "http://[::1", "file:///srv%00x", "mem://",
 	} {
-		err := CheckURL(bad)
+		_, err := openStore(Options{URL: bad})
 		if !errors.Is(err, repoerr.ErrURL) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%q: %v", bad, err)
 		}
@@ -44,6 +45,14 @@ func TestOpenRefuses(t *testing.T) {
 		r, err := Open(ctx, c.o)
 		if !errors.Is(err, c.want) || r != nil {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestEverySchemeHasAStorage(t *testing.T) {
+	for _, b := range repourl.Buckets {
+		if storages[b.Scheme] == nil {
+			t.Errorf("nothing opens %s://", b.Scheme)
 		}
 	}
 }

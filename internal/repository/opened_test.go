@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 var openedAt = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -15,7 +17,7 @@ func TestRecordOpened(t *testing.T) {
 	if err := r.RecordOpened(ctx, testID, openedAt); err == nil {
 		t.Error("a backup that is not there was opened")
 	}
-	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000)}); err != nil {
+	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, at := range []time.Time{openedAt, openedAt.Add(-time.Hour)} { // an earlier one changes nothing
@@ -50,11 +52,11 @@ func TestEveryFaultWhileRecording(t *testing.T) {
 	for _, kind := range faultKinds {
 		for n := 1; ; n++ {
 			r, _ := newRepository(t)
-			if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000)}); err != nil {
+			if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 				t.Fatal(err)
 			}
 			healthy := r.store
-			f := &faulty{store: r.store, fail: n, faultKind: kind}
+			f := &faulty{Store: r.store, fail: n, faultKind: kind}
 			r.store = f
 			err := r.RecordOpened(ctx, testID, openedAt)
 			r.store = healthy
@@ -72,7 +74,7 @@ func TestEveryFaultWhileRecording(t *testing.T) {
 			if err != nil || b.Problem != nil || r.VerifyObjects(ctx, testID) != nil {
 				t.Errorf("%s: the backup is %+v, %v", f.failed, b, err)
 			}
-			if left := keys(t, healthy, "prod/"); strings.Contains(left, "tmp") {
+			if left := storetest.Keys(t, healthy, "prod/"); strings.Contains(left, "tmp") {
 				t.Errorf("%s: left %s", f.failed, left)
 			}
 		}

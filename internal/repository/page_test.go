@@ -17,6 +17,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -60,8 +62,8 @@ func TestPageTellsEveryKey(t *testing.T) {
 			}
 		}
 	}
-	for _, name := range []string{manifestName, lockDir + "/", "000012" + lockSuffix, "000012" + heartbeatSuffix, "000012" + releasedSuffix,
-		storedName("swarm.tar", false), storedName("config.tar", false)} {
+	for _, name := range []string{layout.ManifestName, layout.LockDir + "/", "000012.json", "000012.heartbeat", "000012.released",
+		layout.StoredName("swarm.tar", false), layout.StoredName("config.tar", false)} {
 		data, err := os.ReadFile(formatPage)
 		if err != nil || !strings.Contains(string(data), name) {
 			t.Errorf("docs/backup-format.md does not tell %s (%v)", name, err)
@@ -172,7 +174,7 @@ func TestPageLoadsAnImage(t *testing.T) {
 	cmd := exec.Command("sh", "-c", script)
 	cmd.Env = append(os.Environ(), "PATH="+standIn(t), "LC_ALL=C")
 	out, err := cmd.CombinedOutput()
-	for _, words := range []string{o.Name + ": OK", fmt.Sprintf("tag %x shop/app:1\n", sha256.Sum256(content(1, 5000)))} {
+	for _, words := range []string{o.Name + ": OK", fmt.Sprintf("tag %x shop/app:1\n", sha256.Sum256(storetest.Content(1, 5000)))} {
 		if err != nil || !strings.Contains(string(out), words) {
 			t.Errorf("the page's commands do not say %q: %v\n%s", words, err, out)
 		}

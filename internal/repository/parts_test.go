@@ -3,54 +3,45 @@ package repository
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
-	"strings"
-	"sync"
 	"testing"
 
-	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
-	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/service/s3"
-
-	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 // limitedS3 is an S3 server that takes a limited number of parts. It lists one earlier archive if last is set.
 type limitedS3 struct {
-	s3Objects
+	storetest.S3Objects
 	limit int
 	last  int64
 }
 
 func newLimitedS3(limit int, last int64) *limitedS3 {
-	return &limitedS3{s3Objects{objects: map[string][]byte{}, parts: map[string][]byte{}}, limit, last}
+	return &limitedS3{storetest.S3Objects{Objects: map[string][]byte{}, Parts: map[string][]byte{}}, limit, last}
 }
 
 func (s *limitedS3) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	query := q.URL.Query()
 	switch number, _ := strconv.Atoi(query.Get("partNumber")); {
 	case number > s.limit:
-		refusal(400, "")(w, q)
+		storetest.S3Refusal(400, "")(w, q)
 	case query.Get("prefix") == "place/prod/" && s.last > 0:
 		fmt.Fprintf(w, "<ListBucketResult><Name>bucket</Name><Contents><Key>place/prod/20200101T000000Z-abcdef/volume-db.tar.zst</Key><Size>%d</Size>"+
 			"<LastModified>2020-01-01T00:00:00Z</LastModified></Contents></ListBucketResult>", s.last)
 	case q.Method == http.MethodDelete && query.Has("uploadId"):
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		clear(s.parts)
+		s.Mu.Lock()
+		defer s.Mu.Unlock()
+		clear(s.Parts)
 	default:
-		s.s3Objects.ServeHTTP(w, q)
+		s.S3Objects.ServeHTTP(w, q)
 	}
 }
 
 func TestPartsFitTheArchive(t *testing.T) {
-	data := content(3, 23<<20)
+	data := storetest.Content(3, 23<<20)
 	for name, c := range map[string]struct {
 		limit          int
 		last, measured int64
@@ -83,8 +74,8 @@ func TestPartsFitTheArchive(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for number := 1; number == 1 || number < len(storage.parts); number++ { // R2 takes only equal ones
-				if size := len(storage.parts[fmt.Sprintf("%05d", number)]); size != c.mebibytes<<20 {
+			for number := 1; number == 1 || number < len(storage.Parts); number++ { // R2 takes only equal ones
+				if size := len(storage.Parts[fmt.Sprintf("%05d", number)]); size != c.mebibytes<<20 {
 					t.Errorf("part %d has %d bytes", number, size)
 				}
 			}
@@ -96,61 +87,7 @@ func TestPartsFitTheArchive(t *testing.T) {
 func TestSmallArchiveIsNotMeasured(t *testing.T) {
 	r := s3Server(t, newLimitedS3(1000, 0).ServeHTTP)
 	r.opts.Measure = func(context.Context, bool) int64 { t.Error("it was measured"); return 0 }
-	if _, err := r.PutAhead(ctx, testID, "volume-db.tar", bytes.NewReader(content(3, 100_000)), nil); err != nil {
+	if _, err := r.PutAhead(ctx, testID, "volume-db.tar", bytes.NewReader(storetest.Content(3, 100_000)), nil); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// The connection string is that of a shared access signature, which names no account.
-func TestBlocksFitTheArchiveAtAzure(t *testing.T) {
-	var mu sync.Mutex
-	var largest int64
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-		size, _ := io.Copy(io.Discard, q.Body)
-		if q.URL.Query().Get("sig") != "hush" {
-			t.Errorf("%s has no signature", q.URL)
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		largest = max(largest, size)
-		w.WriteHeader(http.StatusCreated)
-	}))
-	defer server.Close()
-	for name, value := range map[string]string{"ACCOUNT": "", "KEY": "", "SAS_TOKEN": "", "CONNECTION_STRING": "BlobEndpoint=" + server.URL + "/acc;SharedAccessSignature=sv=1&sig=hush"} {
-		t.Setenv("AZURE_STORAGE_"+name, value)
-	}
-	s, err := openStore("azblob://container")
-	if err == nil {
-		err = writeAll(withSize(ctx, 300<<30), s, "prod/x", content(3, 9<<20))
-	}
-	if err != nil || largest != 8<<20 {
-		t.Errorf("blocks of %d bytes: %v", largest, err)
-	}
-}
-
-func TestUploadThatIsOutOfParts(t *testing.T) {
-	refused := func(limit int, number int32) error {
-		bucket, err := bare(s3Server(t, newLimitedS3(limit, 0).ServeHTTP).store).(*objectStore).opened(ctx)
-		var client *s3.Client
-		if err != nil || !bucket.As(&client) {
-			t.Fatal(err)
-		}
-		_, err = client.UploadPart(ctx, &s3.UploadPartInput{Bucket: aws.String("bucket"), Key: aws.String("x"), UploadId: aws.String("one"), PartNumber: &number})
-		return err
-	}
-	for name, c := range map[string]struct {
-		said error
-		is   bool
-	}{
-		"part 1001":      {refused(1000, 1001), true},
-		"another part":   {refused(0, 2), false},
-		"S3's library":   {errors.New("exceeded total allowed MaxUploadParts (10000). Adjust PartSize to fit in this limit"), true},
-		"Azure's blocks": {&azcore.ResponseError{StatusCode: 400, ErrorCode: "BlockListTooLong"}, true},
-	} {
-		var d diag.Diagnostic
-		err := repoerr.Failed("s3://b", "storing it failed", "", "fix it", service{}.explain(c.said))
-		if !errors.As(err, &d) || strings.Contains(d.Remedy, "part_size") != c.is {
-			t.Errorf("%s: %v; %+v", name, err, d)
-		}
 	}
 }

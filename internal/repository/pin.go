@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -25,9 +26,9 @@ const (
 
 // pinTold is when somebody pinned a backup or let go of it last, by the name of that object; all are
 // those that tell it.
-func pinTold(prefix string, there []object) (name string, at time.Time, all []string) {
+func pinTold(prefix string, there []store.Object) (name string, at time.Time, all []string) {
 	for _, o := range there {
-		own := strings.TrimPrefix(o.key, prefix)
+		own := strings.TrimPrefix(o.Key, prefix)
 		text, pinned := strings.CutPrefix(own, pinPrefix)
 		if !pinned {
 			if text, pinned = strings.CutPrefix(own, unpinPrefix); !pinned {
@@ -47,13 +48,13 @@ func pinTold(prefix string, there []object) (name string, at time.Time, all []st
 
 // pinOf is the pin of a backup, nil where it has none. One whose object can't be read keeps the backup
 // all the same.
-func (r *Repository) pinOf(ctx context.Context, id string, there []object) *state.Pin {
+func (r *Repository) pinOf(ctx context.Context, id string, there []store.Object) *state.Pin {
 	name, at, _ := pinTold(r.backupPrefix(id), there)
 	if !strings.HasPrefix(name, pinPrefix) {
 		return nil
 	}
 	pin := state.Pin{At: at}
-	if data, err := readAll(ctx, r.store, r.key(id, name), lockLimit); err == nil {
+	if data, err := store.ReadAll(ctx, r.store, r.key(id, name), store.RecordLimit); err == nil {
 		_ = json.Unmarshal(data, &pin)
 	}
 	return &pin
@@ -82,21 +83,21 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 	wrong := func(err error) error {
 		return repoerr.Failed(r.url, "whether backup "+id+" is pinned can't be changed there", "The backup stays as it is, and its pin as it was", "fix what the message names, then run it again", err)
 	}
-	there, err := r.store.list(ctx, r.backupPrefix(id))
+	there, err := r.store.List(ctx, r.backupPrefix(id))
 	if err != nil {
 		return wrong(err)
 	}
 	_, last, old := pinTold(r.backupPrefix(id), there)
-	at := r.clock.now().UTC().Truncate(time.Millisecond)
+	at := r.clock.Now().UTC().Truncate(time.Millisecond)
 	if !at.After(last) { // told by a clock that is ahead of this one
 		at = last.Add(time.Millisecond)
 	}
 	name := prefix + at.Format(checksTime)
-	err = r.store.createOnce(ctx, r.key(id, name), text)
+	err = r.store.CreateOnce(ctx, r.key(id, name), text)
 	if prefix == unpinPrefix && errors.Is(err, syscall.ENOSPC) { // a backup that may go makes room
 		err = nil
 		for _, o := range old {
-			err = errors.Join(err, r.store.remove(ctx, r.key(id, o)))
+			err = errors.Join(err, r.store.Remove(ctx, r.key(id, o)))
 		}
 		if err == nil {
 			return nil
@@ -105,15 +106,15 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return wrong(err)
 	}
-	if err := r.store.settle(ctx, r.backupPrefix(id)); err != nil {
+	if err := r.store.Settle(ctx, r.backupPrefix(id)); err != nil {
 		return wrong(err)
 	}
 	var stays error // what stays does not count beside the newer one
 	for _, o := range old {
-		stays = errors.Join(stays, r.store.remove(ctx, r.key(id, o)))
+		stays = errors.Join(stays, r.store.Remove(ctx, r.key(id, o)))
 	}
 	if prefix == unpinPrefix && stays == nil {
-		_ = r.store.remove(ctx, r.key(id, name)) // nothing is left that it contradicts
+		_ = r.store.Remove(ctx, r.key(id, name)) // nothing is left that it contradicts
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -54,7 +55,7 @@ func TestPin(t *testing.T) {
 	if err := r.Pin(ctx, testID, upgrade); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Remove(ctx, b.ID); err != nil || keys(t, r.store, "prod/"+testID+"/") != "" {
+	if err := r.Remove(ctx, b.ID); err != nil || storetest.Keys(t, r.store, "prod/"+testID+"/") != "" {
 		t.Errorf("the pin outlives its backup: %v", err)
 	}
 }
@@ -64,7 +65,7 @@ func TestPinThatCantBeRead(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	storedIn(t, r)
-	if err := r.store.createOnce(ctx, r.key(testID, pinPrefix+openedAt.Format(checksTime)), []byte("{")); err != nil {
+	if err := r.store.CreateOnce(ctx, r.key(testID, pinPrefix+openedAt.Format(checksTime)), []byte("{")); err != nil {
 		t.Fatal(err)
 	}
 	if pin := pinIn(t, r); pin == nil || !pin.At.Equal(openedAt) {
@@ -80,7 +81,7 @@ func TestPinOfWhatIsRetained(t *testing.T) {
 		if err := a.Pin(ctx, testID, upgrade); err != nil || pinIn(t, b) == nil {
 			t.Fatalf("it is not pinned: %v", err)
 		}
-		f.at = f.at.Add(-time.Minute)
+		f.At = f.At.Add(-time.Minute)
 		if err := b.Unpin(ctx, testID); err != nil || pinIn(t, a) != nil {
 			t.Fatalf("it is still pinned: %v", err)
 		}
@@ -121,7 +122,7 @@ func TestEveryFaultWhilePinning(t *testing.T) {
 					act = func() error { return r.Unpin(ctx, testID) }
 				}
 				healthy := r.store
-				f := &faulty{store: r.store, fail: n, faultKind: kind}
+				f := &faulty{Store: r.store, fail: n, faultKind: kind}
 				r.store = f
 				err := act()
 				r.store = healthy

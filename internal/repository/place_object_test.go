@@ -13,7 +13,9 @@ import (
 	"gocloud.dev/blob"
 	"gocloud.dev/blob/memblob"
 
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/object"
 )
 
 // TestNoRepositoryWithinABucketsRepository: its backups would be found by nobody who looks in the right place.
@@ -25,8 +27,8 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := r.store.(*objectStore)
-		s.dial = func(context.Context) (*blob.Bucket, error) { return bucket, nil }
+		s := r.store.(*object.Store)
+		s.Dial = func(context.Context) (*blob.Bucket, error) { return bucket, nil }
 		r.store = s
 		return r
 	}
@@ -35,7 +37,7 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 		r := in(within)
 		for name, do := range map[string]func() error{
 			"listed":  func() error { _, err := r.List(ctx); return err },
-			"written": func() error { _, err := r.Acquire(ctx, LockOptions{}); return err },
+			"written": func() error { _, err := r.Lock().Acquire(ctx, lock.Options{}); return err },
 		} {
 			var e *repoerr.Error
 			if err := do(); !errors.As(err, &e) || e.Kind != repoerr.ErrURL || e.Remedy != "use s3://bucket" {
@@ -43,7 +45,7 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 			}
 		}
 	}
-	if lock, err := in("/other").Acquire(ctx, LockOptions{}); err != nil {
+	if lock, err := in("/other").Lock().Acquire(ctx, lock.Options{}); err != nil {
 		t.Errorf("beside the cluster's directory: %v", err)
 	} else if err := lock.Release(ctx); err != nil {
 		t.Error(err)
@@ -53,7 +55,7 @@ func TestNoRepositoryWithinABucketsRepository(t *testing.T) {
 // TestMillionsOfObjectsBesideANewRepository: they are not all listed before the first backup, and a storage
 // that takes long to list any keeps nobody waiting.
 func TestMillionsOfObjectsBesideANewRepository(t *testing.T) {
-	defer func(d time.Duration) { lookAround = d }(lookAround)
+	defer func(d time.Duration) { object.LookAround = d }(object.LookAround)
 	var asked atomic.Int32
 	slow := false
 	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
@@ -75,7 +77,7 @@ func TestMillionsOfObjectsBesideANewRepository(t *testing.T) {
 	if list, err := r.List(ctx); err != nil || len(list) != 0 || asked.Load() != 1 {
 		t.Errorf("asked %d times: %v, %v", asked.Load(), list, err)
 	}
-	slow, lookAround = true, 50*time.Millisecond
+	slow, object.LookAround = true, 50*time.Millisecond
 	if list, err := r.List(ctx); err != nil || len(list) != 0 {
 		t.Errorf("a slow storage: %v, %v", list, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/encryption"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -27,16 +28,13 @@ const (
 // they end, and a difference is ErrDigest in place of io.EOF: what was read
 // must not be used before io.EOF was seen.
 func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCloser, error) {
-	b, err := r.Get(ctx, id)
-	if err == nil {
-		err = r.trusted(b)
-	}
+	b, err := r.getTrusted(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	object, ok := find(b, name)
 	if !ok {
-		return nil, r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+plainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
+		return nil, r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
 	}
 	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
 }
@@ -68,7 +66,7 @@ func (r *Repository) openObject(ctx context.Context, id string, object state.Sto
 
 func find(b state.Backup, name string) (state.StoredObject, bool) {
 	for _, o := range b.Stored {
-		if o.Name == name || plainName(o.Name) == name {
+		if o.Name == name || layout.PlainName(o.Name) == name {
 			return o, true
 		}
 	}
@@ -76,7 +74,7 @@ func find(b state.Backup, name string) (state.StoredObject, bool) {
 }
 
 func (r *Repository) openStored(ctx context.Context, id string, o state.StoredObject) (io.ReadCloser, error) {
-	in, err := r.store.open(ctx, r.objectKey(id, o))
+	in, err := r.store.Open(ctx, r.objectKey(id, o))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" is missing", "The backup can't be restored", "use another backup; find out what changed the repository", nil)
 	}
@@ -207,10 +205,7 @@ func (r *Repository) VerifyObjects(ctx context.Context, id string) error {
 
 // VerifyWanted is VerifyObjects of those objects that are wanted, by their names.
 func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(object string) bool) error {
-	b, err := r.Get(ctx, id)
-	if err == nil {
-		err = r.trusted(b)
-	}
+	b, err := r.getTrusted(ctx, id)
 	if err != nil {
 		return err
 	}

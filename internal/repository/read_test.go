@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 func storedPath(root, name string) string { return filepath.Join(root, "prod", testID, name) }
@@ -119,7 +120,7 @@ func TestAlteredBytesAreNoticed(t *testing.T) {
 			if plaintext {
 				r.opts.Plaintext, r.recipients, object = true, encryption.Recipients{}, "swarm.tar.zst"
 			}
-			store1(t, r, testID, map[string][]byte{"swarm.tar": content(9, 300_000)})
+			store1(t, r, testID, map[string][]byte{"swarm.tar": storetest.Content(9, 300_000)})
 			spoil(t, storedPath(root, object), change)
 			in, err := r.OpenObject(ctx, testID, "swarm.tar")
 			if err == nil {

@@ -8,7 +8,10 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -42,9 +45,9 @@ type recorder struct {
 	repo   *Repository
 	id     string
 	change func(*state.Backup) bool
-	there  []object // what lay under the ID before the manifest was read
-	note   string   // the key of its own note, "" before it has one
-	told   []byte   // what that says
+	there  []store.Object // what lay under the ID before the manifest was read
+	note   string         // the key of its own note, "" before it has one
+	told   []byte         // what that says
 }
 
 // begin leaves the note, where the change is one.
@@ -59,10 +62,10 @@ func (w *recorder) begin(ctx context.Context) (changed bool, err error) {
 // read gives the manifest with what the notes of others tell and with the change, what a note says of that,
 // and whether the change is one.
 func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, changed bool, err error) {
-	if w.there, err = w.repo.store.list(ctx, w.repo.backupPrefix(w.id)); err != nil {
+	if w.there, err = w.repo.store.List(ctx, w.repo.backupPrefix(w.id)); err != nil {
 		return m, c, false, err
 	}
-	data, err := readAll(ctx, w.repo.store, w.repo.key(w.id, manifestName), manifestLimit)
+	data, err := store.ReadAll(ctx, w.repo.store, w.repo.key(w.id, layout.ManifestName), manifestLimit)
 	if err == nil {
 		err = json.Unmarshal(data, &m)
 	}
@@ -72,7 +75,7 @@ func (w *recorder) read(ctx context.Context) (m state.Backup, c laterChecks, cha
 	if same, err := encodeManifest(m); err != nil || !bytes.Equal(same, data) {
 		return m, c, false, errors.Join(err, errOtherForm)
 	}
-	others := slices.DeleteFunc(slices.Clone(w.there), func(o object) bool { return o.key == w.note })
+	others := slices.DeleteFunc(slices.Clone(w.there), func(o store.Object) bool { return o.Key == w.note })
 	c.TakenBack = w.repo.addChecks(ctx, &m, w.id, others)
 	damage := foundDamage(&m)
 	changed = w.change(&m)
@@ -90,7 +93,7 @@ func (w *recorder) tell(ctx context.Context, c laterChecks) error {
 		return err
 	}
 	w.note, w.told = w.repo.key(w.id, w.repo.newNote(w.id, w.there)), text
-	return writeAll(ctx, w.repo.store, w.note, text)
+	return store.WriteAll(ctx, w.repo.store, w.note, text)
 }
 
 // write writes the manifest, and tells whether somebody else has left a note since it was read. Where the
@@ -103,30 +106,30 @@ func (w *recorder) write(ctx context.Context) (again bool, err error) {
 	}
 	data, err := encodeManifest(m)
 	if err == nil {
-		err = writeAll(ctx, w.repo.store, prefix+manifestName, data)
+		err = store.WriteAll(ctx, w.repo.store, prefix+layout.ManifestName, data)
 	}
-	kept := declined(err)
+	kept := errors.Is(err, store.ErrDeclined)
 	if kept {
 		err = w.tell(ctx, c)
 	}
 	if err != nil {
 		return false, err
 	}
-	now, err := w.repo.store.list(ctx, prefix)
+	now, err := w.repo.store.List(ctx, prefix)
 	if err == nil && w.repo.holdsAny(w.there, m) && !w.repo.holdsAny(now, m) { // somebody has removed it meanwhile
-		err = errors.Join(w.repo.store.remove(ctx, prefix+manifestName), fs.ErrNotExist)
+		err = errors.Join(w.repo.store.Remove(ctx, prefix+layout.ManifestName), fs.ErrNotExist)
 	}
 	if err != nil {
 		return false, err
 	}
 	for _, o := range notes(prefix, now) {
-		known := slices.ContainsFunc(w.there, func(t object) bool { return t.key == o.key })
-		again = again || !known && o.key != w.note
+		known := slices.ContainsFunc(w.there, func(t store.Object) bool { return t.Key == o.Key })
+		again = again || !known && o.Key != w.note
 	}
 	if again {
 		return true, nil
 	}
-	if err := w.repo.store.settle(ctx, prefix); err != nil || kept {
+	if err := w.repo.store.Settle(ctx, prefix); err != nil || kept {
 		return false, err
 	}
 	w.repo.dropNotes(ctx, prefix, now, w.note)
@@ -138,16 +141,16 @@ func (w *recorder) takeBack(ctx context.Context) {
 	if w.note == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
-	if w.repo.store.remove(ctx, w.note) == nil {
-		_ = w.repo.store.tidy(ctx, w.repo.backupPrefix(w.id))
+	if w.repo.store.Remove(ctx, w.note) == nil {
+		_ = w.repo.store.Tidy(ctx, w.repo.backupPrefix(w.id))
 	}
 }
 
 // holdsAny tells whether any object of a backup is there.
-func (r *Repository) holdsAny(there []object, b state.Backup) bool {
+func (r *Repository) holdsAny(there []store.Object, b state.Backup) bool {
 	return slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool {
-		return slices.ContainsFunc(there, func(t object) bool { return t.key == r.key(b.ID, o.Name) })
+		return slices.ContainsFunc(there, func(t store.Object) bool { return t.Key == r.key(b.ID, o.Name) })
 	})
 }

@@ -4,17 +4,20 @@ import (
 	"context"
 	"io"
 	"math/rand/v2"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/file"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // inTurns is a store that waits for its turn before each operation.
 type inTurns struct {
-	store
+	store.Store
 	ask chan<- chan struct{}
 }
 
@@ -24,44 +27,44 @@ func (s inTurns) wait() {
 	<-turn
 }
 
-func (s inTurns) create(ctx context.Context, key string) (objectWriter, error) {
-	w, err := s.store.create(ctx, key)
+func (s inTurns) Create(ctx context.Context, key string) (store.Writer, error) {
+	w, err := s.Store.Create(ctx, key)
 	return inTurnsWriter{w, s}, err
 }
 
-func (s inTurns) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (s inTurns) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	s.wait()
-	return s.store.open(ctx, key)
+	return s.Store.Open(ctx, key)
 }
 
-func (s inTurns) list(ctx context.Context, prefix string) ([]object, error) {
+func (s inTurns) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	s.wait()
-	return s.store.list(ctx, prefix)
+	return s.Store.List(ctx, prefix)
 }
 
-func (s inTurns) remove(ctx context.Context, key string) error {
+func (s inTurns) Remove(ctx context.Context, key string) error {
 	s.wait()
-	return s.store.remove(ctx, key)
+	return s.Store.Remove(ctx, key)
 }
 
-func (s inTurns) createOnce(ctx context.Context, key string, data []byte) error {
+func (s inTurns) CreateOnce(ctx context.Context, key string, data []byte) error {
 	s.wait()
-	return s.store.createOnce(ctx, key, data)
+	return s.Store.CreateOnce(ctx, key, data)
 }
 
 // inTurnsWriter makes its object in its turn: nothing is seen of it before.
 type inTurnsWriter struct {
-	objectWriter
+	store.Writer
 	s inTurns
 }
 
-func (w inTurnsWriter) commit() error {
+func (w inTurnsWriter) Commit() error {
 	w.s.wait()
-	return w.objectWriter.commit()
+	return w.Writer.Commit()
 }
 
 // interleaved runs all at once, an operation of one of them at a time, in an order that the seed gives.
-func interleaved(seed uint64, over store, all ...func(store)) {
+func interleaved(seed uint64, over store.Store, all ...func(store.Store)) {
 	order := rand.New(rand.NewPCG(seed, 0))
 	asks, waiting := make([]chan chan struct{}, len(all)), make([]chan struct{}, len(all))
 	for i, run := range all {
@@ -90,20 +93,20 @@ func interleaved(seed uint64, over store, all ...func(store)) {
 
 // aged is a storage an hour later.
 type aged struct {
-	store
+	store.Store
 	had string // the keys of what it had then
 }
 
-func anHourLater(t *testing.T, s store) store {
+func anHourLater(t *testing.T, s store.Store) store.Store {
 	t.Helper()
-	return aged{s, keys(t, s, "prod/")}
+	return aged{s, storetest.Keys(t, s, "prod/")}
 }
 
-func (s aged) list(ctx context.Context, prefix string) ([]object, error) {
-	there, err := s.store.list(ctx, prefix)
+func (s aged) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	there, err := s.Store.List(ctx, prefix)
 	for i, o := range there {
-		if strings.Contains(s.had, o.key) {
-			there[i].modified = o.modified.Add(-time.Hour)
+		if strings.Contains(s.had, o.Key) {
+			there[i].Modified = o.Modified.Add(-time.Hour)
 		}
 	}
 	return there, err
@@ -114,20 +117,20 @@ func (s aged) list(ctx context.Context, prefix string) ([]object, error) {
 func TestNobodysResultIsLost(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	for kind, open := range map[string]func(clock) store{
-		"a directory": func(clock) store { return awaited{newFileStore(filepath.Join(t.TempDir(), "nas"))} },
-		"a bucket":    func(clock) store { return newMemoryStore("") },
-		"a bucket that keeps what it has": func(c clock) store {
-			return &keeping{store: newMemoryStore(""), clock: c, until: map[string]time.Time{}}
+	for kind, open := range map[string]func(wait.Clock) store.Store{
+		"a directory": func(wait.Clock) store.Store { return file.Open(storetest.At(t, "file://"+t.TempDir()+"/nas")) },
+		"a bucket":    func(wait.Clock) store.Store { return newMemoryStore("") },
+		"a bucket that keeps what it has": func(c wait.Clock) store.Store {
+			return &storetest.Retaining{Store: newMemoryStore(""), Clock: c, Until: map[string]time.Time{}}
 		},
 	} {
 		for seed := range uint64(rounds(40)) {
-			f := &fakeTime{at: at}
+			f := &storetest.FakeTime{At: at}
 			r, err := Open(ctx, Options{Name: "nas", URL: "file://" + t.TempDir(), Cluster: "prod", Plaintext: true})
 			if err != nil {
 				t.Fatal(err)
 			}
-			r.clock, r.store = f.clock(), open(f.clock())
+			r.clock, r.store = f.Clock(), open(f.Clock())
 			store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x")})
 			damage := state.Drill{At: at.Add(-time.Hour), Node: "here", Problem: "swarm.tar is damaged", Damaged: true}
 			if err := r.RecordDrill(ctx, testID, damage); err != nil {
@@ -149,11 +152,11 @@ func TestNobodysResultIsLost(t *testing.T) {
 			if seed%3 == 0 {
 				looks = append(looks[:1], looks[2]) // which take the damage back
 			}
-			var all []func(store)
+			var all []func(store.Store)
 			for i, look := range looks {
-				all = append(all, func(s store) {
-					own, late := *r, fakeTime{at: at.Add(time.Duration(i) * -time.Hour)}
-					own.store, own.clock = s, late.clock()
+				all = append(all, func(s store.Store) {
+					own, late := *r, storetest.FakeTime{At: at.Add(time.Duration(i) * -time.Hour)}
+					own.store, own.clock = s, late.Clock()
 					if err := look(&own); err != nil {
 						t.Errorf("%s, order %d: %v", kind, seed, err)
 					}
@@ -169,14 +172,14 @@ func TestNobodysResultIsLost(t *testing.T) {
 			if !b.OpenedAt.Equal(at.Add(time.Minute)) || !c.Plan.Equal(at.Add(3*time.Minute)) || len(looks) == 3 && !drilled || len(looks) == 2 && c.Drill != nil {
 				t.Fatalf("%s, order %d: opened %s, %+v, %+v", kind, seed, b.OpenedAt, c, c.Drill)
 			}
-			if _, keeps := r.store.(*keeping); keeps {
+			if _, keeps := r.store.(*storetest.Retaining); keeps {
 				continue
 			}
 			r.store = anHourLater(t, r.store)
 			if err := r.RecordOpened(ctx, testID, at.Add(time.Hour)); err != nil {
 				t.Fatal(err)
 			}
-			if left := keys(t, r.store, "prod/"); strings.Contains(left, checksPrefix) {
+			if left := storetest.Keys(t, r.store, "prod/"); strings.Contains(left, checksPrefix) {
 				t.Fatalf("%s, order %d: left %s", kind, seed, left)
 			}
 		}

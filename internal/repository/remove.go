@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // Remove removes a backup. Its manifest goes first, and durably: what a cut leaves is
@@ -12,7 +15,7 @@ import (
 // Sweep. A backup that is not there is no error. One that a retention policy keeps is a
 // *RetainedError, and stays whole. Its shared objects go last, unless another manifest names them.
 func (r *Repository) Remove(ctx context.Context, id string) error {
-	return r.removeWith(ctx, id, r.store.remove)
+	return r.removeWith(ctx, id, r.store.Remove)
 }
 
 // remover removes an object of the store.
@@ -21,8 +24,8 @@ type remover func(ctx context.Context, key string) error
 // RemoveWithoutRoom removes a backup where Acquire finds no room for a lock. The caller holds another
 // lock, which every run takes that finds no room either. What goes makes room, though, and then another
 // run could take the repository's lock: so this one takes it first, as soon as it can be had.
-func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o LockOptions) error {
-	var held *Held
+func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o lock.Options) error {
+	var held *lock.Held
 	defer func() {
 		if held != nil {
 			_ = held.Release(context.WithoutCancel(ctx)) // it becomes stale by itself
@@ -31,14 +34,14 @@ func (r *Repository) RemoveWithoutRoom(ctx context.Context, id string, o LockOpt
 	return r.removeWith(ctx, id, func(ctx context.Context, key string) error {
 		var err error
 		if held == nil {
-			held, err = r.Acquire(ctx, o)
+			held, err = r.Lock().Acquire(ctx, o)
 		} else {
 			err = held.Err()
 		}
 		if err != nil && !errors.Is(err, repoerr.ErrNoSpace) {
 			return err
 		}
-		return r.store.remove(ctx, key)
+		return r.store.Remove(ctx, key)
 	})
 }
 
@@ -50,7 +53,7 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 	if err != nil && !errors.Is(err, repoerr.ErrExists) {
 		return err
 	}
-	if there, unlisted := r.store.list(ctx, r.backupPrefix(id)); unlisted == nil && hasManifest(r.backupPrefix(id), there) {
+	if there, unlisted := r.store.List(ctx, r.backupPrefix(id)); unlisted == nil && hasManifest(r.backupPrefix(id), there) {
 		err = r.removeAll(ctx, id, remove)
 	}
 	if err != nil {
@@ -60,20 +63,20 @@ func (r *Repository) removeWith(ctx context.Context, id string, remove remover) 
 }
 
 func (r *Repository) removeAll(ctx context.Context, id string, remove remover) error {
-	if _, err := ParseID(id); err != nil {
+	if _, err := layout.ParseID(id); err != nil {
 		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
 	}
 	prefix := r.backupPrefix(id)
-	there, err := r.store.list(ctx, prefix)
+	there, err := r.store.List(ctx, prefix)
 	if err != nil {
 		return repoerr.Failed(r.url, "backup "+id+" can't be listed", "It stays as it is", "fix what the message names, then run it again", err)
 	}
 	if hasManifest(prefix, there) {
-		err := remove(ctx, prefix+manifestName)
+		err := remove(ctx, prefix+layout.ManifestName)
 		if err == nil {
-			err = r.store.settle(ctx, prefix)
+			err = r.store.Settle(ctx, prefix)
 		}
-		if retained(err) {
+		if errors.Is(err, store.ErrProtected) {
 			until := manifestKept(prefix, there)
 			if until.IsZero() {
 				r.noteRefused(ctx, id)

@@ -9,38 +9,42 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 // fullStore has no room for anything new until enough was removed.
 type fullStore struct {
-	store
+	store.Store
 	lacks   int // removals that make room
 	removed []string
 	roomy   func() // called when there is room for the first time
 }
 
-func (s *fullStore) remove(ctx context.Context, key string) error {
+func (s *fullStore) Remove(ctx context.Context, key string) error {
 	s.removed = append(s.removed, key[strings.LastIndex(key, "/")+1:])
-	err := s.store.remove(ctx, key)
+	err := s.Store.Remove(ctx, key)
 	if s.lacks--; s.lacks == 0 && s.roomy != nil {
 		s.roomy()
 	}
 	return err
 }
 
-func (s *fullStore) create(ctx context.Context, key string) (objectWriter, error) {
+func (s *fullStore) Create(ctx context.Context, key string) (store.Writer, error) {
 	if s.lacks > 0 {
 		return nil, syscall.ENOSPC
 	}
-	return s.store.create(ctx, key)
+	return s.Store.Create(ctx, key)
 }
 
-func (s *fullStore) createOnce(ctx context.Context, key string, data []byte) error {
+func (s *fullStore) CreateOnce(ctx context.Context, key string, data []byte) error {
 	if s.lacks > 0 {
 		return syscall.ENOSPC
 	}
-	return s.store.createOnce(ctx, key, data)
+	return s.Store.CreateOnce(ctx, key, data)
 }
 
 // TestRemoveWithoutRoom: a backup goes from a full repository, and the lock is held as soon as there is
@@ -49,20 +53,20 @@ func TestRemoveWithoutRoom(t *testing.T) {
 	for lacks := 1; lacks <= 4; lacks++ {
 		r, _ := newRepository(t)
 		store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x"), "config.tar": []byte("y")})
-		full := &fullStore{store: r.store, lacks: lacks}
+		full := &fullStore{Store: r.store, lacks: lacks}
 		r.store = full
-		if _, err := r.Acquire(ctx, LockOptions{}); !errors.Is(err, repoerr.ErrNoSpace) {
+		if _, err := r.Lock().Acquire(ctx, lock.Options{}); !errors.Is(err, repoerr.ErrNoSpace) {
 			t.Fatalf("a lock was to be had: %v", err)
 		}
-		if err := r.RemoveWithoutRoom(ctx, testID, LockOptions{Run: "removal"}); err != nil {
+		if err := r.RemoveWithoutRoom(ctx, testID, lock.Options{Run: "removal"}); err != nil {
 			t.Fatalf("room after %d: %v", lacks, err)
 		}
-		if names, err := r.store.names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
+		if names, err := r.store.Names(ctx, "prod/"); err != nil || slices.Contains(names, testID) {
 			t.Errorf("room after %d: left %v, %v", lacks, names, err)
 		}
-		view, err := r.lookLocks(ctx)
-		if err != nil || view.holder() != 0 || (view.highest > 0) != (lacks < 3) { // a manifest and two archives
-			t.Errorf("room after %d: locks %+v, %v", lacks, view, err)
+		held, err := r.Lock().ReadLock(ctx)
+		if locks := storetest.Keys(t, r.store, "prod/lock/"); err != nil || held != nil || (locks != "") != (lacks < 3) { // a manifest and two archives
+			t.Errorf("room after %d: locks %s, %v", lacks, locks, err)
 		}
 	}
 }
@@ -72,9 +76,9 @@ func TestRemoveWithoutRoomBeaten(t *testing.T) {
 	r, _ := newRepository(t)
 	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x"), "config.tar": []byte("y")})
 	other := *r
-	full := &fullStore{store: r.store, lacks: 1}
+	full := &fullStore{Store: r.store, lacks: 1}
 	full.roomy = func() {
-		held, err := other.Acquire(ctx, LockOptions{Owner: "bob@ci pid 7", HeartbeatEvery: 10 * time.Millisecond})
+		held, err := other.Lock().Acquire(ctx, lock.Options{Owner: "bob@ci pid 7", HeartbeatEvery: 10 * time.Millisecond})
 		if err != nil {
 			t.Error(err)
 			return
@@ -82,11 +86,11 @@ func TestRemoveWithoutRoomBeaten(t *testing.T) {
 		t.Cleanup(func() { _ = held.Release(ctx) })
 	}
 	r.store = full
-	err := r.RemoveWithoutRoom(ctx, testID, LockOptions{})
+	err := r.RemoveWithoutRoom(ctx, testID, lock.Options{})
 	if !errors.Is(err, repoerr.ErrLocked) || !strings.Contains(err.Error(), "bob@ci pid 7") {
 		t.Errorf("it says %v", err)
 	}
-	if !slices.Equal(full.removed, []string{manifestName}) {
+	if !slices.Equal(full.removed, []string{layout.ManifestName}) {
 		t.Errorf("removed %q", full.removed)
 	}
 }

@@ -7,17 +7,19 @@ import (
 	"path"
 	"testing"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // removing is a store in which a backup is removed right after a listing has shown it.
 type removing struct {
-	store
+	store.Store
 	then func()
 }
 
-func (s removing) list(ctx context.Context, prefix string) ([]object, error) {
-	found, err := s.store.list(ctx, prefix)
+func (s removing) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	found, err := s.Store.List(ctx, prefix)
 	s.then()
 	return found, err
 }
@@ -44,7 +46,7 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 		store1(t, r, otherID, map[string][]byte{"swarm.tar": []byte("z")})
 		whole := r.store
 		r.store = removing{whole, func() {
-			if err := whole.remove(ctx, r.key(testID, manifestName)); err != nil {
+			if err := whole.Remove(ctx, r.key(testID, layout.ManifestName)); err != nil {
 				t.Error(err)
 			}
 		}}
@@ -56,20 +58,20 @@ func TestABackupThatIsRemovedMeanwhileIsNotDamaged(t *testing.T) {
 
 // writing is a store in which something happens right before each object is written.
 type writing struct {
-	store
+	store.Store
 	first func()
 }
 
-func (s writing) create(ctx context.Context, key string) (objectWriter, error) {
+func (s writing) Create(ctx context.Context, key string) (store.Writer, error) {
 	s.first()
-	return s.store.create(ctx, key)
+	return s.Store.Create(ctx, key)
 }
 
 // Somebody removes a backup while another one verifies it: what that notes does not bring the manifest back, which
 // would be that of a damaged backup.
 func TestAManifestOfARemovedBackupStaysAway(t *testing.T) {
 	t.Parallel()
-	stored := func() (*Repository, store) {
+	stored := func() (*Repository, store.Store) {
 		r, _ := newRepository(t)
 		store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x")})
 		return r, r.store
@@ -94,11 +96,11 @@ func TestAManifestOfARemovedBackupStaysAway(t *testing.T) {
 	gone("removed before the note", r)
 
 	r, whole = stored()
-	manifest, err := readAll(ctx, whole, r.key(testID, manifestName), manifestLimit)
+	manifest, err := store.ReadAll(ctx, whole, r.key(testID, layout.ManifestName), manifestLimit)
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.store = &noting{store: whole, then: func() error { return writeAll(ctx, whole, r.key(testID, manifestName), manifest) }}
+	r.store = &noting{Store: whole, then: func() error { return store.WriteAll(ctx, whole, r.key(testID, layout.ManifestName), manifest) }}
 	if err := r.Remove(ctx, testID); err != nil {
 		t.Error(err)
 	}
@@ -107,13 +109,13 @@ func TestAManifestOfARemovedBackupStaysAway(t *testing.T) {
 
 // noting is a store in which a manifest is written anew once another object is removed.
 type noting struct {
-	store
+	store.Store
 	then func() error
 }
 
-func (s *noting) remove(ctx context.Context, key string) error {
-	err := s.store.remove(ctx, key)
-	if then := s.then; then != nil && path.Base(key) != manifestName {
+func (s *noting) Remove(ctx context.Context, key string) error {
+	err := s.Store.Remove(ctx, key)
+	if then := s.then; then != nil && path.Base(key) != layout.ManifestName {
 		s.then = nil
 		err = errors.Join(err, then())
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,9 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -53,14 +55,6 @@ func newRepository(t *testing.T) (*Repository, string) {
 
 func manifest() state.Backup {
 	return state.Backup{Kind: state.KindRegular, Backup: "state", SwarmID: "s1", TakenAt: taken, Verified: "raft"}
-}
-
-// content is bytes that don't compress, the same for the same seed.
-func content(seed uint64, n int) []byte {
-	out := make([]byte, n)
-	src := rand.NewChaCha8([32]byte{byte(seed)})
-	_, _ = src.Read(out)
-	return out
 }
 
 func store1(t *testing.T, r *Repository, id string, objects map[string][]byte) {
@@ -121,7 +115,7 @@ func tree(t *testing.T, root string) []string {
 
 func TestPutListOpen(t *testing.T) {
 	r, root := newRepository(t)
-	swarm, config := content(1, 300_000), []byte("cluster \"prod\" {}\n")
+	swarm, config := storetest.Content(1, 300_000), []byte("cluster \"prod\" {}\n")
 	var told int64
 	w, err := r.Create(ctx, testID)
 	if err != nil {
@@ -145,7 +139,7 @@ func TestPutListOpen(t *testing.T) {
 	}
 
 	want := []string{
-		"-rw------- " + MarkerName, "drwx------ prod", "drwx------ prod/" + testID,
+		"-rw------- " + layout.MarkerName, "drwx------ prod", "drwx------ prod/" + testID,
 		"-rw------- prod/" + testID + "/config.tar.zst.age",
 		"-rw------- prod/" + testID + "/manifest.json",
 		"-rw------- prod/" + testID + "/swarm.tar.zst.age",
@@ -170,4 +164,26 @@ func TestPutListOpen(t *testing.T) {
 	if err := r.VerifyObjects(ctx, testID); err != nil {
 		t.Error(err)
 	}
+}
+
+// twoRuns gives two views of one repository, on one clock.
+func twoRuns(t *testing.T) (a, b *Repository, f *storetest.FakeTime) {
+	t.Helper()
+	a, root := newRepository(t)
+	b, err := Open(ctx, Options{URL: "file://" + root, Cluster: "prod", Plaintext: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f = &storetest.FakeTime{At: time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)}
+	a.clock, b.clock = f.Clock(), f.Clock()
+	return a, b, f
+}
+
+func acquire(t *testing.T, r *Repository, o lock.Options) *lock.Held {
+	t.Helper()
+	h, err := r.Lock().Acquire(ctx, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return h
 }

@@ -3,15 +3,13 @@ package repository
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"regexp"
 	"strings"
 	"time"
 
-	"gocloud.dev/blob"
-
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // A bucket with a retention policy takes new objects and gives none of the old ones away
@@ -52,52 +50,11 @@ func (e *RetainedError) As(target any) bool {
 	return ok
 }
 
-// retention are the words of the services for what a policy or a hold keeps as it is.
-var retention = regexp.MustCompile(`(?i)retention|immutable|worm|legal ?hold|active .*hold|object ?lock`)
-
-// retained tells that a storage refused to replace or remove an object since a retention
-// policy or a hold is on it.
-func retained(err error) bool {
-	a, ok := answered(err)
-	return ok && a.keeps()
-}
-
-func (a answer) keeps() bool {
-	return a.status >= 400 && a.status < 500 && !a.wantsChecksum() && retention.MatchString(a.code+" "+named.ReplaceAllString(a.message, ""))
-}
-
-// named are the words of a message that name something, such as a bucket called
-// worm-backups, or the right to look at a retention.
-var named = regexp.MustCompile(`\S*[^\s.][-/:_.][^\s.]\S*`)
-
-// wantsChecksum tells of a bucket with an object lock, which takes no object without.
-func (a answer) wantsChecksum() bool { return strings.Contains(a.message, "Content-MD5") }
-
-// declined tells that a storage refused a change for good, as it does where a policy keeps
-// what is there, or where the credentials may add objects and no more.
-func declined(err error) bool {
-	if retained(err) {
-		return true
-	}
-	a, ok := answered(err)
-	return ok && (a.status == http.StatusForbidden || a.status == http.StatusMethodNotAllowed || a.status == http.StatusConflict || a.status == http.StatusPreconditionFailed)
-}
-
-// keptUntil is until when a listed object can't be removed, where the service tells that in
-// its listings.
-func keptUntil(o *blob.ListObject) time.Time {
-	var google googleObject
-	if !o.As(&google) {
-		return time.Time{}
-	}
-	return google.kept()
-}
-
 // manifestKept is until when a backup's manifest can't be removed, and the backup with it.
-func manifestKept(prefix string, there []object) time.Time {
+func manifestKept(prefix string, there []store.Object) time.Time {
 	for _, o := range there {
-		if o.key == prefix+manifestName {
-			return o.kept
+		if o.Key == prefix+layout.ManifestName {
+			return o.Kept
 		}
 	}
 	return time.Time{}
@@ -109,13 +66,13 @@ const refusedPrefix = "kept-"
 
 // noteRefused leaves word of that where the storage does not tell until when it keeps a backup.
 func (r *Repository) noteRefused(ctx context.Context, id string) {
-	_ = r.store.createOnce(ctx, r.key(id, refusedPrefix+r.clock.now().UTC().Format(checksTime)), []byte("kept by a retention policy\n"))
+	_ = r.store.CreateOnce(ctx, r.key(id, refusedPrefix+r.clock.Now().UTC().Format(checksTime)), []byte("kept by a retention policy\n"))
 }
 
 // removalRefused is when the storage last refused to remove a backup, as far as that was noted.
-func removalRefused(prefix string, there []object) (last time.Time) {
+func removalRefused(prefix string, there []store.Object) (last time.Time) {
 	for _, o := range there {
-		if text, ok := strings.CutPrefix(o.key, prefix+refusedPrefix); ok {
+		if text, ok := strings.CutPrefix(o.Key, prefix+refusedPrefix); ok {
 			if at, err := time.Parse(checksTime, text); err == nil && at.After(last) {
 				last = at
 			}

@@ -13,7 +13,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,7 +25,7 @@ import (
 // every repository. The manifests are the only record of who needs an object. A run that has lost one
 // before its commit is refused there, and reads the image again.
 
-func (r *Repository) sharedPrefix() string { return r.cluster + "/" + sharedDir + "/" }
+func (r *Repository) sharedPrefix() string { return r.cluster + "/" + layout.SharedDir + "/" }
 
 // objectKey returns where an object of a backup lies.
 func (r *Repository) objectKey(id string, o state.StoredObject) string {
@@ -39,12 +42,12 @@ func sharedName(id, source string) string {
 	return strings.TrimSuffix(state.DataArchive(state.DataImage, source), ".tar") + "." + id + "." + hex.EncodeToString(mark[:]) + ".tar"
 }
 
-var sharedKey = regexp.MustCompile(`^[^/]+/` + sharedDir + `/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
+var sharedKey = regexp.MustCompile(`^[^/]+/` + layout.SharedDir + `/image-[^/]+\.([^./]+)\.[0-9a-f]{8}\.tar\.zst(\.age)?(\.[0-9a-f]+\.tmp)?$`)
 
 // uploadedFor returns the ID of the backup for which a shared object, or an unfinished one, was uploaded.
 // It returns "" for a file that is not requeen's.
 func uploadedFor(key string) string {
-	if found := sharedKey.FindStringSubmatch(key); found != nil && isBackup(found[1]) {
+	if found := sharedKey.FindStringSubmatch(key); found != nil && layout.IsBackup(found[1]) {
 		return found[1]
 	}
 	return ""
@@ -57,15 +60,15 @@ func sharedOf(stored []state.StoredObject) []state.StoredObject {
 // formatOf returns the lowest version of a manifest that can name these objects.
 func formatOf(stored []state.StoredObject) int {
 	if len(sharedOf(stored)) > 0 {
-		return sharedFormat
+		return layout.SharedFormat
 	}
-	return FormatVersion
+	return layout.FormatVersion
 }
 
 // missing is checkSizes for a caller that has listed only what lies under the ID.
-func (r *Repository) missing(ctx context.Context, id string, want []state.StoredObject, there []object) (*state.Problem, error) {
+func (r *Repository) missing(ctx context.Context, id string, want []state.StoredObject, there []store.Object) (*state.Problem, error) {
 	if len(sharedOf(want)) > 0 {
-		shared, err := r.store.list(ctx, r.sharedPrefix())
+		shared, err := r.store.List(ctx, r.sharedPrefix())
 		if err != nil {
 			return nil, err
 		}
@@ -77,7 +80,7 @@ func (r *Repository) missing(ctx context.Context, id string, want []state.Stored
 // backups returns what List does, in the order of the IDs with the newest first. It reads manifests only
 // as far as the caller goes.
 func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error) {
-	objects, err := r.store.list(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Which images it holds is unknown", "fix what the message names, then run it again", err)
 	}
@@ -85,8 +88,8 @@ func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error
 	ids := slices.Sorted(maps.Keys(places))
 	slices.Reverse(ids)
 	return func(yield func(state.Backup) bool) {
-		for some := range slices.Chunk(ids, manifestsAtOnce) {
-			part := map[string][]object{}
+		for some := range slices.Chunk(ids, store.RequestsAtOnce) {
+			part := map[string][]store.Object{}
 			for _, id := range some {
 				part[id] = places[id]
 			}
@@ -104,7 +107,7 @@ func (r *Repository) backups(ctx context.Context) (iter.Seq[state.Backup], error
 // PutImage is PutAhead of an image's archive, which it stores as a shared object and reads back at once.
 // source is the image's name in the backup.
 func (r *Repository) PutImage(ctx context.Context, id, source string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
-	return unlessHung(ctx, func() (state.StoredObject, error) {
+	return wait.UnlessHung(ctx, func() (state.StoredObject, error) {
 		w, _, err := r.writer(ctx, id)
 		if err != nil {
 			return state.StoredObject{}, err
@@ -138,7 +141,7 @@ func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ stat
 			continue
 		}
 		tried[o] = true
-		if _, err := unlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
+		if _, err := wait.UnlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
 			image := *held.Image
 			image.Reference = d.Image.Reference
 			d.Image, d.Object, d.Files, d.Bytes = &image, o.Name, held.Files, held.Bytes
@@ -186,9 +189,9 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 
 // release removes the shared objects of a backup that is gone, unless another backup needs them.
 func (r *Repository) release(ctx context.Context, stored []state.StoredObject, remove remover) error {
-	var objects []object
+	var objects []store.Object
 	for _, o := range sharedOf(stored) {
-		objects = append(objects, object{key: r.sharedPrefix() + o.Name})
+		objects = append(objects, store.Object{Key: r.sharedPrefix() + o.Name})
 	}
 	_, err := r.removeUnnamed(ctx, objects, remove)
 	return err
@@ -196,7 +199,7 @@ func (r *Repository) release(ctx context.Context, stored []state.StoredObject, r
 
 // removeUnnamed removes those of the shared objects that no manifest names, and returns their keys. What the
 // storage keeps stays for a later Sweep.
-func (r *Repository) removeUnnamed(ctx context.Context, objects []object, remove remover) (removed []string, err error) {
+func (r *Repository) removeUnnamed(ctx context.Context, objects []store.Object, remove remover) (removed []string, err error) {
 	keys, err := r.unnamed(ctx, objects)
 	if err != nil {
 		return nil, err
@@ -204,7 +207,7 @@ func (r *Repository) removeUnnamed(ctx context.Context, objects []object, remove
 	for _, key := range keys {
 		if err := remove(ctx, key); err == nil {
 			removed = append(removed, key)
-		} else if !declined(err) {
+		} else if !errors.Is(err, store.ErrDeclined) {
 			return removed, repoerr.Failed(r.url, "an image that no backup needs can't be removed", "It takes room", "fix what the message names; requeen apply removes it later", err)
 		}
 	}
@@ -213,11 +216,11 @@ func (r *Repository) removeUnnamed(ctx context.Context, objects []object, remove
 
 // unnamed returns the keys of those shared objects that no manifest names. It returns none while a manifest
 // can't be read, which may name any.
-func (r *Repository) unnamed(ctx context.Context, objects []object) ([]string, error) {
+func (r *Repository) unnamed(ctx context.Context, objects []store.Object) ([]string, error) {
 	left := map[string]bool{}
 	for _, o := range objects {
-		if uploadedFor(o.key) != "" {
-			left[o.key] = true
+		if uploadedFor(o.Key) != "" {
+			left[o.Key] = true
 		}
 	}
 	if len(left) == 0 {

@@ -11,16 +11,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// onEveryStore runs a test with an encrypted repository on each kind of store.
+// onEveryStore runs a test with an encrypted repository in a directory, and in a bucket.
 func onEveryStore(t *testing.T, test func(*testing.T, *Repository)) {
-	for kind, open := range stores {
+	for _, kind := range []string{"file", "objects"} {
 		t.Run(kind, func(t *testing.T) {
 			r, _ := newRepository(t)
-			r.store = open(t)
+			if kind == "objects" {
+				r.store = newMemoryStore("some/place/")
+			}
 			test(t, r)
 		})
 	}
@@ -40,7 +45,7 @@ func imageAhead(t *testing.T, r *Repository, id string, build uint64) (state.Bac
 	d := imageOf(build)
 	o, found, err := r.FindImage(ctx, &d)
 	if err == nil && !found {
-		o, err = r.PutImage(ctx, id, d.Name, bytes.NewReader(content(build, 5000)), nil)
+		o, err = r.PutImage(ctx, id, d.Name, bytes.NewReader(storetest.Content(build, 5000)), nil)
 		d.Object, d.Bytes = o.Name, 5000
 	}
 	if err != nil {
@@ -78,7 +83,7 @@ func succeeds(t *testing.T, err error) {
 
 func holdsImages(t *testing.T, r *Repository, want int) {
 	t.Helper()
-	if got := strings.Fields(keys(t, r.store, r.sharedPrefix())); len(got) != want {
+	if got := strings.Fields(storetest.Keys(t, r.store, r.sharedPrefix())); len(got) != want {
 		t.Fatalf("want %d shared objects: %q", want, got)
 	}
 }
@@ -86,11 +91,11 @@ func holdsImages(t *testing.T, r *Repository, want int) {
 func opensImage(t *testing.T, r *Repository, id string, build uint64) {
 	t.Helper()
 	b, err := r.Get(ctx, id)
-	if err != nil || b.Problem != nil || b.FormatVersion != sharedFormat || b.Data[0].Bytes != 5000 {
+	if err != nil || b.Problem != nil || b.FormatVersion != layout.SharedFormat || b.Data[0].Bytes != 5000 {
 		t.Fatalf("%+v, %v", b, err)
 	}
 	succeeds(t, r.VerifyObjects(ctx, id))
-	if !bytes.Equal(readObject(t, r, id, b.Data[0].Object), content(build, 5000)) {
+	if !bytes.Equal(readObject(t, r, id, b.Data[0].Object), storetest.Content(build, 5000)) {
 		t.Errorf("%s has another image than build %d", id, build)
 	}
 }
@@ -106,7 +111,7 @@ func TestImageIsStoredOnceAndGoesWithItsLastBackup(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
 		backUpImage(t, r, night(1), 1)
 		backUpImage(t, r, night(2), 1)
-		const last = manifestsAtOnce + 3 // so that not all manifests are read at once
+		const last = store.RequestsAtOnce + 3 // so that not all manifests are read at once
 		for n := 3; n <= last; n++ {
 			backUpImage(t, r, night(n), 2)
 		}
@@ -124,7 +129,7 @@ func TestMissingImageDamagesEveryBackupThatNamesIt(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
 		backUpImage(t, r, night(1), 1)
 		o := backUpImage(t, r, night(2), 1)
-		succeeds(t, r.store.remove(ctx, r.objectKey("", o)))
+		succeeds(t, r.store.Remove(ctx, r.objectKey("", o)))
 		backUpImage(t, r, night(3), 1)
 		list, err := r.List(ctx)
 		succeeds(t, err)
@@ -141,7 +146,7 @@ func TestMissingImageDamagesEveryBackupThatNamesIt(t *testing.T) {
 func TestImageIsStoredAnew(t *testing.T) {
 	for name, change := range map[string]func(*testing.T, *Repository, state.StoredObject){
 		"bytes changed unnoticed": func(t *testing.T, r *Repository, o state.StoredObject) {
-			succeeds(t, writeAll(ctx, r.store, r.objectKey("", o), content(9, int(o.Size))))
+			succeeds(t, store.WriteAll(ctx, r.store, r.objectKey("", o), storetest.Content(9, int(o.Size))))
 		},
 		"a drill found damage": func(t *testing.T, r *Repository, _ state.StoredObject) {
 			succeeds(t, r.RecordDrill(ctx, night(1), state.Drill{At: taken, Problem: "it does not decode", Damaged: true}))
@@ -181,18 +186,18 @@ func TestImageOfAnotherPlatformIsNotReused(t *testing.T) {
 func TestSweepOfImages(t *testing.T) {
 	onEveryStore(t, func(t *testing.T, r *Repository) {
 		d, o := imageAhead(t, r, night(1), 1)
-		succeeds(t, writeAll(ctx, r.store, r.sharedPrefix()+"Thumbs.db", []byte("not requeen's")))
+		succeeds(t, store.WriteAll(ctx, r.store, r.sharedPrefix()+"Thumbs.db", []byte("not requeen's")))
 		_, err := r.Sweep(ctx, nil, time.Hour, time.Now())
 		succeeds(t, err)
 		sweepLater(t, r, night(1))
 		holdsImages(t, r, 2)
 
-		succeeds(t, writeAll(ctx, r.store, r.key(night(2), manifestName), []byte(`{"format_version": 99}`)))
+		succeeds(t, store.WriteAll(ctx, r.store, r.key(night(2), layout.ManifestName), []byte(`{"format_version": 99}`)))
 		sweepLater(t, r)
 		holdsImages(t, r, 2)
 
 		succeeds(t, r.Remove(ctx, night(2)))
-		succeeds(t, writeAll(ctx, r.store, r.objectKey("", o)+".18a2b.tmp", []byte("unfinished")))
+		succeeds(t, store.WriteAll(ctx, r.store, r.objectKey("", o)+".18a2b.tmp", []byte("unfinished")))
 		sweepLater(t, r)
 		holdsImages(t, r, 1)
 		if err := commitImage(r, night(1), d, o); !errors.Is(err, repoerr.ErrDigest) {
@@ -203,22 +208,22 @@ func TestSweepOfImages(t *testing.T) {
 
 // silent is a store that does not answer for one key.
 type silent struct {
-	store
+	store.Store
 	key string
 }
 
-func (s silent) open(ctx context.Context, key string) (io.ReadCloser, error) {
+func (s silent) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	if key == s.key {
 		return nil, errors.New("no answer")
 	}
-	return s.store.open(ctx, key)
+	return s.Store.Open(ctx, key)
 }
 
 func TestImageStaysWhileAManifestIsUnread(t *testing.T) {
 	r, _ := newRepository(t)
 	backUpImage(t, r, night(1), 1)
 	backUpImage(t, r, night(2), 1)
-	r.store = silent{r.store, r.key(night(2), manifestName)}
+	r.store = silent{r.store, r.key(night(2), layout.ManifestName)}
 	succeeds(t, r.Remove(ctx, night(1)))
 	sweepLater(t, r)
 	holdsImages(t, r, 1)
@@ -240,12 +245,12 @@ func TestCommitNoticesThatAReusedImageIsGone(t *testing.T) {
 func TestImageThatTheStorageKeepsGoesLater(t *testing.T) {
 	r, _, f := retainedRuns(t)
 	o := backUpImage(t, r, night(1), 1)
-	f.at = f.at.Add(25 * time.Hour)
-	r.store.(*keeping).until[r.objectKey("", o)] = f.at.Add(time.Hour)
+	f.At = f.At.Add(25 * time.Hour)
+	r.store.(*storetest.Retaining).Until[r.objectKey("", o)] = f.At.Add(time.Hour)
 	succeeds(t, r.Remove(ctx, night(1)))
 	sweepLater(t, r)
 	holdsImages(t, r, 1)
-	f.at = f.at.Add(2 * time.Hour)
+	f.At = f.At.Add(2 * time.Hour)
 	sweepLater(t, r)
 	holdsImages(t, r, 0)
 }
@@ -289,7 +294,7 @@ func TestCopyRepairsADamagedImage(t *testing.T) {
 		_, err := to.Copy(ctx, from, night(n), nil)
 		succeeds(t, err)
 		opensImage(t, to, night(1), 1)
-		succeeds(t, writeAll(ctx, to.store, to.objectKey("", o), content(9, int(o.Size))))
+		succeeds(t, store.WriteAll(ctx, to.store, to.objectKey("", o), storetest.Content(9, int(o.Size))))
 	}
 }
 
@@ -315,10 +320,10 @@ func TestCopyWritesOverNoOtherImage(t *testing.T) {
 	to, _ := beside(t, from, nil)
 	ours := backUpImage(t, to, night(1), 1)
 	d, o := imageAhead(t, from, night(2), 2)
-	data, err := readAll(ctx, from.store, from.objectKey("", o), o.Size)
+	data, err := store.ReadAll(ctx, from.store, from.objectKey("", o), o.Size)
 	succeeds(t, err)
 	d.Object, o.Name = ours.Name, ours.Name
-	succeeds(t, writeAll(ctx, from.store, from.objectKey("", o), data))
+	succeeds(t, store.WriteAll(ctx, from.store, from.objectKey("", o), data))
 	succeeds(t, commitImage(from, night(2), d, o))
 	if _, err := to.Copy(ctx, from, night(2), nil); !errors.Is(err, repoerr.ErrExists) {
 		t.Errorf("copied: %v", err)

@@ -1,6 +1,8 @@
 package repository
 
 import (
+	"cmp"
+	"context"
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
@@ -49,6 +51,12 @@ func (r *Repository) decodeManifest(data []byte) (b state.Backup, forged string,
 func notSigned(why string) *state.Problem {
 	row, _ := diag.Lookup(diag.BackupNotSigned)
 	return &state.Problem{Code: diag.BackupNotSigned, Text: why, Remedy: row.Remedy}
+}
+
+// getTrusted is Get of a backup whose signature holds.
+func (r *Repository) getTrusted(ctx context.Context, id string) (state.Backup, error) {
+	b, err := r.Get(ctx, id)
+	return b, cmp.Or(err, r.trusted(b))
 }
 
 // trusted refuses a backup whose signature does not hold: nothing of it is opened,

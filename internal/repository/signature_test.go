@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -49,7 +50,7 @@ func manifestOf(root, id string) string {
 func TestSignedBackup(t *testing.T) {
 	t.Parallel()
 	r, _, _, public := signedRepository(t)
-	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000)}); err != nil {
+	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, level := range []string{state.LevelObjects, state.LevelPlan} {
@@ -101,7 +102,7 @@ func TestForgedManifest(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r, root, _, _ := signedRepository(t)
-			if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000), "config.tar": content(6, 10)}); err != nil {
+			if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000), "config.tar": storetest.Content(6, 10)}); err != nil {
 				t.Fatal(err)
 			}
 			rewrite(t, manifestOf(root, testID), edit)
@@ -145,7 +146,7 @@ func rewrite(t *testing.T, path string, edit func(m map[string]any)) {
 func TestReplayedManifest(t *testing.T) {
 	t.Parallel()
 	r, root, _, _ := signedRepository(t)
-	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000)}); err != nil {
+	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 		t.Fatal(err)
 	}
 	newer := "20991231T235959Z-ffffff"
@@ -172,7 +173,7 @@ func TestReplayedManifest(t *testing.T) {
 func TestKeyThatStandsTwice(t *testing.T) {
 	t.Parallel()
 	r, root, _, _ := signedRepository(t)
-	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": content(5, 1000)}); err != nil {
+	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 		t.Fatal(err)
 	}
 	path := manifestOf(root, testID)

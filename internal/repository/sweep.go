@@ -9,22 +9,24 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // RemoveIncomplete removes what lies under a backup's ID, and refuses when a
 // manifest is there.
 func (r *Repository) RemoveIncomplete(ctx context.Context, id string) error {
-	if _, err := ParseID(id); err != nil {
+	if _, err := layout.ParseID(id); err != nil {
 		return r.refuse(repoerr.ErrNotFound, "there is nothing to remove", "", "use an ID that requeen made", err)
 	}
-	_, err := r.removeIncomplete(ctx, id, r.store.remove)
+	_, err := r.removeIncomplete(ctx, id, r.store.Remove)
 	return err
 }
 
 func (r *Repository) removeIncomplete(ctx context.Context, id string, remove remover) ([]string, error) {
 	prefix := r.backupPrefix(id)
-	there, err := r.store.list(ctx, prefix)
+	there, err := r.store.List(ctx, prefix)
 	if err != nil {
 		return nil, r.notRemoved(id, err)
 	}
@@ -34,23 +36,23 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 	var removed []string
 	var kept error
 	for _, o := range there {
-		err := remove(ctx, o.key)
-		if declined(err) {
+		err := remove(ctx, o.Key)
+		if errors.Is(err, store.ErrDeclined) {
 			kept = err
 			continue
 		}
-		if errors.Is(err, fs.ErrPermission) && len(ownObjects(prefix, []object{o})) == 0 {
+		if errors.Is(err, fs.ErrPermission) && len(ownObjects(prefix, []store.Object{o})) == 0 {
 			continue // what a NAS has put there stays, and keeps nothing else
 		}
 		if err != nil {
 			return removed, r.notRemoved(id, err)
 		}
-		removed = append(removed, o.key)
+		removed = append(removed, o.Key)
 	}
 	if kept != nil {
 		return removed, r.notRemoved(id, kept)
 	}
-	if err := r.store.tidy(ctx, prefix); err != nil {
+	if err := r.store.Tidy(ctx, prefix); err != nil {
 		return removed, r.notRemoved(id, err)
 	}
 	return removed, nil
@@ -58,7 +60,7 @@ func (r *Repository) removeIncomplete(ctx context.Context, id string, remove rem
 
 // notRemoved is an ErrRetained where the storage keeps what is there.
 func (r *Repository) notRemoved(id string, err error) error {
-	if declined(err) {
+	if errors.Is(err, store.ErrDeclined) {
 		return r.refuse(repoerr.ErrRetained, "leftovers under "+id+" can't be removed, for the storage keeps them", "They take room, but count as no backup", "nothing: they go once the storage lets them", err)
 	}
 	return repoerr.Failed(r.url, "leftovers under "+id+" can't be removed", "They take room, but count as no backup", "fix what the message names; requeen apply removes them later", err)
@@ -70,25 +72,25 @@ func (r *Repository) notRemoved(id string, err error) error {
 // keeps stays too, and keeps nobody from storing a backup. It gives
 // the keys that it removed, also with an error.
 func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, olderThan time.Duration, now time.Time) ([]string, error) {
-	objects, err := r.store.list(ctx, r.clusterPrefix())
+	objects, err := r.store.List(ctx, r.clusterPrefix())
 	var found []string
 	if err == nil {
-		found, err = r.store.names(ctx, r.clusterPrefix())
+		found, err = r.store.Names(ctx, r.clusterPrefix())
 	}
 	if err != nil {
 		return nil, repoerr.Failed(r.url, "it can't be listed", "Leftovers stay where they are", "fix what the message names", err)
 	}
 	limit := now.Add(-olderThan)
-	places, newest := map[string][]object{}, map[string]time.Time{}
+	places, newest := map[string][]store.Object{}, map[string]time.Time{}
 	for _, place := range found { // also those with nothing in them
 		places[place] = nil
-		newest[place], _ = ParseID(place)
+		newest[place], _ = layout.ParseID(place)
 	}
 	for _, o := range objects {
-		place, _, _ := strings.Cut(strings.TrimPrefix(o.key, r.clusterPrefix()), "/")
+		place, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.clusterPrefix()), "/")
 		places[place] = append(places[place], o)
-		if o.modified.After(newest[place]) {
-			newest[place] = o.modified
+		if o.Modified.After(newest[place]) {
+			newest[place] = o.Modified
 		}
 	}
 	var removed []string
@@ -99,12 +101,12 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 			return removed, err
 		}
 	}
-	abandoned := slices.DeleteFunc(places[sharedDir], func(o object) bool {
-		id := uploadedFor(o.key)
+	abandoned := slices.DeleteFunc(places[layout.SharedDir], func(o store.Object) bool {
+		id := uploadedFor(o.Key)
 		underWay := keep != nil && keep(id) || !newest[id].Before(limit)
-		return underWay || !o.modified.Before(limit)
+		return underWay || !o.Modified.Before(limit)
 	})
-	gone, err := r.removeUnnamed(ctx, abandoned, r.store.remove)
+	gone, err := r.removeUnnamed(ctx, abandoned, r.store.Remove)
 	if removed = append(removed, gone...); err != nil {
 		return removed, err
 	}
@@ -119,18 +121,16 @@ const longUpload = 24 * time.Hour
 // sweepParts ends uploads that a killed process left open, where the store has
 // such: nothing lists them, and they take room.
 func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, limit time.Time) ([]string, error) {
-	s, ok := bare(r.store).(interface {
-		sweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
-	})
+	s, ok := store.As[store.PartSweeper](r.store)
 	if !ok {
 		return nil, nil
 	}
-	ended, err := s.sweepParts(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
+	ended, err := s.SweepParts(ctx, r.clusterPrefix(), func(key string, begun time.Time) bool {
 		id, _, _ := strings.Cut(strings.TrimPrefix(key, r.clusterPrefix()), "/")
-		if id == sharedDir {
+		if id == layout.SharedDir {
 			id = uploadedFor(key)
 		}
-		_, err := ParseID(id)
+		_, err := layout.ParseID(id)
 		return err == nil && begun.Before(limit) && (keep == nil || !keep(id))
 	})
 	if err != nil {
@@ -140,10 +140,10 @@ func (r *Repository) sweepParts(ctx context.Context, keep func(string) bool, lim
 	return ended, nil
 }
 
-func (r *Repository) sweepPlace(ctx context.Context, place string, there []object, old bool, keep func(string) bool, limit time.Time) ([]string, error) {
-	_, err := ParseID(place)
+func (r *Repository) sweepPlace(ctx context.Context, place string, there []store.Object, old bool, keep func(string) bool, limit time.Time) ([]string, error) {
+	_, err := layout.ParseID(place)
 	isBackup := err == nil
-	if !isBackup && place != lockDir {
+	if !isBackup && place != layout.LockDir {
 		return nil, nil // not requeen's
 	}
 	if isBackup && keep != nil && keep(place) {
@@ -153,17 +153,17 @@ func (r *Repository) sweepPlace(ctx context.Context, place string, there []objec
 		if !old {
 			return nil, nil
 		}
-		return r.removeIncomplete(ctx, place, r.store.remove)
+		return r.removeIncomplete(ctx, place, r.store.Remove)
 	}
 	var removed []string
 	for _, o := range there {
-		if !unfinished.MatchString(path.Base(o.key)) || !o.modified.Before(limit) {
+		if !layout.Unfinished.MatchString(path.Base(o.Key)) || !o.Modified.Before(limit) {
 			continue
 		}
-		if err := r.store.remove(ctx, o.key); err != nil {
+		if err := r.store.Remove(ctx, o.Key); err != nil {
 			return removed, r.notRemoved(place, err)
 		}
-		removed = append(removed, o.key)
+		removed = append(removed, o.Key)
 	}
 	return removed, nil
 }

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 func init() { roles["uploader"] = uploader }
@@ -32,7 +35,7 @@ func uploader() {
 	}
 	half, end := io.Pipe()
 	go func() {
-		_, _ = end.Write(content(1, 4<<20))
+		_, _ = end.Write(storetest.Content(1, 4<<20))
 		fmt.Println("half")
 	}()
 	_, err = w.Put(ctx, "swarm.tar", half, nil)
@@ -64,7 +67,7 @@ func TestKilledUpload(t *testing.T) {
 		}
 		_ = cmd.Wait()
 
-		left := keys(t, r.store, "prod/")
+		left := storetest.Keys(t, r.store, "prod/")
 		if !strings.Contains(left, ".tmp") || !strings.Contains(left, "config.tar.zst") {
 			t.Fatalf("left by the kill: %s", left)
 		}
@@ -83,7 +86,7 @@ func TestKilledUpload(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if names, err := r.store.names(ctx, "prod/"); err != nil || len(names) != 0 {
+		if names, err := r.store.Names(ctx, "prod/"); err != nil || len(names) != 0 {
 			t.Errorf("left: %v, %v", names, err)
 		}
 	}
@@ -104,13 +107,13 @@ func TestSweepLeavesWhatIsNotLeftOver(t *testing.T) {
 		"prod/elsewhere/swarm.tar.zst.age.17f3a9.tmp",
 		"test/20260301T000003Z-000003/swarm.tar.zst.age", // another cluster's
 	} {
-		if err := writeAll(ctx, r.store, key, []byte("x")); err != nil {
+		if err := store.WriteAll(ctx, r.store, key, []byte("x")); err != nil {
 			t.Fatal(err)
 		}
 	}
 	keep := func(id string) bool { return id == "20260301T000001Z-000001" }
-	before := keys(t, r.store, "prod/")
-	if removed, err := r.Sweep(ctx, keep, time.Hour, now); err != nil || len(removed) != 0 || keys(t, r.store, "prod/") != before {
+	before := storetest.Keys(t, r.store, "prod/")
+	if removed, err := r.Sweep(ctx, keep, time.Hour, now); err != nil || len(removed) != 0 || storetest.Keys(t, r.store, "prod/") != before {
 		t.Errorf("what is young: %v, %v", removed, err)
 	}
 	removed, err := r.Sweep(ctx, keep, time.Hour, now.Add(2*time.Hour))
@@ -125,7 +128,7 @@ func TestSweepLeavesWhatIsNotLeftOver(t *testing.T) {
 	if got := readObject(t, r, testID, "swarm.tar"); !bytes.Equal(got, []byte("x")) {
 		t.Error("the backup suffered")
 	}
-	if keys(t, r.store, "test/") == "" {
+	if storetest.Keys(t, r.store, "test/") == "" {
 		t.Error("another cluster's place was swept")
 	}
 }

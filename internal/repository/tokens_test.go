@@ -15,7 +15,7 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 
-	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store/object"
 )
 
 // tokenCase is a repository whose credentials come from a server.
@@ -61,13 +61,13 @@ func (c tokenCase) list(ctx context.Context, t *testing.T) error {
 	for name, value := range c.env {
 		t.Setenv(name, value)
 	}
-	s, err := openStore(c.url)
+	s, err := openStore(Options{URL: c.url})
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error, 1)
 	go func() {
-		_, err := s.list(policy.WithRetryOptions(ctx, policy.RetryOptions{RetryDelay: pause}), "prod/")
+		_, err := s.List(policy.WithRetryOptions(ctx, policy.RetryOptions{RetryDelay: object.Pause}), "prod/")
 		ended <- err
 	}()
 	select {
@@ -94,8 +94,8 @@ func silentServer(t *testing.T, asked func()) string {
 }
 
 func TestSilentTokenServerIsGivenUp(t *testing.T) {
-	defer func(d time.Duration) { stallAfter = d }(stallAfter)
-	stallAfter = 50 * time.Millisecond
+	defer func(d time.Duration) { object.StallAfter = d }(object.StallAfter)
+	object.StallAfter = 50 * time.Millisecond
 	for name, c := range tokenCases(t, silentServer(t, func() {})) {
 		t.Run(name, func(t *testing.T) {
 			if err := c.list(ctx, t); err == nil || !strings.Contains(err.Error(), "the credentials could not be fetched: the server was silent") {
@@ -114,16 +114,5 @@ func TestWaitForATokenIsInterrupted(t *testing.T) {
 				t.Error(err)
 			}
 		})
-	}
-}
-
-// More roles would change nothing on a machine whose scopes only let it read.
-func TestScopesAtGoogle(t *testing.T) {
-	for message, remedy := range map[string]string{"Provided scope(s) are not authorized": "storage-rw", "a@example.com does not have storage.objects.create access": "the right to list"} {
-		var said *repoerr.Trouble
-		err := service{}.explain(&googleRefusal{answer{http.StatusForbidden, "forbidden", message}})
-		if !errors.As(err, &said) || !strings.Contains(err.Error(), message) || !strings.Contains(said.Remedy, remedy) {
-			t.Errorf("%+v", said)
-		}
 	}
 }

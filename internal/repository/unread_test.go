@@ -9,12 +9,13 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // unreachable is a store that lists and then does not answer.
-type unreachable struct{ store }
+type unreachable struct{ store.Store }
 
-func (unreachable) open(context.Context, string) (io.ReadCloser, error) {
+func (unreachable) Open(context.Context, string) (io.ReadCloser, error) {
 	return nil, repoerr.Plain("the server is too busy (503 SlowDown)", "run it again later", nil)
 }
 

@@ -3,17 +3,23 @@ package repository
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"hash"
 	"io"
+	"io/fs"
+	"path"
 	"sync"
-	"time"
 
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -44,7 +50,7 @@ func (r *Repository) Create(ctx context.Context, id string) (*Writer, error) {
 	return w, err
 }
 
-func (r *Repository) occupied(id string, objects []object) error {
+func (r *Repository) occupied(id string, objects []store.Object) error {
 	if hasManifest(r.backupPrefix(id), objects) {
 		return r.refuse(repoerr.ErrExists, "backup "+id+" exists already", "A backup is never written over", "plan again: nothing more needs to be done for this one", nil)
 	}
@@ -77,14 +83,14 @@ func (w *Writer) add(ctx context.Context, name string, shared bool, src io.Reade
 }
 
 func (w *Writer) reserve(name string) error {
-	if err := checkObject(name); err != nil {
+	if err := layout.CheckObject(name); err != nil {
 		return w.repo.refuse(repoerr.ErrManifest, "this object can't be part of a backup", "", "rename the volume or directory block", err)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	taken := w.busy[name]
 	for _, o := range w.stored {
-		taken = taken || plainName(o.Name) == name
+		taken = taken || layout.PlainName(o.Name) == name
 	}
 	if taken || w.done {
 		return w.repo.refuse(repoerr.ErrExists, name+" of backup "+w.id+" was stored already", "", "give each archive a name of its own", nil)
@@ -95,22 +101,22 @@ func (w *Writer) reserve(name string) error {
 
 func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	r := w.repo
-	stored := state.StoredObject{Name: storedName(name, r.opts.Plaintext), Shared: shared}
+	stored := state.StoredObject{Name: layout.StoredName(name, r.opts.Plaintext), Shared: shared}
 	key := r.objectKey(w.id, stored)
-	out, err := r.store.create(withEstimate(ctx, r.estimateOf(stored.Name)), key)
+	out, err := r.store.Create(store.WithEstimate(ctx, r.estimateOf(stored.Name)), key)
 	if err != nil {
 		return stored, err
 	}
 	sum := &summing{w: out, hash: sha256.New()}
 	if err := r.seal(sum, &counting{ctx: ctx, r: src, tell: progress}); err != nil {
-		out.cancel()
+		out.Cancel()
 		return stored, err
 	}
 	if err := w.overtaken(ctx); err != nil {
-		out.cancel()
+		out.Cancel()
 		return stored, err
 	}
-	if err := out.commit(); err != nil {
+	if err := out.Commit(); err != nil {
 		_ = w.drop(ctx, key) // what stays without a manifest is no backup
 		return stored, err
 	}
@@ -132,9 +138,9 @@ func (w *Writer) overtaken(ctx context.Context) error {
 		return err
 	}
 	prefix := w.repo.backupPrefix(w.id)
-	there, err := w.repo.store.list(ctx, prefix)
+	there, err := w.repo.store.List(ctx, prefix)
 	if err == nil && hasManifest(prefix, there) {
-		err = errBeaten
+		err = lock.ErrBeaten
 	}
 	return err
 }
@@ -144,9 +150,9 @@ func (w *Writer) lostLock(ctx context.Context) error {
 	if !w.locked {
 		return nil
 	}
-	_, us, err := w.repo.lockedBy(ctx)
+	_, us, err := w.repo.Lock().LockedBy(ctx)
 	if err == nil && !us {
-		err = errBeaten
+		err = lock.ErrBeaten
 	}
 	return err
 }
@@ -154,28 +160,26 @@ func (w *Writer) lostLock(ctx context.Context) error {
 // drop removes an object that must not stay, also when ctx has ended. Beside a manifest it stays: another
 // run has finished the same backup.
 func (w *Writer) drop(ctx context.Context, key string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	if over, err := w.takenOver(ctx); err != nil || over {
-		return errors.Join(err, errBeaten)
+		return errors.Join(err, lock.ErrBeaten)
 	}
-	if prefix := w.repo.backupPrefix(w.id); key != prefix+manifestName {
-		there, err := w.repo.store.list(ctx, prefix)
+	if prefix := w.repo.backupPrefix(w.id); key != prefix+layout.ManifestName {
+		there, err := w.repo.store.List(ctx, prefix)
 		if err != nil || hasManifest(prefix, there) {
-			return errors.Join(err, errBeaten)
+			return errors.Join(err, lock.ErrBeaten)
 		}
 	}
-	return w.repo.store.remove(ctx, key)
+	return w.repo.store.Remove(ctx, key)
 }
 
 // takenOver tells whether what lies under the ID may be another run's: one has the lock, or has had it
 // meanwhile, and may have finished the same copy. Where that can't be seen nothing is to be removed.
 func (w *Writer) takenOver(ctx context.Context) (bool, error) {
-	anybody, us, err := w.repo.lockedBy(ctx)
+	anybody, us, err := w.repo.Lock().LockedBy(ctx)
 	return !us && (anybody || w.locked), err
 }
-
-const cleanupTime = 30 * time.Second
 
 // Abort removes what was put. Nothing happens after a Commit that succeeded.
 func (w *Writer) Abort(ctx context.Context) error {
@@ -184,7 +188,7 @@ func (w *Writer) Abort(ctx context.Context) error {
 	if w.done {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTime)
+	ctx, cancel := wait.Cleanup(ctx)
 	defer cancel()
 	if over, err := w.takenOver(ctx); err != nil {
 		return w.repo.notRemoved(w.id, err)
@@ -192,7 +196,7 @@ func (w *Writer) Abort(ctx context.Context) error {
 		return nil
 	}
 	if len(w.ahead) > 0 {
-		there, err := w.repo.store.list(ctx, w.repo.backupPrefix(w.id))
+		there, err := w.repo.store.List(ctx, w.repo.backupPrefix(w.id))
 		if err == nil {
 			err = w.removeOthers(ctx, there)
 		}
@@ -204,7 +208,7 @@ func (w *Writer) Abort(ctx context.Context) error {
 	}
 	stored := w.stored
 	w.stored = nil
-	return w.repo.release(ctx, stored, w.repo.store.remove)
+	return w.repo.release(ctx, stored, w.repo.store.Remove)
 }
 
 // summing hashes and counts what passes to a writer.
@@ -245,7 +249,7 @@ func (c *counting) Read(p []byte) (int, error) {
 
 // checkStored reads an object's stored bytes and compares them.
 func (r *Repository) checkStored(ctx context.Context, id string, want state.StoredObject) error {
-	in, err := r.store.open(ctx, r.objectKey(id, want))
+	in, err := r.store.Open(ctx, r.objectKey(id, want))
 	if err != nil {
 		return err
 	}
@@ -268,7 +272,7 @@ func (r *Repository) compare(id string, want state.StoredObject, size int64, dig
 
 // sameBytes reads a small object back.
 func (r *Repository) sameBytes(ctx context.Context, key string, want []byte) error {
-	got, err := readAll(ctx, r.store, key, int64(len(want)))
+	got, err := store.ReadAll(ctx, r.store, key, int64(len(want)))
 	if err != nil {
 		return err
 	}
@@ -291,4 +295,37 @@ func (r *Repository) seal(dst io.Writer, src io.Reader) error {
 		return err
 	}
 	return out.Close()
+}
+
+// TryStore finds out whether anything can be stored, and leaves nothing behind: a disk may be
+// full or read-only, and credentials may be good for reading alone.
+func (r *Repository) TryStore(ctx context.Context) error {
+	var err error
+	if files, ok := store.As[store.Directory](r.store); ok {
+		err = files.TryStore(r.cluster)
+	} else if err = r.store.CreateOnce(ctx, store.ProbeKey(r.cluster), []byte(rand.Text())); err == nil {
+		store.DropProbe(ctx, r.store, r.cluster)
+	}
+	if err == nil || errors.Is(err, fs.ErrExist) || errors.Is(err, repoerr.ErrNoConditionalWrites) {
+		return ctx.Err()
+	}
+	return repoerr.Failed(r.url, "nothing can be stored there", "Backups that are there can be restored, and no new one can be made", "fix what the message names", err)
+}
+
+// estimateOf estimates an archive that is still to be read: as its source is measured, and at least half
+// as large again as the last one of its name.
+func (r *Repository) estimateOf(name string) store.Estimate {
+	return func(ctx context.Context) int64 {
+		var last int64
+		objects, _ := r.store.List(ctx, r.clusterPrefix()) // the upload reports a storage that fails
+		for _, o := range objects {                        // IDs sort by time
+			if path.Base(o.Key) == name {
+				last = o.Size
+			}
+		}
+		if r.opts.Measure == nil {
+			return last + last/2
+		}
+		return max(last+last/2, r.opts.Measure(ctx, last == 0))
+	}
 }

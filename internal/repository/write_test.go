@@ -13,24 +13,28 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
 func TestIDs(t *testing.T) {
 	at := time.Date(2026, 3, 1, 5, 5, 6, 7, time.FixedZone("", 3600))
-	id := NewID(at, bytes.NewReader([]byte{0x0a, 0x1b, 0x2c}))
+	id := layout.NewID(at, bytes.NewReader([]byte{0x0a, 0x1b, 0x2c}))
 	if id != testID {
 		t.Error(id)
 	}
-	if got, err := ParseID(id); err != nil || !got.Equal(taken) {
+	if got, err := layout.ParseID(id); err != nil || !got.Equal(taken) {
 		t.Error(got, err)
 	}
-	if NewID(at, rand.Reader) == NewID(at, rand.Reader) {
+	if layout.NewID(at, rand.Reader) == layout.NewID(at, rand.Reader) {
 		t.Error("two backups of one second have one ID")
 	}
 	for _, bad := range []string{"", "lock", "20261301T040506Z-0a1b2c", "20260301T040506Z-0A1B2C", testID + "/", testID + "\n", "../" + testID} {
-		if _, err := ParseID(bad); err == nil {
+		if _, err := layout.ParseID(bad); err == nil {
 			t.Errorf("%q is an ID", bad)
 		}
 	}
@@ -39,7 +43,7 @@ func TestIDs(t *testing.T) {
 			t.Error("an ID without randomness")
 		}
 	}()
-	NewID(at, iotest.ErrReader(io.ErrUnexpectedEOF))
+	layout.NewID(at, iotest.ErrReader(io.ErrUnexpectedEOF))
 }
 
 func TestCreateRefusesWhatIsThere(t *testing.T) {
@@ -108,7 +112,7 @@ func TestCommitLooksAgain(t *testing.T) {
 		"removed":    func(dir string) error { return os.Remove(filepath.Join(dir, "swarm.tar.zst.age")) },
 		"cut":        func(dir string) error { return os.Truncate(filepath.Join(dir, "swarm.tar.zst.age"), 3) },
 		"added":      func(dir string) error { return os.WriteFile(filepath.Join(dir, "volume-x.tar.zst.age"), nil, 0o600) },
-		"a manifest": func(dir string) error { return os.WriteFile(filepath.Join(dir, manifestName), nil, 0o600) },
+		"a manifest": func(dir string) error { return os.WriteFile(filepath.Join(dir, layout.ManifestName), nil, 0o600) },
 	} {
 		r, root := newRepository(t)
 		w, err := r.Create(ctx, testID)
@@ -128,10 +132,10 @@ func TestCommitLooksAgain(t *testing.T) {
 }
 
 // lying is a store on which what is read differs from what was written.
-type lying struct{ store }
+type lying struct{ store.Store }
 
-func (l lying) open(ctx context.Context, key string) (io.ReadCloser, error) {
-	r, err := l.store.open(ctx, key)
+func (l lying) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	r, err := l.Store.Open(ctx, key)
 	if err != nil {
 		return nil, err
 	}
@@ -176,7 +180,7 @@ func TestPutThatFailsLeavesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	broken := errors.New("the host went away")
-	src := io.MultiReader(bytes.NewReader(content(1, 400_000)), iotest.ErrReader(broken))
+	src := io.MultiReader(bytes.NewReader(storetest.Content(1, 400_000)), iotest.ErrReader(broken))
 	if _, err := w.Put(ctx, "swarm.tar", src, nil); !errors.Is(err, broken) {
 		t.Errorf("a source that fails: %v", err)
 	}
@@ -186,10 +190,10 @@ func TestPutThatFailsLeavesNothing(t *testing.T) {
 			cancel()
 		}
 	}
-	if _, err := w.Put(ended, "swarm.tar", bytes.NewReader(content(1, 400_000)), progress); !errors.Is(err, context.Canceled) {
+	if _, err := w.Put(ended, "swarm.tar", bytes.NewReader(storetest.Content(1, 400_000)), progress); !errors.Is(err, context.Canceled) {
 		t.Errorf("an interrupt: %v", err)
 	}
-	if got := keys(t, r.store, "prod/"); got != "" {
+	if got := storetest.Keys(t, r.store, "prod/"); got != "" {
 		t.Errorf("left: %s", got)
 	}
 	if err := w.Abort(ended); err != nil {
@@ -209,7 +213,7 @@ func TestStoringLeavesWhatAnotherRunHasFinished(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	objects := map[string][]byte{"swarm.tar": content(1, 200_000)}
+	objects := map[string][]byte{"swarm.tar": storetest.Content(1, 200_000)}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r.opts.Reads = func(int64) {
@@ -242,16 +246,16 @@ func (f meanwhile) Read([]byte) (int, error) {
 // can't hold a lock.
 func TestARunThatWakesUpWritesOverNothing(t *testing.T) {
 	for _, locks := range []bool{true, false} {
-		server := &s3Objects{objects: map[string][]byte{}}
+		server := &storetest.S3Objects{Objects: map[string][]byte{}}
 		r := s3Server(t, server.ServeHTTP)
 		other, err := Open(ctx, r.opts)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer other.Close()
-		var lock *Held
+		var held *lock.Held
 		if locks {
-			lock = acquire(t, r, LockOptions{Run: "one"})
+			held = acquire(t, r, lock.Options{Run: "one"})
 		}
 		first, err := r.Create(ctx, testID)
 		if err != nil {
@@ -265,21 +269,21 @@ func TestARunThatWakesUpWritesOverNothing(t *testing.T) {
 		}
 		sleeps := meanwhile(func() {
 			if locks {
-				if err := lock.Release(ctx); err != nil {
+				if err := held.Release(ctx); err != nil {
 					t.Fatal(err)
 				}
 			}
 			if second, err = other.Create(ctx, testID); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := second.Put(ctx, "swarm.tar", bytes.NewReader(content(2, 200_000)), nil); err != nil {
+			if _, err := second.Put(ctx, "swarm.tar", bytes.NewReader(storetest.Content(2, 200_000)), nil); err != nil {
 				t.Fatal(err)
 			}
 			if !locks {
 				finish()
 			}
 		})
-		if _, err := first.Put(ctx, "swarm.tar", io.MultiReader(bytes.NewReader(content(1, 200_000)), sleeps), nil); !errors.Is(err, errBeaten) {
+		if _, err := first.Put(ctx, "swarm.tar", io.MultiReader(bytes.NewReader(storetest.Content(1, 200_000)), sleeps), nil); !errors.Is(err, lock.ErrBeaten) {
 			t.Errorf("with a lock: %v; the first run ends with: %v", locks, err)
 		}
 		if locks {
@@ -294,16 +298,16 @@ func TestARunThatWakesUpWritesOverNothing(t *testing.T) {
 // Nor does it take back the manifest of the other run, which has given the lock back by then.
 func TestTheManifestOfAnotherRunStays(t *testing.T) {
 	r, _ := newRepository(t)
-	lock := acquire(t, r, LockOptions{Run: "one"})
+	held := acquire(t, r, lock.Options{Run: "one"})
 	w, err := r.Create(ctx, testID)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := lock.Release(ctx); err != nil {
+	if err := held.Release(ctx); err != nil {
 		t.Fatal(err)
 	}
-	store1(t, r, testID, map[string][]byte{"swarm.tar": content(1, 1000)})
-	if err := w.drop(ctx, r.key(testID, manifestName)); !errors.Is(err, errBeaten) {
+	store1(t, r, testID, map[string][]byte{"swarm.tar": storetest.Content(1, 1000)})
+	if err := w.drop(ctx, r.key(testID, layout.ManifestName)); !errors.Is(err, lock.ErrBeaten) {
 		t.Errorf("it is taken back: %v", err)
 	}
 	if _, err := r.Get(ctx, testID); err != nil {

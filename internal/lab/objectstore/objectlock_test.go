@@ -14,7 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -42,7 +42,7 @@ func TestObjectLock(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := repositoryAt(t, strings.Replace(s.url(), bucketName, *bucket, 1))
-	held, err := r.Acquire(t.Context(), repository.LockOptions{Run: "r", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 2 * time.Second})
+	held, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "r", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,7 +53,7 @@ func TestObjectLock(t *testing.T) {
 	if b, err := r.Get(t.Context(), ids[0]); err != nil || b.OpenedAt.IsZero() || b.Problem != nil {
 		t.Errorf("%+v, %v", b, err)
 	}
-	if _, err := r.Acquire(t.Context(), repository.LockOptions{Run: "other", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 2 * time.Second, FindDead: true}); err == nil {
+	if _, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "other", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 2 * time.Second, FindDead: true}); err == nil {
 		t.Error("two runs have the lock")
 	}
 	if err := r.Remove(t.Context(), ids[0]); err != nil {
@@ -62,7 +62,7 @@ func TestObjectLock(t *testing.T) {
 	if err := held.Release(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if l, err := r.ReadLock(t.Context()); l != nil || err != nil {
+	if l, err := r.Lock().ReadLock(t.Context()); l != nil || err != nil {
 		t.Errorf("%+v, %v", l, err)
 	}
 	if list, err := r.List(t.Context()); err != nil || len(list) != 1 || list[0].ID != ids[1] {

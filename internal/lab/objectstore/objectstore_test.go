@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/lock"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -88,7 +89,7 @@ func TestWrongCredentials(t *testing.T) {
 	_, err := repositoryAt(t, s.url()).List(t.Context())
 	says(t, err, "credentials were refused", "AWS_SECRET_ACCESS_KEY")
 	t.Setenv("AWS_ACCESS_KEY_ID", "AKIANOBODY")
-	_, err = repositoryAt(t, s.url()).ReadLock(t.Context())
+	_, err = repositoryAt(t, s.url()).Lock().ReadLock(t.Context())
 	says(t, err, "credentials were refused")
 	t.Setenv("AWS_ACCESS_KEY_ID", "")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "")
@@ -104,7 +105,7 @@ func TestNoBucket(t *testing.T) {
 		"listed":  func() error { _, err := r.List(t.Context()); return err },
 		"got":     func() error { _, err := r.Get(t.Context(), backupID); return err },
 		"stored":  func() error { return store(t.Context(), r, backupID, strings.NewReader("x")) },
-		"locked":  func() error { _, err := r.Acquire(t.Context(), repository.LockOptions{Run: "r"}); return err },
+		"locked":  func() error { _, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "r"}); return err },
 		"removed": func() error { return r.RemoveIncomplete(t.Context(), backupID) },
 	} {
 		if err := do(); errors.Is(err, repoerr.ErrNotFound) || err == nil || !strings.Contains(err.Error(), "there is no bucket "+bucketName+"-gone") {
@@ -118,15 +119,15 @@ func TestNoBucket(t *testing.T) {
 func TestConditionIgnored(t *testing.T) {
 	s := newServer(t)
 	r := repositoryAt(t, urlAt(s.careless()))
-	_, err := r.Acquire(t.Context(), repository.LockOptions{Run: "r"})
+	_, err := r.Lock().Acquire(t.Context(), lock.Options{Run: "r"})
 	if !errors.Is(err, repoerr.ErrLockUntrusted) {
 		t.Error(err)
 	}
 	says(t, err, "created twice", "once a manager answers")
-	if lock, err := r.ReadLock(t.Context()); lock != nil || err != nil {
+	if lock, err := r.Lock().ReadLock(t.Context()); lock != nil || err != nil {
 		t.Errorf("left: %v, %v", lock, err)
 	}
-	held, err := repositoryAt(t, s.url()).Acquire(t.Context(), repository.LockOptions{Run: "r"})
+	held, err := repositoryAt(t, s.url()).Lock().Acquire(t.Context(), lock.Options{Run: "r"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/store/object"
 )
 
 const (
@@ -34,7 +35,7 @@ const roleVar = "REQUEEN_TEST_ROLE"
 
 func TestMain(m *testing.M) {
 	privatedir.RunJanitorIfAsked()
-	repository.TestOnlyShortOutages()
+	object.Pause, object.Patience = object.Pause/50, object.Patience/50 // a link that is gone for three seconds is gone for good
 	if role, ok := roles[os.Getenv(roleVar)]; ok {
 		role()
 		os.Exit(0)

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -39,7 +40,7 @@ func (s *swarm) keepsTheContract(t *testing.T) {
 		Other:   effects.New(effectsOf(cfg, pool)),
 		Rival:   effects.New(effectsOf(cfg, pool)),
 		Cluster: cfg.Cluster.Name, Node: node, Repository: "local",
-		NewID: func() string { return repository.NewID(time.Now(), rand.Reader) },
+		NewID: func() string { return layout.NewID(time.Now(), rand.Reader) },
 	})
 	s.allBack()
 	s.nothingLeft()

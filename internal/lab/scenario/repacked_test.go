@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,7 +35,7 @@ func (s *swarm) repacked(id string, later time.Duration, change func(dir string)
 	must(s.t, err)
 	stored := b.Stored
 	b.TakenAt, b.Stored = b.TakenAt.Add(later), nil
-	b.ID = repository.NewID(b.TakenAt, rand.Reader)
+	b.ID = layout.NewID(b.TakenAt, rand.Reader)
 	w, err := repo.Create(s.ctx, b.ID)
 	must(s.t, err)
 	for _, o := range stored {

@@ -18,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -77,7 +77,7 @@ func (s *swarm) shaping(steps ...plan.Step) (apply.Ports, apply.Request) {
 	var sum [32]byte
 	_, _ = rand.Read(sum[:])
 	return ports, apply.Request{Plan: p, Digest: "sha256:" + hex.EncodeToString(sum[:]), PlanBytes: []byte("by hand"), JournalRoot: s.t.TempDir(),
-		NewID: func(now time.Time) string { return repository.NewID(now, rand.Reader) }, ToolVersion: "test", Owner: "test"}
+		NewID: func(now time.Time) string { return layout.NewID(now, rand.Reader) }, ToolVersion: "test", Owner: "test"}
 }
 
 func (s *swarm) reshapes(steps ...plan.Step) {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -38,7 +39,7 @@ func store(ctx context.Context, url, recipient string, src io.Reader) error {
 	}
 	defer repo.Close()
 	now := time.Now()
-	w, err := repo.Create(ctx, repository.NewID(now, rand.Reader))
+	w, err := repo.Create(ctx, layout.NewID(now, rand.Reader))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,22 @@
+package lock
+
+import (
+	"context"
+	"testing"
+	"time"
+)
+
+// eventually waits for a condition.
+func eventually(t *testing.T, what string, is func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(30 * time.Second); !is(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatal("never came about: " + what)
+		}
+	}
+}
+
+var (
+	ctx   = context.Background()
+	taken = time.Date(2026, 3, 1, 4, 5, 6, 0, time.UTC)
+)

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package file
+
+import "math"
+
+func automounting(string) bool { return false }
+
+func mounts() []string { return nil }
+
+func diskRoom(string) (int64, error) { return math.MaxInt64, nil }

@@ -1,0 +1,325 @@
+// Package file keeps a repository in a directory, and refuses one whose disk or share is not mounted.
+package file
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sort"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/words"
+)
+
+const (
+	fileMode = 0o600
+	dirMode  = 0o700
+)
+
+// A large object leaves room on its disk, which is looked at each time that so much more was written.
+// Others write there too: where one host has everything, its databases and its engine would stop. And a
+// full repository has no room for its lock.
+const (
+	roomLeft  = 256 << 20
+	lookEvery = 64 << 20
+)
+
+// fileStore keeps objects in a directory.
+type fileStore struct {
+	root  string // absolute
+	seen  string // see store.Options.Seen
+	disks disks
+	free  func(dir string) (int64, error) // bytes that may still be written
+
+	noNewBackups bool // see store.Options.NoNewBackups
+
+	mu    sync.Mutex
+	above string // the highest directory whose entries a write may have changed
+}
+
+// Open returns the store of a file:// URL. The first write makes its directory.
+func Open(o store.Options) store.Store {
+	s := newFileStore(filepath.Clean(o.URL.Path))
+	s.seen, s.noNewBackups = o.Seen, o.NoNewBackups
+	return timeoutStore{s}
+}
+
+func newFileStore(root string) *fileStore {
+	return &fileStore{root: root, disks: thisMachine, free: diskRoom}
+}
+
+func (s *fileStore) path(key string) string {
+	return filepath.Join(s.root, filepath.FromSlash(key))
+}
+
+// prepare makes the repository and the directory of a key, and returns a name for its unfinished file.
+func (s *fileStore) prepare(key string) (temp string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.above == "" {
+		s.above = existing(filepath.Dir(s.root))
+	}
+	if err := s.begin(); err != nil {
+		return "", err
+	}
+	var suffix [8]byte
+	_, _ = rand.Read(suffix[:]) // which never fails
+	return s.path(key) + "." + hex.EncodeToString(suffix[:]) + ".tmp", os.MkdirAll(filepath.Dir(s.path(key)), dirMode)
+}
+
+func (s *fileStore) Create(ctx context.Context, key string) (store.Writer, error) {
+	temp, err := s.prepare(key)
+	if err != nil {
+		return nil, err
+	}
+	w := &fileWriter{ctx: ctx, path: s.path(key), free: func() (int64, error) { return s.free(s.root) }}
+	if w.file, err = os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode); err != nil {
+		return nil, err
+	}
+	if err := atomicfile.SetMode(w.file, fileMode); err != nil {
+		w.Cancel()
+		return nil, err
+	}
+	return w, nil
+}
+
+type fileWriter struct {
+	ctx    context.Context
+	path   string // of the object
+	file   *os.File
+	free   func() (int64, error)
+	unseen int // bytes written since the disk was looked at
+}
+
+func (w *fileWriter) Write(p []byte) (int, error) {
+	if w.unseen += len(p); w.unseen >= lookEvery {
+		w.unseen = 0
+		if free, err := w.free(); err == nil && free < roomLeft {
+			return 0, fmt.Errorf("%w: %s are left there for whatever else writes", syscall.ENOSPC, words.RoundSize(roomLeft))
+		}
+	}
+	return w.file.Write(p)
+}
+
+// Commit syncs the bytes before the rename that makes them an object.
+func (w *fileWriter) Commit() error {
+	err := cmp.Or(w.file.Sync(), w.file.Close(), w.ctx.Err())
+	if err == nil {
+		err = os.Rename(w.file.Name(), w.path)
+	}
+	if err != nil {
+		w.Cancel()
+	}
+	return err
+}
+
+func (w *fileWriter) Cancel() {
+	_ = w.file.Close()
+	_ = os.Remove(w.file.Name())
+}
+
+func (s *fileStore) Open(_ context.Context, key string) (io.ReadCloser, error) {
+	if info, err := os.Stat(s.path(key)); err == nil && info.IsDir() {
+		return nil, s.absent(key)
+	}
+	f, err := os.Open(s.path(key))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, s.absent(key)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+// absent is the error of an object that is not there, or of a directory that is not the
+// repository: then nothing is known of the object.
+func (s *fileStore) absent(key string) error {
+	if _, err := s.look(); err != nil {
+		return err
+	}
+	return fmt.Errorf("%s: %w", key, fs.ErrNotExist)
+}
+
+func (s *fileStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	if _, err := s.look(); err != nil {
+		return nil, err
+	}
+	var found []store.Object
+	if err := s.walk(ctx, strings.TrimSuffix(prefix, "/"), &found); err != nil {
+		return nil, err
+	}
+	sort.Slice(found, func(i, j int) bool { return found[i].Key < found[j].Key })
+	return found, nil
+}
+
+// walk adds the files below a directory. What vanishes meanwhile was removed;
+// any other failure is the caller's to know.
+func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(s.path(dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		key := dir + "/" + e.Name()
+		info, err := os.Stat(s.path(key))
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return err
+		case info.IsDir():
+			if err := s.walk(ctx, key, found); err != nil && (ctx.Err() != nil || !foreign(key)) {
+				return err
+			}
+		default:
+			*found = append(*found, store.Object{Key: key, Size: info.Size(), Modified: info.ModTime()})
+		}
+	}
+	return nil
+}
+
+// foreign tells of a directory below a cluster's that it is nothing of requeen's: a NAS, a desktop
+// and a file system put some there that only they can read, and no backup is less there for that.
+func foreign(dir string) bool {
+	_, name, _ := strings.Cut(dir, "/")
+	_, err := layout.ParseID(name)
+	return err != nil && name != layout.LockDir && name != layout.SharedDir
+}
+
+func (s *fileStore) Names(_ context.Context, prefix string) ([]string, error) {
+	if _, err := s.look(); err != nil {
+		return nil, err
+	}
+	entries, err := readDir(s.path(prefix))
+	if err != nil {
+		return nil, err
+	}
+	var list []string
+	for _, e := range entries {
+		if prefix != "" || e.Name() != layout.MarkerName {
+			list = append(list, e.Name())
+		}
+	}
+	return list, nil
+}
+
+func (s *fileStore) Remove(_ context.Context, key string) error {
+	err := os.Remove(s.path(key))
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = s.look()
+	}
+	return err
+}
+
+// existing is the lowest directory at or above path that is there.
+func existing(path string) string {
+	for {
+		if _, err := os.Stat(path); err == nil || path == filepath.Dir(path) {
+			return path
+		}
+		path = filepath.Dir(path)
+	}
+}
+
+// Settle syncs the directory and those above it, up to the one that was there
+// before the root was made.
+func (s *fileStore) Settle(_ context.Context, prefix string) error {
+	s.mu.Lock()
+	above := s.above
+	s.mu.Unlock()
+	for dir := s.path(prefix); ; dir = filepath.Dir(dir) {
+		err := syncDir(dir)
+		inside := strings.HasPrefix(dir, s.root)
+		if err != nil && (inside || !errors.Is(err, fs.ErrPermission)) {
+			return err
+		}
+		if dir == above || dir == filepath.Dir(dir) || (above == "" && dir == s.root) {
+			return nil
+		}
+	}
+}
+
+func syncDir(dir string) error { return atomicfile.SyncDir(dir, (*os.File).Sync) }
+
+func (s *fileStore) Tidy(_ context.Context, prefix string) error {
+	dir := s.path(prefix)
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || len(entries) > 0 {
+		return err
+	}
+	if err := os.Remove(dir); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return syncDir(filepath.Dir(dir))
+}
+
+func (s *fileStore) Close() error { return nil }
+
+// CreateOnce writes the bytes under a name of its own and links that to the
+// key: link(2) fails when the key exists, for all processes and, over NFS, for
+// all machines, and nobody ever reads half of it. Where a file system has no
+// links, O_EXCL decides.
+func (s *fileStore) CreateOnce(ctx context.Context, key string, data []byte) error {
+	temp, err := s.prepare(key)
+	if err != nil {
+		return err
+	}
+	path := s.path(key)
+	if err := writeExclusive(temp, data); err != nil {
+		return err
+	}
+	defer os.Remove(temp)
+
+	err = os.Link(temp, path)
+	switch {
+	case err == nil:
+	case linked(temp, path):
+		// The server made the link, and the answer was lost (NFS).
+	case errors.Is(err, syscall.EPERM), errors.Is(err, syscall.ENOTSUP), errors.Is(err, syscall.ENOSYS):
+		if err := writeExclusive(path, data); err != nil {
+			return err
+		}
+	default:
+		return err
+	}
+	return s.Settle(ctx, filepath.ToSlash(filepath.Dir(key)))
+}
+
+func writeExclusive(path string, data []byte) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err = cmp.Or(err, f.Sync(), f.Close()); err != nil {
+		_ = os.Remove(path)
+	}
+	return err
+}
+
+func linked(temp, path string) bool {
+	a, errA := os.Lstat(temp)
+	b, errB := os.Lstat(path)
+	return errA == nil && errB == nil && os.SameFile(a, b)
+}

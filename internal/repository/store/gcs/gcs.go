@@ -1,0 +1,117 @@
+// Package gcs keeps a repository in a bucket of Google Cloud Storage.
+package gcs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"gocloud.dev/blob"
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/google"
+
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/object"
+	"github.com/requeen/requeen/internal/repository/wait"
+)
+
+const (
+	gsLogin = "GOOGLE_APPLICATION_CREDENTIALS names the key's file, or gcloud auth application-default login, or the machine's service account"
+	gsScope = "https://www.googleapis.com/auth/cloud-platform"
+)
+
+// Open returns the store of a gs:// URL.
+func Open(o store.Options) store.Store {
+	p := object.PlaceAt(o)
+	dial := func(ctx context.Context) (*blob.Bucket, error) {
+		bucket, err := dialGoogle(ctx, p.Name)
+		if err != nil {
+			return nil, err
+		}
+		return blob.NewBucket(bucket), nil
+	}
+	return &object.Store{Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer}, Place: p, Dial: dial}
+}
+
+func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {
+	b := &googleBucket{Driver: object.Driver{Answered: googleAnswer}, name: name, client: &http.Client{
+		Transport:     object.NewTransport(),
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // a token goes to no other server
+	}}
+	if emulator := os.Getenv("STORAGE_EMULATOR_HOST"); emulator != "" {
+		if b.server = strings.TrimSuffix(emulator, "/"); !strings.Contains(emulator, "://") {
+			b.server = "http://" + b.server
+		}
+		return b, nil
+	}
+	// The library would fetch tokens with Go's default client, which waits for ever.
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: object.NewTransport()})
+	found, err := google.FindDefaultCredentials(ctx, gsScope)
+	if err != nil {
+		return nil, err
+	}
+	b.server = "https://storage." + cmp.Or(os.Getenv("GOOGLE_CLOUD_UNIVERSE_DOMAIN"), "googleapis.com")
+	b.client.Transport = googleLogin{base: b.client.Transport, tokens: found.TokenSource}
+	return b, nil
+}
+
+// googleAnswer also returns the cause of a 403: Google has several, and only its message tells them apart.
+func googleAnswer(err error) (object.Answer, bool) {
+	var said *googleRefusal
+	if !errors.As(err, &said) {
+		return object.Answer{}, false
+	}
+	a := said.Answer
+	a.Cause = a.Message
+	if a.Code == "insufficientPermissions" || strings.Contains(a.Message, " scope") {
+		a.Remedy = "the machine's access scopes limit its account, whatever its roles: stop the machine and give it the scope storage-rw, with gcloud compute instances set-service-account"
+	}
+	return a, true
+}
+
+// googleLogin adds a token to each request. The library's own transport would wait for the token after the
+// request's context has ended.
+type googleLogin struct {
+	base   http.RoundTripper
+	tokens oauth2.TokenSource
+}
+
+// RoundTrip sends a request with a token.
+func (l googleLogin) RoundTrip(q *http.Request) (*http.Response, error) {
+	token, err := wait.UntilDone(q.Context(), l.tokens.Token)
+	if err != nil {
+		if q.Body != nil {
+			_ = q.Body.Close()
+		}
+		return nil, tokenError(err)
+	}
+	q = q.Clone(q.Context())
+	token.SetAuthHeader(q)
+	return l.base.RoundTrip(q)
+}
+
+// exchangeAnswer is how the library words a refusal of a federated or an impersonated identity. Its error has no type.
+var exchangeAnswer = regexp.MustCompile(`status code (\d{3}): (?s:.*?"(?:error|status)":\s*"(\w+)")?`)
+
+// tokenError returns a token server's refusal of the credentials as the storage would word it.
+func tokenError(err error) error {
+	var said object.Answer
+	var typed *oauth2.RetrieveError
+	if errors.As(err, &typed) && typed.Response != nil {
+		said.Status, said.Code = typed.Response.StatusCode, typed.ErrorCode
+	} else if found := exchangeAnswer.FindStringSubmatch(err.Error()); found != nil {
+		said.Status, _ = strconv.Atoi(found[1])
+		said.Code = found[2]
+	}
+	if said.Status < http.StatusBadRequest || passing(&googleRefusal{said}) {
+		return fmt.Errorf("oauth2: %w", err)
+	}
+	said.Status = http.StatusUnauthorized
+	return &googleRefusal{said}
+}

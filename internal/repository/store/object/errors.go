@@ -1,0 +1,221 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// Service is an object storage as messages name it.
+type Service struct {
+	Bucket string // what holds the objects, by the service's own word: bucket "b"
+	Login  string // where credentials come from
+	Gentle bool   // an upload whose source fails leaves no object
+	// Answered returns what the server said in an error of the service's library, and false where it said nothing.
+	Answered func(error) (Answer, bool)
+	// IsOutOfParts reports whether an upload has more parts than the service takes; nil where it takes any number.
+	IsOutOfParts func(error) bool
+}
+
+// Answer is what a server said, in the form of no library.
+type Answer struct {
+	Status  int
+	Code    string
+	Message string
+	// Cause and remedy are for a service that denies access for several reasons.
+	Cause, Remedy string
+}
+
+// Explain says in plain words what a library's error means, and what helps. No
+// address with parameters is left in it: those may hold a key.
+func (s Service) Explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	var known *repoerr.Trouble
+	if errors.As(err, &known) {
+		return known
+	}
+	var ours *repoerr.Error
+	if errors.As(err, &ours) {
+		return ours
+	}
+	if s.IsOutOfParts != nil && s.IsOutOfParts(err) {
+		return repoerr.Plain("the archive has more parts than the storage takes, since it is larger than expected",
+			"write a larger size of parts, in MiB, into the repository's url: ?part_size=64 is enough for 62 GiB in 1,000 parts", err)
+	}
+	// The service of Amazon's machines for credentials may answer as well, and it is not the bucket's.
+	if a, ok := s.Answered(err); ok && !strings.Contains(err.Error(), "no EC2 IMDS role found") {
+		return s.explainAnswer(a, errors.Join(err, a.refusal()))
+	}
+	return s.explainSilence(err)
+}
+
+func (s Service) explainAnswer(a Answer, err error) error {
+	said := a.Code
+	if a.Status != 0 {
+		said = strings.TrimSpace(fmt.Sprintf("%d %s", a.Status, a.Code))
+	}
+	has := func(codes ...string) bool { return slices.Contains(codes, a.Code) }
+	switch {
+	case has("NoSuchBucket", "ContainerNotFound"):
+		return repoerr.Plain("there is no "+s.Bucket, "make it, or correct the repository's url; requeen makes none, since where it lies is yours to decide", err)
+	case has("NotFound", "notFound") || (a.Status == http.StatusNotFound && a.Code == ""):
+		return repoerr.Plain(fmt.Sprintf("the server says that it is not there (%s): the object, or the %s", said, s.Bucket), "look whether the repository's url names the right place", err)
+	case has("RequestTimeTooSkewed"):
+		return repoerr.Plain("the server's clock and this machine's differ too much ("+said+")", "set this machine's clock", err)
+	case a.wantsChecksum():
+		return repoerr.Plain("the bucket takes no object without a checksum ("+said+")", "write ?request_checksum_calculation=when_supported into the repository's url", err)
+	case a.keeps():
+		return repoerr.Plain("a retention policy keeps what is there as it is ("+said+")", "wait until it lets go; requeen adds to such a bucket, and changes nothing in it", err)
+	case has("InvalidObjectState", "BlobArchived"):
+		return repoerr.Plain("the object was moved to cold storage ("+said+")", "have the storage bring it back (restore-object at S3, another access tier at Azure), then try again; let the rule that moved it leave manifest.json where it is", err)
+	case has("InvalidAccessKeyId", "SignatureDoesNotMatch", "AuthenticationFailed", "InvalidAuthenticationInfo", "ExpiredToken", "InvalidToken", "UnrecognizedClientException", "InvalidClientTokenId", "TokenRefreshRequired", "NoAuthenticationInformation", "XAdminUserNotFound") || a.Status == http.StatusUnauthorized:
+		return repoerr.Plain("the credentials were refused ("+said+")", "set valid ones: "+s.Login, err)
+	case has("PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException", "TemporaryRedirect") || a.Status == http.StatusMovedPermanently:
+		return repoerr.Plain("the "+s.Bucket+" is in another region ("+said+")", "write its region into the repository's url: ?region=…", err)
+	case has("QuotaExceeded", "XMinioAdminBucketQuotaExceeded", "XMinioStorageFull", "InsufficientAccountPermissions") || a.Status == http.StatusInsufficientStorage:
+		return repoerr.Plain("there is no room left ("+said+")", "raise the quota there, then run it again; requeen never removes a good backup to make room", errors.Join(err, syscall.ENOSPC))
+	case has("AccessDenied", "AllAccessDisabled", "AuthorizationFailure", "AuthorizationPermissionMismatch", "Forbidden", "forbidden") || a.Status == http.StatusForbidden:
+		return s.denied(a, said, err)
+	case has("SlowDown", "ServiceUnavailable", "ServerBusy", "Throttling", "ThrottlingException", "RequestLimitExceeded") || a.Status == http.StatusServiceUnavailable || a.Status == http.StatusTooManyRequests:
+		return repoerr.Plain("the server is too busy ("+said+")", "run it again later", err)
+	}
+	text := "the server answered " + said
+	if a.Message != "" {
+		text += ": " + strings.TrimRight(clean(a.Message), ".")
+	}
+	return repoerr.Plain(text, "", err)
+}
+
+// denied explains a 403.
+func (s Service) denied(a Answer, said string, err error) error {
+	text := "access was denied (" + said + ")"
+	if a.Cause != "" {
+		text += ": " + strings.TrimRight(clean(a.Cause), ".")
+	}
+	remedy := cmp.Or(a.Remedy, "give these credentials the right to list, read, write and remove objects there, or set others: "+s.Login)
+	return repoerr.Plain(text, remedy, errors.Join(err, fs.ErrPermission))
+}
+
+// explainSilence is for what is no server's answer.
+func (s Service) explainSilence(err error) error {
+	const reach = "look whether this machine reaches the server, and whether the repository's url names the right one"
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return err
+	}
+	text := clean(err.Error())
+	var silent errStalled
+	var lookup *net.DNSError
+	var op *net.OpError
+	var address *url.Error
+	switch {
+	case strings.Contains(text, "Missing Region"):
+		return repoerr.Plain("its region is not known", "write it into the repository's url, ?region=eu-west-1, or set AWS_REGION", err)
+	case strings.Contains(err.Error(), errStalled{StallAfter}.Error()) && fetchesToken.MatchString(err.Error()):
+		return repoerr.Plain("the credentials could not be fetched: "+errStalled{StallAfter}.Error(), "check the token server and the network, then run it again", err)
+	case strings.Contains(text, "get credentials"), strings.Contains(text, "could not find default credentials"),
+		strings.Contains(text, "DefaultAzureCredential"), strings.Contains(text, "failed to get shared config profile"):
+		return repoerr.Plain("no credentials were found", "set them: "+s.Login, err)
+	case errors.As(err, &silent):
+		return repoerr.Plain(silent.Error(), "run it again when the server or the line is well", err)
+	case errors.As(err, &lookup):
+		return repoerr.Plain("the server's name is not known: "+lookup.Error(), reach, err)
+	case IsCertificateError(err):
+		return repoerr.Plain("the server's certificate is not accepted: "+deepest(err), "have it signed by an authority that this machine trusts, or name that authority's file in AWS_CA_BUNDLE (s3://) or SSL_CERT_FILE", err)
+	case errors.As(err, &op):
+		return repoerr.Plain("the server can't be reached: "+op.Error(), reach, err)
+	case errors.As(err, &address):
+		return repoerr.Plain("the server can't be reached: "+clean(address.Err.Error()), reach, err)
+	}
+	return repoerr.Plain(text, "", err)
+}
+
+// fetchesToken matches the errors of the three libraries that fetch credentials. They keep only the words of a cause.
+var fetchesToken = regexp.MustCompile(`get credentials|oauth2|Credential`)
+
+// IsCertificateError reports whether a server's certificate was not accepted.
+func IsCertificateError(err error) bool {
+	var unknown x509.UnknownAuthorityError
+	var name x509.HostnameError
+	var invalid x509.CertificateInvalidError
+	return errors.As(err, &unknown) || errors.As(err, &name) || errors.As(err, &invalid)
+}
+
+func deepest(err error) string {
+	for {
+		next := errors.Unwrap(err)
+		if next == nil {
+			return clean(err.Error())
+		}
+		err = next
+	}
+}
+
+// parameters are what follows a ? in an address.
+var parameters = regexp.MustCompile(`\?[^\s"']*`)
+
+// clean makes one line of bounded length of foreign words.
+func clean(text string) string {
+	text = strings.Join(strings.Fields(parameters.ReplaceAllString(text, "?…")), " ")
+	if runes := []rune(text); len(runes) > 300 {
+		text = string(runes[:300]) + "…"
+	}
+	return text
+}
+
+// notBuilt tells of a server that does not know what it was asked to do, as
+// some know no conditional writes.
+func (a Answer) notBuilt() bool {
+	return a.Code == "NotImplemented" || a.Status == http.StatusNotImplemented
+}
+
+// unconditional tells of a server that refuses a write since it is conditional.
+func (a Answer) unconditional() bool {
+	return a.notBuilt() || (a.Status == http.StatusBadRequest && strings.Contains(strings.ToLower(a.Message), "if-none-match"))
+}
+
+// conflicts tells of a conditional write that ran into another one, and of
+// which the server does not say who won.
+func (a Answer) conflicts() bool {
+	return a.Code == "ConditionalRequestConflict" || a.Status == http.StatusConflict
+}
+
+// refusal returns store.ErrProtected or store.ErrDeclined for an answer that refuses a change for good, else nil.
+func (a Answer) refusal() error {
+	if a.keeps() {
+		return store.ErrProtected
+	}
+	switch a.Status {
+	case http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusPreconditionFailed:
+		return store.ErrDeclined
+	}
+	return nil
+}
+
+// retention are the words of the services for what a policy or a hold keeps as it is.
+var retention = regexp.MustCompile(`(?i)retention|immutable|worm|legal ?hold|active .*hold|object ?lock`)
+
+// named are the words of a message that name something, such as a bucket called
+// worm-backups, or the right to look at a retention.
+var named = regexp.MustCompile(`\S*[^\s.][-/:_.][^\s.]\S*`)
+
+func (a Answer) keeps() bool {
+	return a.Status >= 400 && a.Status < 500 && !a.wantsChecksum() && retention.MatchString(a.Code+" "+named.ReplaceAllString(a.Message, ""))
+}
+
+// wantsChecksum tells of a bucket with an object lock, which takes no object without.
+func (a Answer) wantsChecksum() bool { return strings.Contains(a.Message, "Content-MD5") }

@@ -1,0 +1,69 @@
+package store
+
+import (
+	"context"
+	"time"
+
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Directory is a Store on a file system, where CreateOnce is always exclusive and the first write makes the repository.
+type Directory interface {
+	// FirstUse returns where the repository would begin, nil where it was used before.
+	FirstUse() (*state.FirstUse, error)
+	// TryStore writes where a cluster's backups would go, and leaves nothing behind.
+	TryStore(cluster string) error
+}
+
+// Remote is a Store behind a network link that may be away for a moment.
+type Remote interface {
+	// MaxOutage returns for how long a transfer waits for the link.
+	MaxOutage() time.Duration
+}
+
+// TopLister is a Store that does not see by itself whether its root lies within a repository.
+type TopLister interface {
+	// NamesAround returns enough of the names at the root for layout.CheckTop.
+	NamesAround(ctx context.Context) ([]string, error)
+}
+
+// PartSweeper is a Store whose interrupted uploads take room and are not listed.
+type PartSweeper interface {
+	// SweepParts ends the uploads below prefix that left selects, and returns their keys.
+	SweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
+}
+
+// As returns s as one of the optional interfaces, also where it is logged.
+func As[T any](s Store) (T, bool) {
+	if l, ok := s.(logged); ok {
+		s = l.Store
+	}
+	optional, ok := s.(T)
+	return optional, ok
+}
+
+// CheckRoot returns an error where a store, in which a cluster has nothing yet, lies within a repository.
+// Credentials may be good for the cluster's part alone: what lies around it is not known then.
+func CheckRoot(ctx context.Context, s Store, shown string) error {
+	top, ok := As[TopLister](s)
+	if !ok {
+		return nil
+	}
+	names, err := top.NamesAround(ctx)
+	if err != nil {
+		return ctx.Err()
+	}
+	return layout.CheckTop(shown, names)
+}
+
+// ProbeKey returns a key to try a storage with. It is among the cluster's own: credentials may be good for these alone.
+func ProbeKey(cluster string) string { return cluster + "/" + layout.ProbeName }
+
+// DropProbe removes that object, also when ctx has ended.
+func DropProbe(ctx context.Context, s Store, cluster string) {
+	ctx, cancel := wait.Cleanup(ctx)
+	defer cancel()
+	_ = s.Remove(ctx, ProbeKey(cluster))
+}

@@ -1,0 +1,263 @@
+// Package s3 keeps a repository in a bucket of Amazon S3, or of a server like it.
+package s3
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/aws/ratelimit"
+	"github.com/aws/aws-sdk-go-v2/aws/retry"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
+	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/aws-sdk-go-v2/credentials/endpointcreds"
+	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
+	"github.com/aws/aws-sdk-go-v2/feature/s3/transfermanager"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
+	"github.com/aws/aws-sdk-go-v2/service/sts"
+	"github.com/aws/smithy-go"
+	"github.com/aws/smithy-go/logging"
+	"github.com/aws/smithy-go/middleware"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
+	"gocloud.dev/blob"
+	"gocloud.dev/blob/s3blob"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/store/object"
+)
+
+const s3Login = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), or the machine's role"
+
+// Open returns the store of an s3:// URL. It takes the parameters that are seen to here. The others are part of the library's configuration.
+func Open(o store.Options) store.Store {
+	p := object.PlaceAt(o)
+	endpoint, role := strings.TrimSuffix(p.Take("endpoint"), "/"), p.Take("role")
+	pathStyle, accelerate := p.Yes("use_path_style", endpoint != ""), p.Yes("accelerate", false)
+	options := s3blob.Options{EncryptionType: types.ServerSideEncryption(p.Take("ssetype")), KMSEncryptionID: p.Take("kmskeyid")}
+	dial := func(ctx context.Context) (*blob.Bucket, error) {
+		cfg, err := s3Config(ctx, p.Query, endpoint, role)
+		if err != nil {
+			return nil, err
+		}
+		client := s3.NewFromConfig(cfg, func(o *s3.Options) {
+			o.UsePathStyle, o.UseAccelerate = pathStyle, accelerate
+			if endpoint != "" {
+				o.BaseEndpoint = aws.String(endpoint)
+			}
+		})
+		options.RequestChecksumCalculation = cfg.RequestChecksumCalculation
+		return s3blob.OpenBucket(ctx, client, p.Name, &options)
+	}
+	return &object.Store{
+		Service: object.Service{Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts},
+		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll,
+		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
+			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
+			if options.KMSEncryptionID != "" {
+				begin.SSEKMSKeyId = &options.KMSEncryptionID
+			}
+			return s3PartLimit(ctx, b, begin)
+		},
+		Parts: func(ctx context.Context, b *blob.Bucket, prefix string, left func(string, time.Time) bool) ([]string, error) {
+			return s3Parts(ctx, b, p.Name, prefix, left)
+		},
+	}
+}
+
+// s3Config reads the usual places. A server that is not Amazon's may know no
+// region and none of the newer checksums: with an endpoint both default to what
+// every server takes. What is stored is read back and compared in any case.
+func s3Config(ctx context.Context, parameters url.Values, endpoint, role string) (aws.Config, error) {
+	// The client's own time-out would forget that a request is being sent.
+	client := awshttp.NewBuildableClient().WithTransportOptions(object.Tune).WithReadTimeout(0)
+	load := []func(*config.LoadOptions) error{
+		config.WithHTTPClient(client), // also for the servers that give credentials
+		config.WithEndpointCredentialOptions(func(o *endpointcreds.Options) { o.HTTPClient = client }),
+		config.WithDefaultsMode(aws.DefaultsModeLegacy), // any other replaces the client's connections by its own
+		config.WithLogger(logging.Nop{}),                // what matters is in the errors, and the screen is not the library's
+		config.WithRetryer(func() aws.Retryer {
+			return retry.NewStandard(func(o *retry.StandardOptions) { o.RateLimiter, o.MaxBackoff = ratelimit.None, 20*object.Pause })
+		}),
+	}
+	if region := parameters.Get("region"); region != "" {
+		load = append(load, config.WithRegion(region))
+	}
+	if profile := parameters.Get("profile"); profile != "" {
+		load = append(load, config.WithSharedConfigProfile(profile))
+	}
+	if parameters.Get("dualstack") == "true" {
+		load = append(load, config.WithUseDualStackEndpoint(aws.DualStackEndpointStateEnabled))
+	}
+	if parameters.Get("fips") == "true" {
+		load = append(load, config.WithUseFIPSEndpoint(aws.FIPSEndpointStateEnabled))
+	}
+	switch sums := parameters.Get("request_checksum_calculation"); {
+	case sums == "when_required", sums == "" && endpoint != "":
+		load = append(load, config.WithRequestChecksumCalculation(aws.RequestChecksumCalculationWhenRequired))
+	case sums != "":
+		load = append(load, config.WithRequestChecksumCalculation(aws.RequestChecksumCalculationWhenSupported))
+	}
+	switch sums := parameters.Get("response_checksum_validation"); {
+	case sums == "when_required", sums == "" && endpoint != "":
+		load = append(load, config.WithResponseChecksumValidation(aws.ResponseChecksumValidationWhenRequired))
+	case sums != "":
+		load = append(load, config.WithResponseChecksumValidation(aws.ResponseChecksumValidationWhenSupported))
+	}
+	cfg, err := config.LoadDefaultConfig(ctx, load...)
+	if err != nil {
+		return cfg, err
+	}
+	if cfg.Region == "" && endpoint != "" {
+		cfg.Region = "us-east-1"
+	}
+	if role != "" {
+		// The library would make another configuration of the role, without what else is set.
+		cfg.Credentials = aws.NewCredentialsCache(stscreds.NewAssumeRoleProvider(sts.NewFromConfig(cfg), role))
+	}
+	return cfg, nil
+}
+
+const s3MaxParts = 10_000
+
+func s3Answer(err error) (a object.Answer, ok bool) {
+	var status *smithyhttp.ResponseError
+	if errors.As(err, &status) {
+		a.Status, ok = status.HTTPStatusCode(), status.HTTPStatusCode() != 0
+	}
+	var api smithy.APIError
+	if errors.As(err, &api) {
+		a.Code, a.Message, ok = api.ErrorCode(), api.ErrorMessage(), true
+	}
+	return a, ok
+}
+
+func s3OutOfParts(err error) bool {
+	if strings.Contains(err.Error(), "MaxUploadParts") {
+		return true
+	}
+	a, _ := s3Answer(err)
+	var refused *smithyhttp.ResponseError
+	if a.Status != http.StatusBadRequest || !errors.As(err, &refused) || refused.Response.Request == nil {
+		return false
+	}
+	number, _ := strconv.Atoi(refused.Response.Request.URL.Query().Get("partNumber"))
+	return number == object.FewestMaxParts+1 || (number > 1 && strings.Contains(strings.ToLower(a.Message), "part number"))
+}
+
+var errNoListing = repoerr.Plain("the server's answer is no listing", "look whether an S3 server answers at the repository's url, and no proxy or portal in between", nil)
+
+// s3Listing looks at what a listing was decoded from: the library takes an
+// answer without content for a bucket without objects (safety rule 4).
+func s3Listing(as func(any) bool) error {
+	var options *[]func(*s3.Options)
+	if !as(&options) {
+		return nil
+	}
+	look := middleware.InitializeMiddlewareFunc("requeen: is it a listing", func(ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler) (middleware.InitializeOutput, middleware.Metadata, error) {
+		out, metadata, err := next.HandleInitialize(ctx, in)
+		if listing, ok := out.Result.(*s3.ListObjectsV2Output); err == nil && (!ok || (listing.Name == nil && listing.KeyCount == nil && listing.IsTruncated == nil)) {
+			err = errNoListing
+		}
+		return out, metadata, err
+	})
+	*options = append(*options, func(o *s3.Options) {
+		o.APIOptions = append(o.APIOptions, func(stack *middleware.Stack) error {
+			return stack.Initialize.Add(look, middleware.Before)
+		})
+	})
+	return nil
+}
+
+// s3Upload makes the first part as large as the others. Left alone the library reads
+// 16 MB before it decides for parts, into a buffer that it grows: twice as much memory
+// as the whole rest of an upload takes.
+func s3Upload(b *blob.Bucket, part int64) func(as func(any) bool) error {
+	var client *s3.Client
+	known := b.As(&client)
+	if known {
+		client = s3.New(client.Options(), func(o *s3.Options) {
+			o.RetryMaxAttempts = 0 // what is set there is for all other requests
+			o.Retryer = retry.NewStandard(func(o *retry.StandardOptions) {
+				o.MaxAttempts = object.UploadTries
+				o.Backoff = retry.BackoffDelayerFunc(func(try int, _ error) (time.Duration, error) { return object.PauseBefore(try), nil })
+			})
+		})
+	}
+	return func(as func(any) bool) error {
+		var uploads *transfermanager.Client
+		if !known || !as(&uploads) {
+			return nil
+		}
+		*uploads = *transfermanager.New(client, func(o *transfermanager.Options) {
+			o.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
+			o.PartSizeBytes, o.MultipartUploadThreshold, o.Concurrency = part, part, object.PartsAtOnce
+		})
+		return nil
+	}
+}
+
+// s3PartLimit returns how many parts the server takes. No request asks for that, so it sends a part with the
+// highest number of each known limit, in an upload that it aborts. Without an answer it returns Amazon's limit.
+func s3PartLimit(ctx context.Context, b *blob.Bucket, begin *s3.CreateMultipartUploadInput) int64 {
+	var client *s3.Client
+	if !b.As(&client) {
+		return s3MaxParts
+	}
+	begun, err := client.CreateMultipartUpload(ctx, begin)
+	if err != nil {
+		return s3MaxParts
+	}
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), object.AbortGrace)
+		defer cancel()
+		_, _ = client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId}) // else it is swept
+	}()
+	for _, number := range []int32{s3MaxParts, object.FewestMaxParts} {
+		_, err := client.UploadPart(ctx, &s3.UploadPartInput{Bucket: begin.Bucket, Key: begin.Key, UploadId: begun.UploadId, PartNumber: &number, Body: strings.NewReader("?")})
+		if err == nil {
+			return int64(number)
+		}
+	}
+	return s3MaxParts
+}
+
+// s3Parts ends the uploads below prefix that are left over: their parts have no
+// name and take room.
+func s3Parts(ctx context.Context, b *blob.Bucket, bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error) {
+	var client *s3.Client
+	if !b.As(&client) {
+		return nil, nil
+	}
+	var ended []string
+	in := &s3.ListMultipartUploadsInput{Bucket: aws.String(bucket), Prefix: aws.String(prefix)}
+	for pages := s3.NewListMultipartUploadsPaginator(client, in); pages.HasMorePages(); {
+		page, err := pages.NextPage(ctx)
+		if err != nil {
+			return ended, err
+		}
+		for _, u := range page.Uploads {
+			if u.Key == nil || u.UploadId == nil || u.Initiated == nil || !left(*u.Key, *u.Initiated) {
+				continue
+			}
+			_, err := client.AbortMultipartUpload(ctx, &s3.AbortMultipartUploadInput{Bucket: aws.String(bucket), Key: u.Key, UploadId: u.UploadId})
+			if err != nil {
+				return ended, err
+			}
+			ended = append(ended, *u.Key)
+		}
+	}
+	return ended, nil
+}
+
+// givesAll reports whether a server, or a proxy before it, knows no parts of an object and gives it from its beginning.
+func givesAll(in *blob.Reader) bool {
+	var answer s3.GetObjectOutput
+	return in.As(&answer) && aws.ToString(answer.ContentRange) == ""
+}

@@ -1,0 +1,98 @@
+// Package wait holds the ways in which a repository waits: a clock that tests replace, and calls that
+// end with their context even where a storage hangs.
+package wait
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+// Clock is replaced in tests.
+type Clock struct {
+	Now   func() time.Time
+	Sleep func(context.Context, time.Duration) error
+}
+
+// RealClock is this machine's.
+var RealClock = Clock{Now: time.Now, Sleep: Sleep}
+
+// Sleep waits for d, or until ctx ends.
+func Sleep(ctx context.Context, d time.Duration) error {
+	t := time.NewTimer(d)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-t.C:
+		return nil
+	}
+}
+
+// Cleanup returns a context in which to take something back, also when ctx has ended.
+func Cleanup(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+}
+
+// Jitter returns a short pause that takes a retry out of step with those of others.
+func Jitter() time.Duration { return time.Duration(1+rand.IntN(20)) * time.Millisecond }
+
+// HungFor is for how long a call is still waited for whose context has ended. Replaced in
+// tests.
+var HungFor = 10 * time.Second
+
+// UnlessHung runs f beside its caller, who goes on when the context has ended and f does not
+// end. A share whose server is gone keeps whoever reads or writes there, whatever a context
+// says, and services may be at rest meanwhile. late, where it is given, gets what f gives
+// when nobody waits for it any more.
+func UnlessHung[T any](ctx context.Context, f func() (T, error), late func(T)) (T, error) {
+	type answer struct {
+		value T
+		err   error
+	}
+	done := make(chan answer, 1)
+	go func() {
+		value, err := f()
+		done <- answer{value, err}
+	}()
+	select {
+	case a := <-done:
+		return a.value, a.err
+	case <-ctx.Done():
+	}
+	patience := time.NewTimer(HungFor)
+	defer patience.Stop()
+	select {
+	case a := <-done:
+		return a.value, a.err
+	case <-patience.C:
+	}
+	if late != nil {
+		go func() {
+			if a := <-done; a.err == nil {
+				late(a.value)
+			}
+		}()
+	}
+	var none T
+	return none, fmt.Errorf("it does not answer, and is not waited for: %w", context.Cause(ctx))
+}
+
+// UntilDone returns what f does, or the context's error as soon as there is one. f runs on then, so it has
+// to be harmless, and to end by itself.
+func UntilDone[T any](ctx context.Context, f func() (T, error)) (T, error) {
+	var value, none T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		value, err = f()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return value, err
+	case <-ctx.Done():
+		return none, ctx.Err()
+	}
+}
