@@ -73,11 +73,12 @@ func TestBackupFilesOfAWholeVolume(t *testing.T) {
 	script := `cd "$1" && mkdir -p "a b/ro" ` + strings.Repeat("d", 120) + ` && echo x >"a b/ro/f" && ln "a b/ro/f" hard && ln -s "a b/ro/f" soft && ln -s soft soft2 && ln hard hard2 &&
 truncate -s 50M holes && printf end >>holes && truncate -s 3M allhole && printf x | dd of=mid bs=1 seek=900000 2>/dev/null && truncate -s 2M mid && ln holes zz-holes-again &&
 echo long >` + strings.Repeat("d", 120) + "/" + strings.Repeat("é", 100) + ` && touch -d 1960-01-02 old && touch -d '2025-01-01 00:00:00.123456789' frac && chmod 500 "a b/ro" && : >empty && touch "new
-line" && chmod 000 empty`
+line" && if [ "$(id -u)" = 0 ]; then chmod 000 empty; fi`
 	if out, err := exec.Command("sh", "-c", script, "sh", files).CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
 	id := keptVolume(t, files)
+	t.Cleanup(func() { _ = exec.Command("chmod", "-R", "u+w", files, "all").Run() }) // or only root can remove them
 	status, out, errOut := typed("backup", "files", id, "odd", "-out=all")
 	if status != 0 {
 		t.Errorf("status %d\n%s\n%s", status, out, errOut)

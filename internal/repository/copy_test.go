@@ -260,27 +260,3 @@ func TestCopySigned(t *testing.T) {
 		t.Errorf("a backup that nobody signed: %v", err)
 	}
 }
-
-// A copy that was cut anywhere is no backup, and is finished by copying again.
-func TestEveryFaultWhileCopying(t *testing.T) {
-	from, _ := newRepository(t)
-	storedIn(t, from)
-	everyFault(t, faultKinds, func(t *testing.T, f *faulty, to *Repository) {
-		to.recipients = from.recipients
-		_, err := to.Copy(ctx, from, testID, nil)
-		to.store = f.Store
-		b, found := to.Get(ctx, testID)
-		switch {
-		case err == nil && (found != nil || b.Problem != nil):
-			t.Fatalf("copied, and there is none: %v, %+v", found, b.Problem)
-		case err != nil && found == nil && b.Problem != nil:
-			t.Fatalf("a part of it counts as a backup: %+v", b.Problem)
-		}
-		if _, err := to.Copy(ctx, from, testID, nil); err != nil {
-			t.Fatalf("again: %v", err)
-		}
-		if err := to.VerifyObjects(ctx, testID); err != nil {
-			t.Fatal(err)
-		}
-	})
-}

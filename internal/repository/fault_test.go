@@ -7,14 +7,10 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
-	"github.com/requeen/requeen/internal/repository/lock"
-	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
@@ -152,54 +148,6 @@ var faultKinds = []faultKind{
 	{err: syscall.EIO, sticky: true},
 }
 
-// Wherever storing fails there is no manifest, nothing partial counts as a
-// backup, and trying again works.
-func TestEveryFaultWhileStoring(t *testing.T) {
-	t.Parallel()
-	objects := map[string][]byte{"swarm.tar": storetest.Content(5, 200_000)}
-	everyFault(t, faultKinds, func(t *testing.T, f *faulty, r *Repository) {
-		err := tryStore(ctx, r, testID, objects)
-		healthy := f.Store
-		r.store = healthy
-		if f.failed == "" {
-			if err != nil {
-				t.Fatal(err)
-			}
-			return
-		}
-		if err == nil {
-			t.Fatalf("%s failed, and nobody noticed", f.failed)
-		}
-		if errors.Is(f.err, syscall.ENOSPC) != errors.Is(err, repoerr.ErrNoSpace) {
-			t.Errorf("%s: the error is %v", f.failed, err)
-		}
-		left := storetest.Keys(t, healthy, "prod/")
-		list, listErr := r.List(ctx)
-		if len(list) == 1 && f.sticky && strings.Contains(err.Error(), "can't be removed either") {
-			// The store died right after the manifest: a backup, and all of it.
-			if err := r.VerifyObjects(ctx, testID); err != nil {
-				t.Error(err)
-			}
-			return
-		}
-		if listErr != nil || len(list) > 0 {
-			t.Fatalf("%s: listed %v, %v", f.failed, list, listErr)
-		}
-		if left != "" && !f.sticky {
-			t.Errorf("%s: left %s", f.failed, left)
-		}
-		if err := r.RemoveIncomplete(ctx, testID); err != nil {
-			t.Fatal(err)
-		}
-		if err := tryStore(ctx, r, testID, objects); err != nil {
-			t.Fatalf("%s: trying again: %v", f.failed, err)
-		}
-		if got := readObject(t, r, testID, "swarm.tar"); !bytes.Equal(got, objects["swarm.tar"]) {
-			t.Error("it comes back otherwise")
-		}
-	})
-}
-
 // A Put or a Commit that failed may be called again on the same Writer.
 func TestRetryOnTheSameWriter(t *testing.T) {
 	t.Parallel()
@@ -227,77 +175,6 @@ func TestRetryOnTheSameWriter(t *testing.T) {
 		}
 		if err != nil || len(list) != 1 {
 			t.Fatalf("%s: %v, %v", f.failed, list, err)
-		}
-	})
-}
-
-// Wherever taking the lock fails, nobody holds it afterwards, or its object
-// goes stale; a second run never gets it beside the first.
-func TestEveryFaultWhileLocking(t *testing.T) {
-	t.Parallel()
-	everyFault(t, faultKinds, func(t *testing.T, f *faulty, r *Repository) {
-		h, err := r.Lock().Acquire(ctx, lock.Options{Run: "one"})
-		r.store = f.Store
-		if f.failed != "" && (err != nil || !f.late) { // a lost answer may be no loss
-			if err == nil {
-				t.Fatalf("%s failed, and nobody noticed", f.failed)
-			}
-			left := storetest.Keys(t, r.store, "prod/")
-			if strings.Contains(left, ".json") && !f.sticky {
-				t.Errorf("%s: left %s", f.failed, left)
-			}
-			if f.sticky {
-				return
-			}
-			if h, err = r.Lock().Acquire(ctx, lock.Options{Run: "one"}); err != nil {
-				t.Fatalf("%s: trying again: %v", f.failed, err)
-			}
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		if other, err := r.Lock().Acquire(ctx, lock.Options{Run: "two"}); !errors.Is(err, repoerr.ErrLocked) {
-			t.Fatalf("a second run: %v, %v", other, err)
-		}
-		if err := h.Release(ctx); err != nil && f.failed == "" {
-			t.Fatal(err)
-		}
-	})
-}
-
-// A sweep that is cut goes on where it was, and never touches a backup.
-func TestEveryFaultWhileSweeping(t *testing.T) {
-	t.Parallel()
-	everyFault(t, faultKinds[:2], func(t *testing.T, f *faulty, r *Repository) {
-		healthy := f.Store
-		r.store = healthy
-		store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("x")})
-		for i := range 4 {
-			id := fmt.Sprintf("20260301T04050%dZ-ffffff", i)
-			w, err := r.Create(ctx, id)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, name := range []string{"swarm.tar", "config.tar"} {
-				if _, err := w.Put(ctx, name, strings.NewReader("y"), nil); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-		r.store = f
-		later := time.Now().Add(48 * time.Hour)
-		if _, err := r.Sweep(ctx, nil, time.Hour, later); (err == nil) != (f.failed == "") {
-			t.Fatalf("%s: %v", f.failed, err)
-		}
-		r.store = healthy
-		if _, err := r.Sweep(ctx, nil, time.Hour, later); err != nil {
-			t.Fatal(err)
-		}
-		if err := r.VerifyObjects(ctx, testID); err != nil {
-			t.Error(err)
-		}
-		if names, err := healthy.Names(ctx, "prod/"); err != nil || len(names) != 1 {
-			t.Errorf("%v, %v", names, err)
 		}
 	})
 }

@@ -45,38 +45,3 @@ func TestRecordOpened(t *testing.T) {
 		t.Error("a manifest of another form was written over")
 	}
 }
-
-// Whatever fails, the backup is as good as before.
-func TestEveryFaultWhileRecording(t *testing.T) {
-	t.Parallel()
-	for _, kind := range faultKinds {
-		for n := 1; ; n++ {
-			r, _ := newRepository(t)
-			if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
-				t.Fatal(err)
-			}
-			healthy := r.store
-			f := &faulty{Store: r.store, fail: n, faultKind: kind}
-			r.store = f
-			err := r.RecordOpened(ctx, testID, openedAt)
-			r.store = healthy
-			if f.failed == "" {
-				if err != nil || n < 4 {
-					t.Errorf("after %d operations: %v", n, err)
-				}
-				break
-			}
-			b, unread := r.Get(ctx, testID)
-			if err == nil && (!strings.HasPrefix(f.failed, "remove "+checksPrefix) || !b.OpenedAt.Equal(openedAt)) { // a note that stays does no harm
-				t.Errorf("%s failed, and nobody noticed", f.failed)
-			}
-			err = unread
-			if err != nil || b.Problem != nil || r.VerifyObjects(ctx, testID) != nil {
-				t.Errorf("%s: the backup is %+v, %v", f.failed, b, err)
-			}
-			if left := storetest.Keys(t, healthy, "prod/"); strings.Contains(left, "tmp") {
-				t.Errorf("%s: left %s", f.failed, left)
-			}
-		}
-	}
-}

@@ -28,6 +28,10 @@ func TestARepositoryBesideWhatCantBeRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := d.open()
+	if err := os.Chmod(d.dir, 0o555); err != nil { // without root, the test owns it
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.Chmod(d.dir, 0o755) })
 	defer runtime.UnlockOSThread()
 	runtime.LockOSThread()
 	if err := syscall.Setfsuid(65534); err != nil {
