@@ -14,8 +14,8 @@ import (
 
 const module = "github.com/requeen/requeen/"
 
-// unobtainable is a type that plan/simulation takes and nothing public returns: no importer has one.
-const unobtainable = "internal/cluster.Cluster"
+// unobtainable are types that public functions take and none returns: no importer has a value of them.
+var unobtainable = []string{"internal/cluster.Cluster", "internal/cluster.Measure"}
 
 // listing is an API as facts that an importer can rely on, one a line, so that a compatible change
 // only adds lines. It follows types into internal packages, and lets a type move behind an alias.
@@ -146,7 +146,7 @@ func (l listing) spellNamed(of *types.Named) string {
 		return types.TypeString(of, nil)
 	}
 	isHidden := !o.Exported() || strings.Contains(o.Pkg().Path(), "/internal/")
-	if isHidden && !l.seen[o] && qualified(o) != unobtainable {
+	if isHidden && !l.seen[o] && !slices.Contains(unobtainable, qualified(o)) {
 		l.seen[o] = true
 		l.addType(qualified(o), o.Type())
 	}
