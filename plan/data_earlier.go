@@ -11,7 +11,7 @@ import (
 )
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
-// down, comes from the newest earlier backup in the same repository that holds it.
+// down, comes from the newest earlier backup of its branch in the same repository that holds it.
 func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing }
 	repository := p.cluster.Observed.Repository(c.Repository)
@@ -24,10 +24,7 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if !isLacking(d) {
 			continue
 		}
-		earlier := p.newestUsable(func(o *state.Backup) bool {
-			isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
-			return isEarlier && o.Holds(d.ID()) && p.copyIn(repository, o) != nil
-		})
+		earlier := p.newestBefore(&b, func(o *state.Backup) bool { return o.Holds(d.ID()) && p.copyIn(repository, o) != nil })
 		if earlier == nil {
 			continue
 		}
@@ -40,6 +37,14 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
+func (p *planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
+	return p.selector.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
+		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
+		return isEarlier && o.Kind == state.KindRegular && has(o)
+	})
 }
 
 // holderOf returns the backup that holds a source of a completed one: its ID and its time.
@@ -83,9 +88,7 @@ func (p *planner) deletedEarlier(b *state.Backup) {
 			return !isData || lists(d) || p.cluster.Presence(o, d) != state.Absent
 		})
 	}
-	older := p.newestUsable(func(o *state.Backup) bool {
-		return o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt) && len(deleted(o)) > 0
-	})
+	older := p.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
 	if older == nil {
 		return
 	}

@@ -221,3 +221,81 @@ func TestATrialThatPrunesKeepsTheRealSwarmsLastBackup(t *testing.T) {
 		}
 	}
 }
+
+// TestAnOldTrialDoesNotJoinARecoveryOntoNewHosts: the real swarm went on for weeks after the trial, and has no declared host left.
+func TestAnOldTrialDoesNotJoinARecoveryOntoNewHosts(t *testing.T) {
+	for _, trialHost := range []string{"10.8.8.8", declaredHost} {
+		cfg, st := allAllowed(3), observed(3)
+		st.Swarm.Epoch = epochC
+		own, trial := madeOn(otherHost, ofEpoch(20*time.Hour, "", "")), madeOn(trialHost, ofEpoch(500*time.Hour, epochAgo(501*time.Hour), ""))
+		keep(st, own, trial)
+		if p := restoring(t, cfg, st, "latest", ""); p.Recovery == nil || p.Recovery.Backup != own.ID {
+			t.Errorf("a trial on %s: %s; %s", trialHost, p.Summary, unmetText(p))
+		}
+	}
+}
+
+// epochAgo names an epoch by its age.
+func epochAgo(age time.Duration) string { return observedAt.Add(-age).Format(state.IDTime) + "-eeeeee" }
+
+// TestANamedBackupIsCompletedFromItsOwnBranch, although the trial ran on the hosts that are declared now.
+func TestANamedBackupIsCompletedFromItsOwnBranch(t *testing.T) {
+	var named, earlier state.Backup
+	g := of("earlier", "", func(st *state.State) {
+		made := func(host string, age time.Duration) state.Backup {
+			return madeOn(host, withFound(st, age, "volume.pg w1", "volume.uploads m1"))
+		}
+		named, earlier = made(otherHost, time.Hour), made(otherHost, 25*time.Hour)
+		named.Data[0].Missing, named.Data[0].Object = true, ""
+		named.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{dbService()}}}
+		trial := made(declaredHost, 500*time.Hour)
+		trial.Epoch = epochAgo(501 * time.Hour)
+		lost(st)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			wiped(st, name)
+		}
+		keep(st, named, earlier, trial)
+	}).with(ruled(3, allRungs, ""))
+	g.restore = named.ID
+	p := protected(t, g, "")
+	at := slices.IndexFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.DataRestore.Name == "pg" })
+	if at < 0 {
+		t.Fatalf("%s; %s", p.Summary, unmetText(p))
+	}
+	if from := p.Steps[at].DataRestore.Backup; from != earlier.ID {
+		t.Errorf("the volume comes from %s, want %s", from, earlier.ID)
+	}
+}
+
+// TestTheCopiesOfAnotherBranchAgeOut: its volume was read on another machine, so no copy of the swarm's own takes that place.
+func TestTheCopiesOfAnotherBranchAgeOut(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		age    time.Duration
+		parent string // of the swarm's own epoch
+		stays  bool
+	}{
+		"a trial of last week":  {age: 7 * day, stays: true},
+		"a trial of last month": {age: 31 * day},
+		"it may be an ancestor": {age: 31 * day, parent: epochAgo(10 * day), stays: true},
+	} {
+		other := func(days time.Duration, node string) state.Backup {
+			b := madeOn(otherHost, readOn(heldData(c.age+days*day), node, "222222222222"))
+			b.Epoch = epochAgo(40 * day)
+			return b
+		}
+		own := madeOn(declaredHost, readOn(heldData(90*time.Minute), "w1", "0a1b2c3d4e5f"))
+		own.Epoch, own.ParentEpoch = epochC, c.parent
+		m := cluster.Measure{Cluster: own.Cluster, Block: own.Backup, SwarmID: own.SwarmID, Epoch: epochC, EpochKnown: true, Now: observedAt}
+		list := []state.Backup{own, other(0, "w1"), other(1, "w1"), other(2, "m2"), other(3, "m2")}
+		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 1, TimeZone: "UTC"}, list)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, stays := range []bool{true, c.stays, false, c.stays, false} {
+			if verdicts[i].Keep != stays {
+				t.Errorf("%s: backup %d is %s", name, i, verdicts[i].Reason)
+			}
+		}
+	}
+}

@@ -50,6 +50,8 @@ func TestLatestIsOneBackup(t *testing.T) {
 		"a trial has the newest backup":        {history: []stored{{age: 6}, {age: 2, epoch: 5, parent: 90, elsewhere: true}}, reads: refused, proves: refused},
 		"the swarm went on after a trial":      {history: []stored{{age: 2}, {age: 80, epoch: 90, elsewhere: true}}, reads: refused, proves: refused},
 		"a recovery after a trial":             {history: []stored{{age: 2, epoch: 5}, {age: 8, epoch: 9, elsewhere: true}, {age: 10}}},
+		"a second restore looks like a trial":  {history: []stored{{age: 2, epoch: 5}, {age: 4, epoch: 90}, {age: 100}}, reads: refused, proves: refused},
+		"a day after that second restore":      {history: []stored{{age: 2, epoch: 30}, {age: 29, epoch: 90}, {age: 100}}},
 		"a trial on the same addresses":        {history: []stored{{age: 2, epoch: 5}, {age: 6}}, live: 1, ask: refused},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -53,7 +53,10 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		if mayBeInUse && !it.Doubtful && b.ID > kept[b.Epoch] { // IDs begin with their time
 			kept[b.Epoch] = b.ID
 		}
-		it.Doubtful = it.Doubtful || !l.Precedes(b, m.Epoch) // the data of another branch replace none of this one's
+		if !l.Precedes(b, m.Epoch) {
+			it.Doubtful = true // the data of another branch replace none of this one's
+			it.Holds = slices.DeleteFunc(it.Holds, func(h retention.Held) bool { return isSuperseded(m, l, list, b, h.Source) })
+		}
 		items, stored[b.ID] = append(items, it), StoredAt(b)
 	}
 	keepApart(items, func(id, source string) *state.BackupData {
@@ -77,6 +80,23 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		}
 	}
 	return retention.Judge(rules, items)
+}
+
+// isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.
+// A newer copy of its epoch from the same place supersedes it; once the branch has ended, so does the swarm's own.
+func isSuperseded(m cluster.Measure, l lineage.Lineage, list []state.Backup, b *state.Backup, source string) bool {
+	hasEnded := m.Now.Sub(l[b.Epoch].Last) >= branchKept && !l.MayDescend(m.Epoch, b.Epoch)
+	for i := range list {
+		o := &list[i]
+		if isNewer := o.TakenAt.After(b.TakenAt) && m.Sound(o); !isNewer || !o.HoldsAsWell(source, b) {
+			continue
+		}
+		isNextCopy := o.Epoch == b.Epoch && o.Source(source).SamePlace(b.Source(source))
+		if isNextCopy || (hasEnded && l.Precedes(o, m.Epoch)) {
+			return true
+		}
+	}
+	return false
 }
 
 // keepApart has those copies of data count for themselves, too, whose place no newer one takes: what was read on
@@ -262,16 +282,20 @@ func restoredNow(prune document.Step, st *state.State) (ids []string) {
 // that hold its data.
 func holders(m cluster.Measure, p *document.Prune, r *state.Repository) map[string][]string {
 	list, l := map[string][]string{}, lineageOf(m, r.Backups)
+	removes := func(b *state.Backup) bool {
+		return slices.ContainsFunc(p.Remove, func(j document.Judged) bool { return j.ID == b.ID })
+	}
 	for i := range r.Backups {
 		b := &r.Backups[i]
-		if !slices.ContainsFunc(p.Remove, func(j document.Judged) bool { return j.ID == b.ID }) {
+		if !removes(b) {
 			continue
 		}
 		for _, id := range cluster.HeldBy(b, p.Rules.Forget) {
 			best := b
 			for j := range r.Backups {
 				o := &r.Backups[j]
-				counts := o.TakenAt.After(best.TakenAt) && m.Sound(o) && l.Precedes(o, m.Epoch)
+				isOnBranch := l.Precedes(o, m.Epoch) || (o.Epoch == b.Epoch && !removes(o))
+				counts := o.TakenAt.After(best.TakenAt) && m.Sound(o) && isOnBranch
 				if counts && o.HoldsAsWell(id, b) && o.Source(id).SamePlace(b.Source(id)) {
 					best = o
 				}

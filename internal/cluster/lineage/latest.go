@@ -44,6 +44,7 @@ type Selector struct {
 	WithSafety bool // safety copies serve, too: for a recovery that has nothing else left
 
 	now      time.Time
+	epochs   Lineage
 	backups  []Candidate
 	position map[string]string // by epoch
 	branches []map[string]bool // those that nothing has replaced, the likeliest first
@@ -52,7 +53,8 @@ type Selector struct {
 
 // NewSelector returns the selector for a swarm's backups. live is nil where no swarm answers, or none was asked.
 func NewSelector(in Input, live *state.Swarm) Selector {
-	l, s := New(in), Selector{now: in.Now, position: map[string]string{}}
+	l := New(in)
+	s := Selector{now: in.Now, epochs: l, position: map[string]string{}}
 	for _, r := range in.Repositories {
 		for i := range r.Backups {
 			if b := &r.Backups[i]; in.owns(b) {
@@ -75,9 +77,16 @@ func NewSelector(in Input, live *state.Swarm) Selector {
 		s.branches = append(s.branches, l.branch(""))
 	}
 	if live != nil {
-		l.Show(live.Epoch, live.ParentEpoch, live.SeenFrom, false)
-		s.live = l.branch(live.Epoch)
+		return s.In(live.Epoch, live.ParentEpoch)
 	}
+	return s
+}
+
+// In returns the selector for a swarm that is in an epoch, as the one that made a certain backup was.
+func (s Selector) In(epoch, parent string) Selector {
+	l := maps.Clone(s.epochs)
+	l.Show(epoch, parent, "", false)
+	s.live = l.branch(epoch)
 	return s
 }
 

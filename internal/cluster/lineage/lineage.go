@@ -171,17 +171,25 @@ func (l Lineage) some(is func(name string) bool) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(l)), is)
 }
 
-// branch returns an epoch with its ancestors, and with the epochs that it replaced unless they look like trials.
+// branch returns an epoch with its ancestors, and with the epochs that it replaced unless they look like trials:
+// those ran away from the declared hosts, or beside one of the ancestors.
 func (l Lineage) branch(tip string) map[string]bool {
-	on := map[string]bool{}
+	on, line := map[string]bool{}, append(l.Ancestors(tip), tip, "")
 	for name := range l {
-		isTrial := l.some(func(other string) bool { return other < name && l[other].declared && l.ranElsewhere(name, other) })
-		on[name] = l.replaces(tip, name) && !isTrial
+		ranAway := l.some(func(other string) bool { return other < name && l[other].declared && l.ranElsewhere(name, other) })
+		ranBeside := slices.ContainsFunc(line, func(a string) bool { return l.position(a) < l.position(name) && !l.replaces(name, a) })
+		on[name] = l.replaces(tip, name) && !ranAway && !ranBeside
 	}
-	for _, name := range append(l.Ancestors(tip), tip, "") {
+	for _, name := range line {
 		on[name] = true
 	}
 	return on
+}
+
+// MayDescend reports whether an epoch may come from another one. Backups show its ancestors only so far back.
+func (l Lineage) MayDescend(name, from string) bool {
+	line := append([]string{name}, l.Ancestors(name)...)
+	return slices.Contains(line, from) || from < line[len(line)-1]
 }
 
 // Precedes reports whether a backup is of an epoch or of its past. It needs no configuration, and
