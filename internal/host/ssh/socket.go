@@ -157,7 +157,7 @@ func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
 	life, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
 	s, err := h.start(life, h.dials, c)
-	stop()
+	hasEnded := !stop()
 	if err != nil {
 		cancel()
 		return nil, cmp.Or(context.Cause(ctx), err)
@@ -172,7 +172,7 @@ func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
 		_ = inR.Close()
 		_ = far.Close()
 	}()
-	if life.Err() != nil {
+	if hasEnded {
 		_ = r.Close()
 		return nil, context.Cause(ctx)
 	}
