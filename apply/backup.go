@@ -133,10 +133,10 @@ func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.H
 
 func waitStopped(ctx context.Context, t *task) (string, error) {
 	err := t.pollRun(ctx, t.step.Node+"'s engine is stopped", func(st state.HostRun) (bool, error) {
-		switch {
-		case st.Phase == state.PhaseFailed:
+		switch st.Phase {
+		case state.PhaseFailed:
 			return copied(st), t.runFailed(st)
-		case st.Phase == state.PhasePrepared:
+		case state.PhasePrepared:
 			if t.dead(st) {
 				return false, t.unitEnded("before it stopped the engine")
 			}

@@ -172,7 +172,7 @@ func TestSchemaHoldsForRuns(t *testing.T) {
 			_, _ = apply.Start(context.Background(), p.Ports(), q)
 			for _, e := range p.Events {
 				seen[e.Type] = true
-				validLines(t, s, name, operation.EventLine{view.LinesVersion, e})
+				validLines(t, s, name, operation.EventLine{FormatVersion: view.LinesVersion, Event: e})
 			}
 			q.Interrupt, w.Faults = nil, applytest.Faults{}
 		}

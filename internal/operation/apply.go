@@ -80,7 +80,7 @@ func (s *Session) Apply(ctx context.Context, opts ApplyOptions) error {
 	if err := s.open(); err != nil {
 		return err
 	}
-	if err := opts.Request.fits(s.cfg); err != nil {
+	if err := opts.fits(s.cfg); err != nil {
 		return err
 	}
 	t := s.turn()

@@ -42,7 +42,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if err := s.checkOut(opts.Out); err != nil {
 		return err
 	}
-	if err := opts.Request.fits(s.cfg); err != nil {
+	if err := opts.fits(s.cfg); err != nil {
 		return err
 	}
 	if opts.RefreshOnly {

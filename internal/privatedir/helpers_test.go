@@ -23,7 +23,4 @@ func absent(path string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-var (
-	ctx   = context.Background()
-	taken = time.Date(2026, 3, 1, 4, 5, 6, 0, time.UTC)
-)
+var ctx = context.Background()

@@ -114,7 +114,7 @@ func (w *faultyWriter) Commit() error {
 	if w.f.late {
 		return errors.Join(w.Writer.Commit(), w.f.err)
 	}
-	w.Writer.Cancel()
+	w.Cancel()
 	return w.f.err
 }
 

@@ -30,7 +30,7 @@ func TestIDs(t *testing.T) {
 	if got, err := layout.ParseID(id); err != nil || !got.Equal(taken) {
 		t.Error(got, err)
 	}
-	if layout.NewID(at, rand.Reader) == layout.NewID(at, rand.Reader) {
+	if first := layout.NewID(at, rand.Reader); first == layout.NewID(at, rand.Reader) {
 		t.Error("two backups of one second have one ID")
 	}
 	for _, bad := range []string{"", "lock", "20261301T040506Z-0a1b2c", "20260301T040506Z-0A1B2C", testID + "/", testID + "\n", "../" + testID} {

@@ -175,7 +175,7 @@ func (h *Held) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			if running {
-				<-beaten // so that it does not write after the release
+				<-beaten //nolint:errcheck // only so that it does not write after the release
 			}
 			return
 		case <-h.lost:

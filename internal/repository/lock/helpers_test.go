@@ -16,7 +16,4 @@ func eventually(t *testing.T, what string, is func() bool) {
 	}
 }
 
-var (
-	ctx   = context.Background()
-	taken = time.Date(2026, 3, 1, 4, 5, 6, 0, time.UTC)
-)
+var ctx = context.Background()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"time"
 )
 
 func absent(path string) bool {
@@ -12,9 +11,6 @@ func absent(path string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-var (
-	ctx   = context.Background()
-	taken = time.Date(2026, 3, 1, 4, 5, 6, 0, time.UTC)
-)
+var ctx = context.Background()
 
 const testID = "20260301T040506Z-0a1b2c"

@@ -1,11 +1,5 @@
 package gcs
 
-import (
-	"context"
-	"time"
-)
+import "context"
 
-var (
-	ctx   = context.Background()
-	taken = time.Date(2026, 3, 1, 4, 5, 6, 0, time.UTC)
-)
+var ctx = context.Background()
