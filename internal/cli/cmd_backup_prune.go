@@ -11,8 +11,8 @@ func newBackupPruneCommand(a *app) *cobra.Command {
 go and which stay, and why, and asks you. apply does the same after each backup.
 
 The newest verified backup always stays, and so does the newest one with each volume or
-directory, unless keep { forget } names it. Nothing is deleted while the swarm has
-problems or is being recovered.
+directory, unless keep { forget } names it. A backup that a plan of the last hour may
+restore stays, too. Nothing is deleted while the swarm has problems or is being recovered.
 
 Exit status: 0; or 1 after an error, or if no backups may be deleted now.`,
 		Example: "  requeen backup prune -dry-run\n  requeen backup prune",

@@ -139,9 +139,18 @@ func (o opened) latest(lists []state.Repository, checks bool, wants []lineage.Wa
 		return n.Backup.Backup == latest.Backup && lineage.Fault(n.Backup, now) == ""
 	}
 	if at := slices.IndexFunc(c.Newer, lacks); at >= 0 && len(c.Others) == 0 {
-		fmt.Fprintf(o.notes, "Backup %s has no good copy of what you asked for. Using the older %s.\n", c.Newer[at].Backup.ID, latest.ID)
+		fmt.Fprintln(o.notes, passedOver(c.Newer[at].Backup, latest))
 	}
 	return latest.ID, nil
+}
+
+// passedOver says why a newer usable backup is not the latest one.
+func passedOver(newer, latest *state.Backup) string {
+	if newer.Epoch == latest.Epoch {
+		return fmt.Sprintf("Backup %s has no good copy of what you asked for. Using the older %s.", newer.ID, latest.ID)
+	}
+	return fmt.Sprintf("Backup %s (made on %s) is dated later, but from another epoch. Using %s (made on %s). If that was a trial, type the other ID instead of latest.",
+		newer.ID, cmp.Or(newer.Address, newer.Node), latest.ID, cmp.Or(latest.Address, latest.Node))
 }
 
 // selector chooses among the backups of the swarm that cluster.id names, else of the one that has made the newest.
