@@ -36,11 +36,11 @@ const DataNodesAtOnce = 2
 // dataGroups joins the sources of a backup that share a service, in the order of the
 // block, and those for which nothing is down and no command runs. Others stand alone:
 // nobody is to be down longer than for its own data.
-func (p *planner) dataGroups(list []schema.Data) []dataGroup {
+func (p *planner) dataGroups(b *schema.Backup) []dataGroup {
 	var groups []*dataGroup
-	for _, d := range list {
+	for _, d := range b.Data {
 		g := &dataGroup{}
-		g.take(p.dataSource(d), d)
+		g.take(p.dataSource(b, d), d)
 		var rest []*dataGroup
 		for _, other := range groups {
 			if !shares(other.services, g.services) && !(other.idle() && g.idle()) {
@@ -87,9 +87,10 @@ func dataCommand(d schema.Data, c *schema.Command) DataCommand {
 	return DataCommand{Source: d.ID(), Node: d.Node, Service: c.Service, Args: slices.Clone(c.Args), TimeoutSeconds: seconds(d.Timeout)}
 }
 
-func (p *planner) dataSource(d schema.Data) DataSource {
+func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
 	s := DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Quiesce: slices.Clone(d.Quiesce),
-		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive, Exclude: slices.Clone(d.Exclude)}
+		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive, Exclude: slices.Clone(d.Exclude),
+		Incremental: b.Incremental, Direct: b.Direct}
 	if found, is := p.cluster.Found(d); is {
 		describeFound(&s, found)
 	}
@@ -101,6 +102,8 @@ func (p *planner) dataSource(d schema.Data) DataSource {
 		s.Consistency = state.DataQuiesced
 	case d.Before != nil:
 		s.Consistency = state.DataCommands
+	case s.Found && s.Kind != state.DataImage && b.Applications.PauseMax > 0:
+		s.Consistency, s.PauseSeconds = state.DataPaused, seconds(b.Applications.PauseMax)
 	}
 	if s.Continue {
 		if o := p.cluster.DataObstacle(d); o.Code != "" {
@@ -115,7 +118,7 @@ func (p *planner) dataSource(d schema.Data) DataSource {
 // swarm then holds them at their scale again. fallback is a node for a step of which no
 // source's host can be reached.
 func (p *planner) dataSteps(n *cluster.Need, fallback *cluster.Node) {
-	for _, g := range p.dataGroups(n.Block.Data) {
+	for _, g := range p.dataGroups(&n.Block) {
 		p.dataGroupSteps(n, g, fallback)
 	}
 }
@@ -323,7 +326,7 @@ func (p *planner) archiveHazards(s Step) {
 		switch {
 		case d.LeftOut != "":
 			p.hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
-		case d.Kind == state.DataImage:
+		case d.Kind == state.DataImage, d.Consistency == state.DataPaused:
 		case d.Found:
 			if len(d.Databases) == 0 {
 				live = append(live, d.ID())

@@ -24,7 +24,9 @@ type Applications struct {
 	ExcludeFiles []string // patterns of files in every found source
 	Images       string   // ImagesLocal, ImagesAll or ImagesNone
 	Timeout      time.Duration
-	Range        diag.Range
+	// PauseMax is how long the containers of a found volume or directory may be paused; 0 = it is read live.
+	PauseMax time.Duration `json:",omitempty"`
+	Range    diag.Range
 }
 
 const (
@@ -44,6 +46,7 @@ var applicationsSpec = &blockSpec{
 			misuse: []string{"anything else"}},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
 			misuse: []string{"less than a second, or more than a week"}},
+		pauseAttrs[0], pauseAttrs[1],
 	},
 	example: `applications {
   exclude       = ["volume.cache_*", "directory./var/log"]
@@ -51,7 +54,7 @@ var applicationsSpec = &blockSpec{
 }`,
 }
 
-func (l *loader) readApplications(c *content) *Applications {
+func (l *loader) readApplications(c *content, isIncremental bool) *Applications {
 	a := &Applications{Images: ImagesLocal, Timeout: l.readDataTimeout(c), ExcludeFiles: l.readFilePatterns(c, "exclude_files"), Range: toRange(c.def)}
 	if s := l.choice(c, "images", "value of images", []string{ImagesLocal, ImagesAll, ImagesNone}, scope{}); s != "" {
 		a.Images = s
@@ -64,6 +67,7 @@ func (l *loader) readApplications(c *content) *Applications {
 		}
 	}
 	a.Exclude = f.val
+	l.readPause(c, a, isIncremental)
 	return a
 }
 
@@ -106,7 +110,7 @@ func (l *loader) checkReplaced() {
 	}
 }
 
-func (w *sourceWriter) applications(a *Applications) {
+func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 	if a == nil {
 		return
 	}
@@ -118,6 +122,9 @@ func (w *sourceWriter) applications(a *Applications) {
 	}
 	if a.Timeout != DefaultDataTimeout {
 		in.duration("timeout", a.Timeout)
+	}
+	if isIncremental {
+		in.pause(a)
 	}
 	if in.b.Len() == 0 {
 		w.b.WriteString("applications {}\n")

@@ -34,6 +34,7 @@ var backupSpec = &blockSpec{
 			misuse: []string{"no duration, or 0"}},
 		{name: "unlock_key_escrow", typ: "bool", def: "false", doc: "Stores the unlock key of an auto-locked swarm with each backup, encrypted for the recipients. Whoever has the identity then needs nothing else for a restore. Otherwise you have to keep the unlock key of that time yourself. The manifest has its fingerprint.",
 			misuse: []string{"with a repository that has plaintext = true"}},
+		incrementalAttrs[0], incrementalAttrs[1],
 		hookAttrs[0], hookAttrs[1],
 	},
 	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, databaseSpec, keepSpec, scheduleSpec, drillSpec},
@@ -53,6 +54,7 @@ var backupSpec = &blockSpec{
 // backupPlaces are what the checks over all blocks point at.
 type backupPlaces struct {
 	repository, from, escrow hcl.Range
+	direct                   hcl.Range
 	copies                   []hcl.Range
 	schedule                 schedulePlaces
 	drill                    hcl.Range    // of its on
@@ -83,12 +85,13 @@ func (l *loader) readBackups() {
 		}
 		escrow := l.bool(c, "unlock_key_escrow", scope{})
 		out.KeyEscrow, at.escrow = escrow.val, escrow.at
+		l.readIncremental(c, &out, &at)
 		if s := c.blocks["swarm"]; len(s) > 0 {
 			l.readSwarm(l.read(swarmSpec, s[0]), &out, &at)
 		}
 		out.Data, at.data = l.readData(c)
 		if a := c.blocks["applications"]; len(a) > 0 {
-			out.Applications = l.readApplications(l.read(applicationsSpec, a[0]))
+			out.Applications = l.readApplications(l.read(applicationsSpec, a[0]), out.Incremental)
 		}
 		if k := c.blocks["keep"]; len(k) > 0 {
 			out.Keep = l.readKeep(l.read(keepSpec, k[0]))

@@ -101,6 +101,7 @@ func (l *loader) warnAt(d declared, summary, detail, remedy string) {
 func (l *loader) checkBackup(b Backup, at backupPlaces) {
 	l.checkEscrow(b, at)
 	l.checkCopies(b, at)
+	l.checkDirect(b, at)
 	l.checkScheduledCopies(b, at)
 	l.checkSchedule(b, at.schedule)
 	if b.Drill != nil && at.drill != (hcl.Range{}) {

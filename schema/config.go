@@ -216,6 +216,8 @@ type Backup struct {
 	Data      []Data   // volumes, then directories, each in the order of the file
 	// Applications finds further data and images at each run; nil = only Data is backed up.
 	Applications *Applications `json:",omitempty"`
+	Incremental  bool          `json:",omitempty"` // restic stores Data and what Applications finds
+	Direct       bool          `json:",omitempty"` // the hosts write that to the storage themselves
 	Range        diag.Range
 }
 

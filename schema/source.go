@@ -169,6 +169,7 @@ func (w *sourceWriter) backup(b *Backup) {
 	if b.KeyEscrow {
 		w.line("unlock_key_escrow", "true")
 	}
+	w.incremental(b)
 	swarm := &sourceWriter{}
 	swarm.text("from", b.From)
 	if b.From == "" {
@@ -178,7 +179,7 @@ func (w *sourceWriter) backup(b *Backup) {
 		swarm.text("consistency", b.Consistency)
 	}
 	w.nested("swarm", swarm)
-	w.applications(b.Applications)
+	w.applications(b.Applications, b.Incremental)
 	w.data(b.Data)
 	if b.Keep != nil {
 		w.nested("keep", keepSource(b.Keep))

@@ -81,7 +81,7 @@ func TestMissingPackages(t *testing.T) {
 		}
 		return "", errors.New("not found")
 	})
-	if want := []string{"systemd-container", "openssh-client", "age", "curl"}; !slices.Equal(got, want) {
+	if want := []string{"systemd-container", "openssh-client", "age", "restic", "curl"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -22,6 +22,7 @@ var needs = []need{
 	{"ssh", "openssh-client"},
 	{"ssh-keygen", "openssh-client"},
 	{"age-keygen", "age"},
+	{"restic", "restic"}, // the nodes see the machine's /usr/bin
 	{"curl", "curl"},
 	{"go", "golang-go"},
 }

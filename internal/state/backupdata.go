@@ -20,6 +20,7 @@ const (
 const (
 	DataQuiesced = "quiesced" // the services that use it were scaled to 0
 	DataCommands = "commands" // a command before, and perhaps one after, saw to it
+	DataPaused   = "paused"   // what changed while it was read was read again with its containers paused
 	DataLive     = "live"     // it was read while it may have been written to
 )
 
@@ -45,7 +46,7 @@ type BackupData struct {
 	// Skipped tells of a missing one that nobody tried to read it: what was in its way had
 	// been seen before, such as a node that is gone. It is tried once that is over.
 	Skipped     bool      `json:"skipped,omitempty"`
-	Consistency string    `json:"consistency,omitempty"` // DataQuiesced, DataCommands or DataLive
+	Consistency string    `json:"consistency,omitempty"` // DataQuiesced, DataCommands, DataPaused or DataLive
 	Files       int64     `json:"files"`                 // entries in its archive, directories among them
 	Bytes       int64     `json:"bytes"`                 // of the archive before it was compressed
 	TakenAt     time.Time `json:"taken_at,omitzero"`     // when it began to be read, UTC

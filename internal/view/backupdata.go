@@ -30,7 +30,8 @@ func dataWords(d state.BackupData) string {
 	if d.Missing {
 		return fmt.Sprintf("%s on %s is NOT in this backup: it could not be read (on_error = \"continue\")", d.ID(), d.Node)
 	}
-	how := map[string]string{state.DataQuiesced: "while its services were stopped", state.DataCommands: "after a command", state.DataLive: "while applications may have changed it"}[d.Consistency]
+	how := map[string]string{state.DataQuiesced: "while its services were stopped", state.DataCommands: "after a command", state.DataPaused: "at one moment, with a pause if it was changing",
+		state.DataLive: "while applications may have changed it"}[d.Consistency]
 	words := fmt.Sprintf("%s on %s, %d files, %s, read %s %s", d.ID(), d.Node, d.Files, words.Size(d.Bytes), stamp(d.TakenAt), how)
 	if d.Dump != nil {
 		words = dumpWords(d)

@@ -72,7 +72,7 @@ type DataSource struct {
 	Volume string `json:"volume,omitempty"` // its name for the engine
 	Path   string `json:"path,omitempty"`   // of a directory
 	// Consistency is how sure it is that what is read is of one moment: quiesced,
-	// commands or live.
+	// commands, paused or live.
 	Consistency    string   `json:"consistency"`
 	Quiesce        []string `json:"quiesce,omitempty"` // names of services
 	TimeoutSeconds int      `json:"timeout_seconds"`   // of its reading, and of each of its commands
@@ -82,6 +82,11 @@ type DataSource struct {
 	// backup is made without it.
 	LeftOut string   `json:"left_out,omitempty"`
 	Exclude []string `json:"exclude,omitempty"` // patterns of the files that are left out
+
+	Incremental bool `json:"incremental,omitempty"` // restic stores it
+	Direct      bool `json:"direct,omitempty"`      // its host writes to the storage itself
+	// PauseSeconds is for how long its containers may be paused so that the copy is of one moment; 0 for not at all.
+	PauseSeconds int `json:"pause_seconds,omitempty"`
 
 	// Found reports that an applications block has found it. If it can't be read, the backup is made
 	// without it and the run fails.
