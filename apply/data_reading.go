@@ -130,7 +130,8 @@ func (r *reading) read(ctx context.Context, s plan.DataSource) (StoredData, erro
 func (r *reading) request(s plan.DataSource) DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.host(s.Node)}
+	return DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.host(s.Node),
+		Incremental: s.Incremental, Direct: s.Direct}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where

@@ -53,6 +53,9 @@ type DataRequest struct {
 	Host       state.Host
 	SideBySide bool             // another source is read at the same time
 	Source     state.BackupData // what of it is known before: all but what the reading adds
+
+	Incremental bool // restic stores it
+	Direct      bool // its host writes to the storage itself
 }
 
 // StoredData is a data source as a backup holds it.

@@ -34,7 +34,7 @@ func listData(ctx context.Context, repo *repository.Repository, b state.Backup, 
 		return fmt.Errorf("%s of backup %s: %w", object, b.ID, err)
 	}
 	for _, d := range b.Data {
-		if d.Object == object && d.Files != entries {
+		if d.Object == object && !d.HasEntries(entries) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: "The archive is not the one that the manifest describes",
 				Detail: fmt.Sprintf("The manifest says %d entries of %s; %s of backup %s holds %d.", d.Files, d.ID(), object, b.ID, entries),
 				Remedy: "somebody changed the repository: don't restore from this backup"}

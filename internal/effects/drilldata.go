@@ -125,7 +125,7 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 	switch {
 	case err != nil:
 		damaged = unread(ctx, &out, err)
-	case out.Files != s.Files:
+	case !s.HasEntries(out.Files):
 		out.Problem = fmt.Sprintf("its archive holds %d entries, and the manifest says %d", out.Files, s.Files)
 	default:
 		judged(&out, done, refused)

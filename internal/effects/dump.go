@@ -40,7 +40,7 @@ func (w *World) storeDump(ctx context.Context, req ports.DataRequest, progress f
 		defer func() { _ = archive.Close() }()
 		go func() { _ = sent.CloseWithError(writePieces(sent, dump, d.TakenAt)) }()
 		listed := newListing(archive)
-		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
+		out.Object, err = w.putArchive(ctx, repo, req, listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
 		if err != nil {
 			listed.giveUp()
 			return err

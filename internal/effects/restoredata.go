@@ -181,6 +181,9 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		}
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.Bytes, held.Files
+		if isTree(stored) {
+			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
+		}
 		r.Unused = func(ctx context.Context) error {
 			if err := w.unusedPlace(ctx, d, place); err != nil {
 				return err

@@ -72,15 +72,22 @@ type DataSource struct {
 	Witness string
 }
 
+// args returns the arguments of data.sh.
+func (s DataSource) args(machineID string) ([]string, error) {
+	if machineID == "" || !path.IsAbs(s.Path) || strings.ContainsAny(machineID+s.Path, "\x00\n\r") {
+		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", s.Path)
+	}
+	return append([]string{machineID, s.Path, s.Witness, renameOption(s.Path)}, excludeOptions(s.Exclude)...), nil
+}
+
 // OpenSource streams a directory or a file by the host's own tar. Its error is at the end of the
 // stream, and Close returns it too.
 func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSource) (*DataStream, error) {
-	if machineID == "" || !path.IsAbs(source.Path) || strings.ContainsAny(machineID+source.Path, "\x00\n\r") {
-		return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", source.Path)
+	args, err := source.args(machineID)
+	if err != nil {
+		return nil, err
 	}
-	args := append([]string{machineID, source.Path, source.Witness, renameOption(source.Path)}, excludeOptions(source.Exclude)...)
 	stream := &DataStream{}
-	var err error
 	stream.ReadCloser, err = h.streamUntil(ctx, ssh.Command{Script: scripts.Data, Args: args, Root: true}, stream.wait)
 	if err != nil {
 		return nil, err

@@ -47,6 +47,8 @@ type DataRestore struct {
 	// while the host's lock is held: its error says who uses the place, and ends the
 	// restore with nothing moved. The next try goes on from there.
 	Unused func(context.Context) error
+	// Snapshot is set where the host's restic restores the data, and no archive is opened.
+	Snapshot *ResticSnapshot
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -173,6 +175,9 @@ func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill stri
 
 // unpackData sends the archive. Only when all of it was read may it be taken for whole.
 func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
+	if r.Snapshot != nil {
+		return h.restoreSnapshot(ctx, r, attempt)
+	}
 	archive, err := open(ctx)
 	if err != nil {
 		return err
@@ -267,21 +272,23 @@ func (h *Host) dataCommand(ctx context.Context, r DataRestore, stdin io.Reader, 
 // dataCommandTo also gives what the command prints to another writer, as it comes.
 func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader, also io.Writer, act string, more ...string) (state string, asides []string, err error) {
 	var out bytes.Buffer
-	file := "0"
-	if r.File {
-		file = "1"
-	}
-	err = h.Run(ctx, ssh.Command{
-		Script: scripts.RestoreData,
-		Args: append([]string{file, r.Mounted.Name, r.Mounted.Witness, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID,
-			r.Place, act}, more...),
-		Stdin: stdin, Stdout: io.MultiWriter(&out, also), Root: true,
-	})
-	if err != nil {
+	c := h.restoreCommand(r, act, more...)
+	c.Stdin, c.Stdout = stdin, io.MultiWriter(&out, also)
+	if err := h.Run(ctx, c); err != nil {
 		return "", nil, h.refused(err)
 	}
 	state, asides = parseRestored(out.String())
 	return state, asides, nil
+}
+
+// restoreCommand returns one of the commands of restore_data.sh.
+func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
+	file := "0"
+	if r.File {
+		file = "1"
+	}
+	args := []string{file, r.Mounted.Name, r.Mounted.Witness, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
+	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 
 // parseRestored reads how a restore stands, and what it has set aside.

@@ -80,6 +80,9 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 	if b.Problem != nil {
 		return b, nil, from.refuse(repoerr.ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text, "A copy of it would be, too", "copy another one", nil)
 	}
+	if slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is incremental", "Its data can't be copied", "copy another one", nil)
+	}
 	if b.Cluster != r.cluster {
 		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
 	}

@@ -209,8 +209,8 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 // lead elsewhere, another backup's manifest, a newer format.
 func checkManifest(b state.Backup, id, cluster string) error {
 	switch {
-	case b.FormatVersion > layout.SharedFormat:
-		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.SharedFormat)
+	case b.FormatVersion > layout.ResticFormat:
+		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.ResticFormat)
 	case b.FormatVersion < 1:
 		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
@@ -220,7 +220,7 @@ func checkManifest(b state.Backup, id, cluster string) error {
 	case b.TakenAt.IsZero():
 		return fmt.Errorf("it does not say when it was taken")
 	case b.FormatVersion < formatOf(b.Stored):
-		return fmt.Errorf("it names a shared object, which format %d does not have", b.FormatVersion)
+		return fmt.Errorf("it names a shared object or a snapshot, which format %d does not have", b.FormatVersion)
 	case len(b.Stored) == 0:
 		return fmt.Errorf("it names no object")
 	}
@@ -232,6 +232,9 @@ func checkManifest(b state.Backup, id, cluster string) error {
 		}
 		if strings.HasSuffix(o.Name, layout.PlainSuffix) != b.PlainStored {
 			return fmt.Errorf("it says of %q that it is encrypted, or not, and the name says otherwise", o.Name)
+		}
+		if o.Snapshot != (state.Snapshot{}) && !isSnapshot(o.Snapshot) {
+			return fmt.Errorf("it names a snapshot that can't be one: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
 		}
 		seen[layout.PlainName(o.Name)] = true
 	}

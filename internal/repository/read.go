@@ -28,15 +28,21 @@ const (
 // they end, and a difference is ErrDigest in place of io.EOF: what was read
 // must not be used before io.EOF was seen.
 func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCloser, error) {
-	b, err := r.getTrusted(ctx, id)
+	b, object, err := r.object(ctx, id, name)
 	if err != nil {
 		return nil, err
 	}
-	object, ok := find(b, name)
-	if !ok {
-		return nil, r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
-	}
 	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
+}
+
+// object returns a backup that can be trusted, and one of its objects.
+func (r *Repository) object(ctx context.Context, id, name string) (state.Backup, state.StoredObject, error) {
+	b, err := r.getTrusted(ctx, id)
+	object, ok := find(b, name)
+	if err == nil && !ok {
+		err = r.refuse(repoerr.ErrNotFound, "backup "+id+" has no "+layout.PlainName(name), "", "requeen backup show "+id+" tells what it holds", nil)
+	}
+	return b, object, err
 }
 
 // OpenAhead is OpenObject of what PutAhead has stored of a backup that is still to be made.
@@ -44,7 +50,15 @@ func (r *Repository) OpenAhead(ctx context.Context, id string, object state.Stor
 	return r.openObject(ctx, id, object, r.opts.Plaintext, r.opts.Recipients)
 }
 
-func (r *Repository) openObject(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
+func (r *Repository) openObject(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
+	if object.InRestic() {
+		return r.openSnapshot(ctx, id, object, plain, recipients)
+	}
+	return r.openArchive(ctx, id, object, plain, recipients)
+}
+
+// openArchive decrypts and decompresses an object's own bytes.
+func (r *Repository) openArchive(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
 	var ids *encryption.Identities
 	if !plain {
 		if ids, err = encryption.LoadIdentities(r.identity); err != nil {

@@ -207,7 +207,21 @@ type StoredObject struct {
 	// Shared reports that it lies in the cluster's images directory, not beside the manifest. Other
 	// backups may name it too.
 	Shared bool `json:"shared,omitempty"`
+	// Snapshot is set where restic holds the data. The object then holds only the password.
+	Snapshot Snapshot `json:"snapshot,omitzero"`
 }
+
+// Snapshot is a source as restic holds it.
+type Snapshot struct {
+	Repository string `json:"repository"` // the directory of its restic repository, below CLUSTER.restic/
+	ID         string `json:"id"`         // restic's
+	// Stream reports that it holds one tar archive, and not the source's files.
+	Stream bool  `json:"stream,omitempty"`
+	Added  int64 `json:"added"` // bytes by which its backup made the restic repository grow
+}
+
+// InRestic reports whether restic holds the object's data.
+func (o StoredObject) InRestic() bool { return o.Snapshot.ID != "" }
 
 // RaftReport is what internal/raftdir read in a copy of a swarm directory.
 type RaftReport struct {

@@ -50,6 +50,8 @@ type BackupData struct {
 	Files       int64     `json:"files"`                 // entries in its archive, directories among them
 	Bytes       int64     `json:"bytes"`                 // of the archive before it was compressed
 	TakenAt     time.Time `json:"taken_at,omitzero"`     // when it began to be read, UTC
+	// Estimated reports that restic has read its files: the counts are then about those of an archive.
+	Estimated bool `json:"estimated,omitempty"`
 	// Disturbed tells that a service which was to be at rest ran before it was read to its end, or that
 	// nobody could see whether it did: the copy may be of no one moment, though one was asked for.
 	Disturbed bool `json:"disturbed,omitempty"`
@@ -97,6 +99,9 @@ type BackupData struct {
 
 // ID names a data source as -only and -exclude do: volume.pgdata.
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
+
+// HasEntries reports whether an archive with so many entries can be this source's.
+func (d BackupData) HasEntries(n int64) bool { return d.Estimated || d.Files == n }
 
 // Empty tells that it was read and that nothing was there: an archive has at least the
 // directory itself. A single file is never empty.

@@ -1,21 +1,8 @@
-# Streams a directory as a tar archive, as root: owners by number, modes, links, extended
-# attributes, holes; no other file system that is mounted below it, which it names. A
-# nested btrfs subvolume is part of the directory's own: it is read along.
-# Of a single file the archive has one entry. Arguments: MACHINE PATH WITNESS RENAME EXCLUDE…, of which
-# the last are options of tar for a file and for a directory. Ends with tar's own 1 where files
-# changed while they were read: the archive is whole then.
-need tar stat readlink
+# Reads a directory or a single file as root, by the function archive of the script before it. It reads no
+# other file system that is mounted below, and names those. A nested btrfs subvolume is part of the directory.
+# Arguments: MACHINE PATH WITNESS RENAME EXCLUDE…, of which the last are options of tar for a file and for a directory.
+need stat readlink
 guard_machine "$1"
-case $(tar --version 2>/dev/null) in
-*GNU*) ;;
-*) refuse 105 "the tar of this host is not GNU tar, which keeps owners, extended attributes and holes" ;;
-esac
-archive() { # OPTION… NAME
-	tar_options
-	set -f
-	# shellcheck disable=SC2086
-	tar $options "$@"
-}
 if [ -f "$2" ]; then
 	file=$(readlink -e -- "$2") && cd -P -- "${file%/*}/" || refuse 101 "$2 can't be read"
 	echo requeen-file >&2

@@ -231,17 +231,30 @@ volume=$volume}"
 	mkdir -m 700 "$aside.part.$1" "$aside.part.$1/data" || refuse 104 "$aside.part.$1 can't be made"
 }
 
-unpack() { # ATTEMPT
+# restic makes the directory by its name, with its owner and mode. It takes the place of the one around it.
+restore_here() { # SNAPSHOT. What it prints is why it failed
+	tar --no-recursion -cf - . 2>/dev/null | tar --acls -xf - >/dev/null 2>&1 # as unpack_here does
+	! restic_has restore --sparse || set -- "$@" --sparse
+	run_restic restore --no-lock --quiet --target=. "$@" 2>&1 || return
+	[ "$single" != 1 ] || return 0
+	set --
+	for f in ./* ./.[!.]* ./..?*; do ! there "$f" || set -- "$@" "$f"; done
+	{ [ $# = 1 ] && [ -d "$1" ] && ! [ -L "$1" ]; } || { echo "the snapshot holds something else than one directory" && return 1; }
+	{ mv -T "$1" ../top && mv -T ../top ../data; } 2>&1
+}
+
+unpack() { # ATTEMPT [RESTIC SNAPSHOT]
+	[ -z "$2" ] || restic_session "$2" "$dir"
 	guard_machine "$machine"
 	[ -d "$aside.part.$1/data" ] || refuse 101 "$aside.part.$1 is gone: another attempt has begun"
 	case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
 	part=$aside.part.$1
 	# Whoever owns a directory above may have put a link there since.
 	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
-	said=$(unpack_here) && return
+	said=$(if [ -n "$2" ]; then restore_here "$3"; else unpack_here; fi) && return
 	cd / && rm -rf "$part" # a disk that is full is not to stay so
 	case $said in
-	*'No space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;
+	*[Nn]'o space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;
 	esac
 	refuse 101 "the data can't be unpacked: $(reason "$said")"
 }
@@ -377,7 +390,7 @@ drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
 begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" ;;
-unpack) unpack "$8" ;;
+unpack) unpack "$8" "$9" "${10}" ;;
 finish) finish "$8" "$9" ;;
 *) exit 2 ;;
 esac

@@ -46,11 +46,13 @@ var (
 	ReadHeld          = Join("read_held")
 
 	// Application data.
-	Data            = Guard + Join("mounts", "tar_options", "data")
+	Data            = Guard + Join("mounts", "tar_options", "data_tar", "data")
+	DataRestic      = Guard + Join("mounts", "restic", "data_restic", "data")
+	ResticPassword  = Guard + Join("restic_password")
 	DataCommand     = Guard + Join("data_command")
 	DataPaused      = Guard + Join("tar_options", "data_paused")
 	DumpAside       = Guard + Join("dump_aside")
-	RestoreData     = Guard + Join("mounts", "unpack", "restore_inside", "restore_data")
+	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
 
 	// Drills, and the units that they start.

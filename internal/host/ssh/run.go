@@ -23,7 +23,9 @@ type Command struct {
 	Args   []string // $1 and so on
 	Stdin  io.Reader
 	Stdout io.Writer
-	Root   bool // as root, by sudo where the target says so
+	// Lines, which may be nil, gets each line of the standard error. Those that it takes are not kept.
+	Lines func(line string) (isTaken bool)
+	Root  bool // as root, by sudo where the target says so
 }
 
 // statusNotRoot ends a Root script that does not run as root.
@@ -100,6 +102,9 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 	call := h.logs(c)
 	s.cmd = h.command(ctx, m, c)
 	s.cmd.Stderr = s.stderr
+	if c.Lines != nil {
+		s.cmd.Stderr = &lineFilter{takes: c.Lines, rest: s.stderr}
+	}
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	s.cmd.Cancel = func() error { return syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL) }
 	s.cmd.WaitDelay = HeldFor // the master holds standard error until the host's command ends

@@ -1,6 +1,10 @@
 package ssh
 
-import "sync"
+import (
+	"bytes"
+	"io"
+	"sync"
+)
 
 // tail keeps the beginning and the end of what was written to it, so that a
 // talkative command can't fill the memory.
@@ -37,4 +41,27 @@ func (t *tail) String() string {
 		end = end[len(end)-t.max:]
 	}
 	return string(t.head) + string(end)
+}
+
+// longestLine bounds the memory of a lineFilter.
+const longestLine = 1 << 20
+
+// lineFilter passes on the whole lines that takes leaves.
+type lineFilter struct {
+	takes func(line string) bool
+	rest  io.Writer
+	begun []byte
+}
+
+func (f *lineFilter) Write(p []byte) (int, error) {
+	for line := range bytes.Lines(p) {
+		if f.begun = append(f.begun, line...); line[len(line)-1] != '\n' && len(f.begun) < longestLine {
+			continue
+		}
+		if !f.takes(string(f.begun)) {
+			_, _ = f.rest.Write(f.begun) // a tail takes all
+		}
+		f.begun = f.begun[:0]
+	}
+	return len(p), nil
 }

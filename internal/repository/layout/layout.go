@@ -30,9 +30,13 @@ const (
 	cipherSuffix = ".zst.age"
 	// FormatVersion is the version of manifests that name no shared object.
 	FormatVersion = 1
-	// SharedFormat is the version of those that do, and the highest that this program reads. An
+	// SharedFormat is the version of those that do. An
 	// earlier release would miss their objects, and remove such a backup as a damaged one.
 	SharedFormat = 2
+	// ResticFormat is the version of those that name a snapshot, and the highest that this program reads.
+	ResticFormat = 3
+	// ResticSuffix follows a cluster's label in the name of the directory that holds its restic repositories.
+	ResticSuffix = ".restic"
 )
 
 // names are what a cluster's label and an object's name may be: a part of a

@@ -46,6 +46,16 @@ func (l logged) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 	return &loggedReader{ReadCloser: r, call: call}, nil
 }
 
+func (l logged) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
+	call := l.begin("read a part of", key)
+	r, size, err := l.Store.OpenRange(ctx, key, offset, length)
+	if err != nil {
+		call.End(err)
+		return nil, 0, err
+	}
+	return &loggedReader{ReadCloser: r, call: call}, size, nil
+}
+
 func (l logged) List(ctx context.Context, prefix string) ([]Object, error) {
 	call := l.begin("list", prefix)
 	list, err := l.Store.List(ctx, prefix)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/url"
 	"time"
 
@@ -20,6 +21,9 @@ type Store interface {
 	Create(ctx context.Context, key string) (Writer, error)
 	// Open reads an object; an absent one is fs.ErrNotExist.
 	Open(ctx context.Context, key string) (io.ReadCloser, error)
+	// OpenRange reads length bytes from offset on, or all of them for a negative length. It also returns
+	// the size of the whole object. A range that the object does not hold may be an error, or end early.
+	OpenRange(ctx context.Context, key string, offset, length int64) (_ io.ReadCloser, size int64, _ error)
 	// List tells the objects whose key begins with prefix, which ends in "/",
 	// sorted by key. A place that is not there has none; one that can't be
 	// read, or only in part, is an error.
@@ -78,6 +82,28 @@ type Object struct {
 	Size     int64
 	Modified time.Time
 	Kept     time.Time // until when its storage lets nobody remove it; zero where that is not told
+}
+
+// File is an open object of a storage that can seek.
+type File interface {
+	io.ReaderAt
+	io.Closer
+	Stat() (fs.FileInfo, error)
+}
+
+// Range is OpenRange of an open file, which it closes after an error.
+func Range(f File, offset, length int64) (io.ReadCloser, int64, error) {
+	info, err := f.Stat()
+	if err != nil {
+		return nil, 0, errors.Join(err, f.Close())
+	}
+	if length < 0 {
+		length = info.Size() - offset
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{io.NewSectionReader(f, offset, max(length, 0)), f}, info.Size(), nil
 }
 
 // ReadAll reads a small object whole.

@@ -69,9 +69,9 @@ func (b *azureBucket) Delete(ctx context.Context, key string, _ *driver.DeleteOp
 	return err
 }
 
-// NewRangeReader reads an object from offset on, to its end.
-func (b *azureBucket) NewRangeReader(ctx context.Context, key string, offset, _ int64, _ *driver.ReaderOptions) (driver.Reader, error) {
-	r, err := b.client.NewBlobClient(object.StoredKey(key)).DownloadStream(ctx, &blob.DownloadStreamOptions{Range: blob.HTTPRange{Offset: offset}})
+// NewRangeReader reads length bytes of an object from offset on, or to its end.
+func (b *azureBucket) NewRangeReader(ctx context.Context, key string, offset, length int64, _ *driver.ReaderOptions) (driver.Reader, error) {
+	r, err := b.client.NewBlobClient(object.StoredKey(key)).DownloadStream(ctx, &blob.DownloadStreamOptions{Range: blob.HTTPRange{Offset: offset, Count: max(length, 0)}})
 	if err != nil {
 		return nil, err
 	}

@@ -131,6 +131,22 @@ func (w *fileWriter) Cancel() {
 }
 
 func (s *fileStore) Open(_ context.Context, key string) (io.ReadCloser, error) {
+	f, err := s.open(key)
+	if err != nil {
+		return nil, err
+	}
+	return f, nil
+}
+
+func (s *fileStore) OpenRange(_ context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
+	f, err := s.open(key)
+	if err != nil {
+		return nil, 0, err
+	}
+	return store.Range(f, offset, length)
+}
+
+func (s *fileStore) open(key string) (*os.File, error) {
 	if info, err := os.Stat(s.path(key)); err == nil && info.IsDir() {
 		return nil, s.absent(key)
 	}
@@ -138,10 +154,7 @@ func (s *fileStore) Open(_ context.Context, key string) (io.ReadCloser, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, s.absent(key)
 	}
-	if err != nil {
-		return nil, err
-	}
-	return f, nil
+	return f, err
 }
 
 // absent is the error of an object that is not there, or of a directory that is not the
@@ -199,7 +212,10 @@ func (s *fileStore) walk(ctx context.Context, dir string, found *[]store.Object)
 // foreign tells of a directory below a cluster's that it is nothing of requeen's: a NAS, a desktop
 // and a file system put some there that only they can read, and no backup is less there for that.
 func foreign(dir string) bool {
-	_, name, _ := strings.Cut(dir, "/")
+	top, name, _ := strings.Cut(dir, "/")
+	if strings.HasSuffix(top, layout.ResticSuffix) {
+		return strings.ContainsAny(filepath.Base(dir)[:1], "@#.")
+	}
 	_, err := layout.ParseID(name)
 	return err != nil && name != layout.LockDir && name != layout.SharedDir
 }

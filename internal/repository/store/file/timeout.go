@@ -29,6 +29,21 @@ func (s timeoutStore) Open(ctx context.Context, key string) (io.ReadCloser, erro
 	return &timeoutReader{timeoutFile: timeoutFile{ctx: ctx}, in: r}, nil
 }
 
+func (s timeoutStore) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
+	type opened struct {
+		in   io.ReadCloser
+		size int64
+	}
+	o, err := wait.UnlessHung(ctx, func() (o opened, err error) {
+		o.in, o.size, err = s.fileStore.OpenRange(ctx, key, offset, length)
+		return o, err
+	}, func(o opened) { _ = o.in.Close() })
+	if err != nil {
+		return nil, 0, err
+	}
+	return &timeoutReader{timeoutFile: timeoutFile{ctx: ctx}, in: o.in}, o.size, nil
+}
+
 func (s timeoutStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
 	return wait.UnlessHung(ctx, func() ([]store.Object, error) { return s.fileStore.List(ctx, prefix) }, nil)
 }

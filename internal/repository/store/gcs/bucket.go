@@ -188,10 +188,12 @@ func (b *googleBucket) Delete(ctx context.Context, key string, _ *driver.DeleteO
 	return r.Body.Close()
 }
 
-// NewRangeReader reads an object from offset on, to its end.
-func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, _ int64, _ *driver.ReaderOptions) (driver.Reader, error) {
+// NewRangeReader reads length bytes of an object from offset on, or to its end.
+func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, length int64, _ *driver.ReaderOptions) (driver.Reader, error) {
 	header := map[string]string{"Accept-Encoding": "identity"} // what is compressed on the way has no size
-	if offset > 0 {
+	if length > 0 {
+		header["Range"] = fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)
+	} else if offset > 0 {
 		header["Range"] = fmt.Sprintf("bytes=%d-", offset)
 	}
 	r, err := b.ask(ctx, googleTries, http.MethodGet, b.object(key)+"?alt=media", header, nil, http.StatusOK, http.StatusPartialContent)
@@ -199,7 +201,7 @@ func (b *googleBucket) NewRangeReader(ctx context.Context, key string, offset, _
 		return nil, err
 	}
 	about := driver.ReaderAttributes{Size: r.ContentLength}
-	if offset > 0 {
+	if offset > 0 || r.StatusCode == http.StatusPartialContent {
 		from, size, ok := strings.Cut(r.Header.Get("Content-Range"), "/")
 		if about.Size, err = strconv.ParseInt(size, 10, 64); !ok || err != nil || !strings.HasPrefix(from, fmt.Sprintf("bytes %d-", offset)) {
 			r.Body.Close()

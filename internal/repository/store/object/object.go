@@ -76,19 +76,32 @@ func (s *Store) opened(ctx context.Context) (*blob.Bucket, error) {
 
 // Open reads an object, and continues where a connection breaks.
 func (s *Store) Open(ctx context.Context, key string) (io.ReadCloser, error) {
+	r, _, err := s.OpenRange(ctx, key, 0, -1)
+	return r, err
+}
+
+// OpenRange is Open for a part of an object.
+func (s *Store) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
 	bucket, err := s.opened(ctx)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	var r *blob.Reader
+	var in *blob.Reader
 	err = s.there(ctx, bucket, key, func() (err error) {
-		r, err = bucket.NewReader(ctx, s.Prefix+key, nil)
+		in, err = bucket.NewRangeReader(ctx, s.Prefix+key, offset, length, nil)
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	return &resuming{ctx: ctx, store: s, key: key, in: r, size: r.Size(), modified: r.ModTime()}, nil
+	r := &resuming{ctx: ctx, store: s, key: key, in: in, size: in.Size(), modified: in.ModTime(), at: offset, until: in.Size()}
+	if length >= 0 {
+		r.until = min(r.size, offset+length)
+	}
+	if offset > 0 {
+		r.skipRepeated()
+	}
+	return r, r.size, nil
 }
 
 // there does something with an object, and gives fs.ErrNotExist only when a

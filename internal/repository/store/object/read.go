@@ -29,6 +29,7 @@ type resuming struct {
 	modified time.Time
 
 	at     int64     // the offset of the next byte
+	until  int64     // the offset at which the reading ends
 	broken int       // how often in a row
 	since  time.Time // when it broke first of these
 	end    error
@@ -39,6 +40,12 @@ func (r *resuming) Read(p []byte) (int, error) {
 		if r.end != nil {
 			return 0, r.end
 		}
+		if r.until < r.size { // a server may send more than the range
+			if r.at >= r.until {
+				return 0, io.EOF
+			}
+			p = p[:min(int64(len(p)), r.until-r.at)]
+		}
 		n, err := r.in.Read(p)
 		r.at += int64(n)
 		if n > 0 {
@@ -47,11 +54,11 @@ func (r *resuming) Read(p []byte) (int, error) {
 		switch {
 		case err == nil:
 			return n, nil
-		case err == io.EOF && r.at >= r.size:
+		case err == io.EOF && r.at >= r.until:
 			r.end = io.EOF
 		case err == io.EOF:
 			r.resume(io.ErrUnexpectedEOF)
-		case r.at >= r.size:
+		case r.at >= r.until:
 			r.end = r.store.Service.Explain(err)
 		default:
 			r.resume(err)
@@ -75,8 +82,13 @@ func (r *resuming) resume(cause error) {
 		r.end = fmt.Errorf("%s was replaced while it was read", r.key)
 		return
 	}
-	if r.store.GivesAll != nil && r.store.GivesAll(in) {
-		if _, err := io.CopyN(io.Discard, in, r.at); err != nil {
+	r.skipRepeated()
+}
+
+// skipRepeated reads up to the next byte where the server has ignored the range.
+func (r *resuming) skipRepeated() {
+	if r.store.GivesAll != nil && r.store.GivesAll(r.in) {
+		if _, err := io.CopyN(io.Discard, r.in, r.at); err != nil {
 			r.resume(err)
 		}
 	}

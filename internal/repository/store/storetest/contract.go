@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"net/url"
@@ -25,6 +26,7 @@ func Run(t *testing.T, open func(*testing.T) store.Store) {
 		"an object comes back":        contractRoundTrip,
 		"what is cancelled is unseen": contractCancel,
 		"only one creation":           contractCreateOnce,
+		"a range":                     contractRange,
 		"removal":                     contractRemove,
 		"names":                       contractNames,
 	}
@@ -211,5 +213,25 @@ func contractRemove(t *testing.T, s store.Store) {
 	}
 	if list, err := s.Names(t.Context(), "prod/"); err != nil || len(list) != 0 {
 		t.Errorf("%v, %v", list, err)
+	}
+}
+
+func contractRange(t *testing.T, s store.Store) {
+	whole := Content(7, 100_000)
+	if err := store.WriteAll(t.Context(), s, "prod/ranged", whole); err != nil {
+		t.Fatal(err)
+	}
+	for _, part := range []struct{ offset, length, end int64 }{{0, -1, 100_000}, {0, 10, 10}, {70_000, 1000, 71_000}, {99_990, 10, 100_000}, {50, -1, 100_000}} {
+		in, size, err := s.OpenRange(t.Context(), "prod/ranged", part.offset, part.length)
+		if err != nil {
+			t.Fatal(part, err)
+		}
+		got, err := io.ReadAll(in)
+		if err = errors.Join(err, in.Close()); err != nil || size != 100_000 || !bytes.Equal(got, whole[part.offset:part.end]) {
+			t.Errorf("%+v: %d bytes of %d: %v", part, len(got), size, err)
+		}
+	}
+	if _, _, err := s.OpenRange(t.Context(), "prod/absent", 0, 10); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("an absent object: %v", err)
 	}
 }

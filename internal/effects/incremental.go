@@ -1,0 +1,113 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// isTree reports whether an object stands for a snapshot of files, which the host's restic restores.
+func isTree(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
+
+// openIncremental opens a source's restic repository with the password that its host keeps.
+func (w *World) openIncremental(ctx context.Context, repo *repository.Repository, req ports.DataRequest) (*repository.Incremental, error) {
+	h, err := w.host(req.Source.Node)
+	if err != nil {
+		return nil, err
+	}
+	name := repo.PasswordName(req.Source)
+	password, err := h.ResticPassword(ctx, req.Host.MachineID, name, "")
+	if err == nil && password == "" {
+		password, err = h.ResticPassword(ctx, req.Host.MachineID, name, repo.Password(ctx, req.Source))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return repo.OpenIncremental(ctx, req.Source, password)
+}
+
+// putArchive stores a source's tar archive ahead of its backup: whole, or through this machine's restic.
+func (w *World) putArchive(ctx context.Context, repo *repository.Repository, req ports.DataRequest, src io.Reader, progress func(int64)) (state.StoredObject, error) {
+	if !req.Incremental {
+		return repo.PutAhead(ctx, req.ID, state.DataArchive(req.Source.Kind, req.Source.Name), src, progress)
+	}
+	in, err := w.openIncremental(ctx, repo, req)
+	if err != nil {
+		return state.StoredObject{}, err
+	}
+	snapshot, err := in.PutStream(ctx, src, progress)
+	if err != nil {
+		return state.StoredObject{}, err
+	}
+	return in.PutAhead(ctx, req.ID, snapshot)
+}
+
+// storeTree is storePlace by the host's restic.
+func (w *World) storeTree(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	repo, err := w.repository(ctx, req.Repository)
+	if err != nil {
+		return ports.StoredData{Data: req.Source}, err
+	}
+	defer func() { _ = repo.Close() }()
+	in, err := w.openIncremental(ctx, repo, req)
+	if err != nil {
+		return ports.StoredData{Data: req.Source}, err
+	}
+	out, snapshot, err := w.readTree(ctx, in, in.Parent, req, place, progress)
+	if err == nil {
+		out.Object, err = in.PutAhead(ctx, req.ID, snapshot)
+		out.Data.Object = out.Object.Name
+	}
+	return out, err
+}
+
+// readTree has the host's restic read a place once. Of the files that it can't read, only those that have vanished may be missing.
+func (w *World) readTree(ctx context.Context, in *repository.Incremental, parent string, req ports.DataRequest, place dataPlace,
+	progress func(ports.StoreProgress)) (ports.StoredData, state.Snapshot, error) {
+	out := ports.StoredData{Data: req.Source}
+	d := &out.Data
+	h, err := w.host(d.Node)
+	if err != nil {
+		return out, state.Snapshot{}, err
+	}
+	report := restic.Report{Progress: func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }}
+	backup := host.ResticBackup{MachineID: req.Host.MachineID, Parent: parent, Lines: report.Line,
+		DataSource: host.DataSource{Path: place.path, Exclude: d.Exclude, Witness: place.mounted.Witness}}
+	d.TakenAt = w.o.Now().UTC()
+	var read host.ResticRead
+	snapshot, err := in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
+		read, err = h.BackUp(ctx, backup, host.ResticLink{Password: password, Conn: conn})
+		return err
+	})
+	isUnexplained := read.Incomplete && report.Vanished == ""
+	if err == nil && (report.Failure != "" || isUnexplained || report.Files == 0) {
+		err = errors.New(cmp.Or(report.Failure, "restic has not read all of it, and does not say why"))
+	}
+	if err != nil {
+		return out, snapshot, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
+	}
+	d.Files, d.Bytes, d.File, out.Apart = report.Files, report.Bytes, read.File, read.Apart
+	d.Estimated = true
+	if report.Vanished != "" {
+		d.Changed, d.Failure = true, report.Vanished+" was removed before it was read"
+	}
+	return out, snapshot, nil
+}
+
+// servedSnapshot returns the snapshot of a backup's object for a host to restore.
+func servedSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
+	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		})
+	}}
+}

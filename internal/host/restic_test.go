@@ -1,0 +1,180 @@
+//go:build slow
+
+package host
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store/file"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
+)
+
+// resticHost is a dataHost with a restic repository.
+type resticHost struct {
+	*dataHost
+	repo restic.Repository
+}
+
+func newResticHost(t *testing.T) resticHost {
+	t.Helper()
+	d := newDataHost(t)
+	repo := restic.Repository{Store: file.Open(storetest.At(t, "file://"+d.path("repo"))), Prefix: "prod.restic/data/", Password: restic.NewPassword()}
+	if err := repo.Create(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return resticHost{d, repo}
+}
+
+func (r resticHost) backUp(source DataSource, parent string) (restic.Added, restic.Report, ResticRead, error) {
+	var report restic.Report
+	var read ResticRead
+	added, err := r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
+		read, err = r.host.BackUp(ctx, ResticBackup{DataSource: source, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{password, conn})
+		return err
+	})
+	return added, report, read, err
+}
+
+func (r resticHost) mustBackUp(source DataSource, parent string) (restic.Added, restic.Report) {
+	r.t.Helper()
+	added, report, read, err := r.backUp(source, parent)
+	if err != nil || len(added.Snapshots) != 1 || read.Incomplete {
+		r.t.Fatalf("%+v, %+v: %v", added, report, err)
+	}
+	return added, report
+}
+
+func (r resticHost) restoreSnapshot(id string) error {
+	r.r.Snapshot = &ResticSnapshot{ID: id, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
+		_, err := r.repo.Serve(ctx, restic.Access{Snapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, ResticLink{password, conn})
+		})
+		return err
+	}}
+	_, err := r.restore(nil)
+	return err
+}
+
+func (r resticHost) names(id string) (names []string) {
+	r.t.Helper()
+	in := r.repo.Archive(r.t.Context(), id, false, nil)
+	defer func() { _ = in.Close() }()
+	dir := r.t.TempDir()
+	if _, err := archive.ExtractTar(in, filepath.Join(dir, "out")); err != nil {
+		r.t.Fatal(err)
+	}
+	_ = filepath.WalkDir(dir, func(file string, e os.DirEntry, _ error) error {
+		if !e.IsDir() {
+			names = append(names, strings.TrimPrefix(file, dir+"/out/"))
+		}
+		return nil
+	})
+	return names
+}
+
+func TestResticRestoresATreeAsItWas(t *testing.T) {
+	r := newResticHost(t)
+	write(t, r.path("from/large"), string(storetest.Content(1, 3<<20)), 0o600)
+	first, report := r.mustBackUp(DataSource{Path: r.path("from")}, "")
+	if report.Bytes < 19<<20 || report.Files < 6 || first.Bytes < 3<<20 {
+		t.Errorf("%+v, %+v", report, first)
+	}
+	write(t, r.path("from/new"), "new", 0o600)
+	second, _ := r.mustBackUp(DataSource{Path: r.path("from")}, first.Snapshots[0])
+	if second.Bytes > 20_000 {
+		t.Errorf("one small file has added %d bytes", second.Bytes)
+	}
+	if err := errors.Join(r.repo.Check(t.Context(), second.Snapshots[0]), r.restoreSnapshot(second.Snapshots[0])); err != nil {
+		t.Fatal(err)
+	}
+	r.holds(".hidden", "base/1", "base/2", "large", "link", "new", "sparse")
+	top, _ := os.Stat(r.r.Place)
+	one, _ := os.Stat(r.r.Place + "/base/1")
+	two, _ := os.Stat(r.r.Place + "/base/2")
+	if top.Mode().Perm() != 0o711 || one.Mode().Perm() != 0o640 || !os.SameFile(one, two) {
+		t.Errorf("the directory has the mode %v, a file %v, and its hard link is kept: %v", top.Mode(), one.Mode(), os.SameFile(one, two))
+	}
+	want, _ := syscall.Getxattr(r.path("from/base/1"), "user.note", make([]byte, 16))
+	if got, _ := syscall.Getxattr(r.r.Place+"/base/1", "user.note", make([]byte, 16)); got != want {
+		t.Errorf("an extended attribute of %d bytes has %d", want, got)
+	}
+	if old := read(t, r.r.Place+".requeen-"+r.r.ID+"/old"); old != "old" {
+		t.Errorf("set aside: %q", old)
+	}
+}
+
+func TestResticLeavesOutWhatTarWould(t *testing.T) {
+	r := newResticHost(t)
+	top := r.path("a.tmp/[odd]*.tmp") // patterns must match neither the directory nor those above it
+	for _, name := range []string{"keep", "x.tmp", "sub/y.tmp", "cache/1", "sub/cache/1", "d.requeen-1.volume.x/old"} {
+		write(t, top+"/"+name, name, 0o600)
+	}
+	added, _ := r.mustBackUp(DataSource{Path: top, Exclude: []string{"*.tmp", "/cache"}}, "")
+	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"keep", "sub/cache/1"}) {
+		t.Errorf("stored: %q", got)
+	}
+}
+
+func TestResticStoresAFileAndAnEmptyDirectory(t *testing.T) {
+	r := newResticHost(t)
+	if err := os.Mkdir(r.path("empty"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if _, report := r.mustBackUp(DataSource{Path: r.path("empty")}, ""); report.Files != 1 {
+		t.Errorf("an empty directory counts as %d entries", report.Files)
+	}
+	write(t, r.path("etc2/-acme.json"), "certificates", 0o600)
+	added, _, said, err := r.backUp(DataSource{Path: r.path("etc2/-acme.json")}, "")
+	if err != nil || !said.File {
+		t.Fatal(said, err)
+	}
+	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"-acme.json"}) {
+		t.Errorf("stored: %q", got)
+	}
+	r.r.Place, r.r.File = r.path("etc2/other.json"), true
+	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil || read(t, r.r.Place) != "certificates" {
+		t.Error(err)
+	}
+	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); !errors.Is(err, ErrGuard) {
+		t.Errorf("a missing directory: %v", err)
+	}
+}
+
+func TestADamagedSnapshotReplacesNothing(t *testing.T) {
+	r := newResticHost(t)
+	write(t, r.path("from/large"), string(storetest.Content(1, 1<<20)), 0o600)
+	added, _ := r.mustBackUp(DataSource{Path: r.path("from")}, "")
+	packs, _ := filepath.Glob(r.path("repo/prod.restic/data/data/*/*"))
+	largest := slices.MaxFunc(packs, func(a, b string) int { return len(read(t, a)) - len(read(t, b)) })
+	if err := os.Remove(largest); err != nil {
+		t.Fatal(err)
+	}
+	for _, err := range []error{r.repo.Check(t.Context(), added.Snapshots[0]), r.restoreSnapshot(added.Snapshots[0])} {
+		if !errors.Is(err, restic.ErrDamaged) {
+			t.Errorf("without a pack: %v", err)
+		}
+	}
+	r.holds("old")
+}
+
+func TestAHostKeepsItsFirstPassword(t *testing.T) {
+	f := newFakeHost(t)
+	for _, step := range []struct{ fresh, want string }{{"", ""}, {"first", "first"}, {"second", "first"}, {"", "first"}} {
+		if got, err := f.host.ResticPassword(t.Context(), "machine1", "volume-a.1", step.fresh); got != step.want || err != nil {
+			t.Errorf("offered %q, it keeps %q: %v", step.fresh, got, err)
+		}
+	}
+	if info, err := os.Stat(f.path("state/restic/volume-a.1")); err != nil || info.Mode().Perm() != 0o600 {
+		t.Error(info, err)
+	}
+}

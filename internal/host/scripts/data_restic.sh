@@ -1,0 +1,34 @@
+# data.sh adds a snapshot to a restic repository. Arguments: PROGRAM DIR NODE PARENT, then those of data.sh.
+# It ends with restic's status: 3 where files could not be read.
+restic_session "$1" "$2"
+node=$3 parent=$4
+shift 4
+
+literal() { # TEXT: sets literal to the pattern that matches only the text
+	rest=$1 literal=
+	while [ -n "$rest" ]; do
+		case $rest in [][\\*?]*) literal=$literal\\ ;; esac
+		literal=$literal${rest%"${rest#?}"} rest=${rest#?}
+	done
+}
+
+# A directory is saved by its name: of "." restic would not keep the owner and the mode.
+archive() { # OPTION… NAME, as for tar
+	literal "$(pwd -P)"
+	for word; do
+		shift
+		name=$word
+		case $word in
+		--exclude=./*) set -- "$@" "--exclude=$literal/${word#--exclude=./}" ;;
+		--exclude=\*/*) set -- "$@" "--exclude=$literal/**/${word#--exclude=\*/}" ;;
+		--one-file-system) set -- "$@" "$word" ;;
+		esac
+	done
+	! restic_has backup --no-scan || set -- "$@" --no-scan
+	(
+		if [ "$name" = . ]; then
+			name=$(pwd -P) && [ "$name" != / ] && cd -P .. || refuse 101 "restic can't store $name as a whole"
+		fi
+		run_restic backup --json --host="$node" ${parent:+"--parent=$parent"} "$@" "./${name##*/}"
+	)
+}

@@ -1,0 +1,274 @@
+package repository
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// An incremental source has a restic repository in <cluster>.restic/, named <source>.<mark of its password>.<ID>.
+// In place of an archive each backup has a small object with that password, and the manifest names the snapshot.
+// The manifests are the only record of who needs a snapshot.
+
+const passwordFile = "password"
+
+var resticName = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+\.[0-9a-f]{8}\.[0-9]{8}T[0-9]{6}Z-[0-9a-f]{6}$`)
+
+func isSnapshot(s state.Snapshot) bool {
+	return resticName.MatchString(s.Repository) && restic.IsID(s.ID)
+}
+
+func (r *Repository) resticPrefix() string { return r.cluster + layout.ResticSuffix + "/" }
+
+func (r *Repository) restic(name, password string) restic.Repository {
+	return restic.Repository{Store: r.store, Prefix: r.resticPrefix() + name + "/", Password: password}
+}
+
+// resticStem returns how the names of a source's restic repositories begin.
+func resticStem(d state.BackupData) string {
+	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), "tar")
+}
+
+func mark(texts ...string) string {
+	sum := sha256.Sum256([]byte(strings.Join(texts, "\x00")))
+	return hex.EncodeToString(sum[:4])
+}
+
+// PasswordName returns the name under which a host keeps a source's password. It changes with the recipients:
+// an identity that was replaced knows the old password, and must not open new backups.
+func (r *Repository) PasswordName(d state.BackupData) string {
+	return resticStem(d) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
+}
+
+// Password returns the password for a host that has none: that of the source's newest backup if the identity
+// opens it, as after a move or a recovery; else a new one.
+func (r *Repository) Password(ctx context.Context, d state.BackupData) string {
+	b, o, found := r.newestSnapshot(ctx, func(name string) bool { return isResticOf(name, resticStem(d)) })
+	if found && r.takesAsIs(b) {
+		if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
+			return password
+		}
+	}
+	return restic.NewPassword()
+}
+
+// isResticOf reports whether a restic repository's name has a stem, and not a longer one that begins alike.
+func isResticOf(name, stem string) bool {
+	rest, has := strings.CutPrefix(name, stem)
+	return has && strings.Count(rest, ".") == 1
+}
+
+// newestSnapshot returns the newest good backup with a snapshot in one of the wanted restic repositories.
+func (r *Repository) newestSnapshot(ctx context.Context, wanted func(name string) bool) (state.Backup, state.StoredObject, bool) {
+	if all, err := r.backups(ctx); err == nil { // else the next write reports the storage
+		for b := range all {
+			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(o.Snapshot.Repository) })
+			if at >= 0 && b.Problem == nil {
+				return b, b.Stored[at], true
+			}
+		}
+	}
+	return state.Backup{}, state.StoredObject{}, false
+}
+
+// password decrypts the password that a backup holds in an object.
+func (r *Repository) password(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (string, error) {
+	in, err := r.openArchive(ctx, id, o, plain, recipients)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = in.Close() }()
+	content, err := io.ReadAll(io.LimitReader(in, manifestLimit)) // the digest is compared at its end
+	if err != nil {
+		return "", err
+	}
+	files, _ := archive.ReadTar(bytes.NewReader(content))
+	for _, f := range files {
+		if password := strings.TrimSpace(string(f.Data)); f.Name == passwordFile && restic.IsPassword(password) {
+			return password, nil
+		}
+	}
+	return "", r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" holds no password", "Its data can't be read", "use another backup", nil)
+}
+
+// Incremental is the restic repository of one source, opened to add to it.
+type Incremental struct {
+	// Parent is the source's snapshot in its newest backup, or "". restic reads only files that differ from it.
+	Parent string
+
+	repo   *Repository
+	source state.BackupData
+	name   string
+	restic restic.Repository
+}
+
+// OpenIncremental opens the newest restic repository that a source has with a password, or makes one.
+func (r *Repository) OpenIncremental(ctx context.Context, d state.BackupData, password string) (*Incremental, error) {
+	if !restic.IsPassword(password) {
+		return nil, fmt.Errorf("the password that %s keeps for %s is damaged: remove /var/lib/requeen/restic/%s there", d.Node, d.ID(), r.PasswordName(d))
+	}
+	in := &Incremental{repo: r, source: d, restic: restic.Repository{Password: password}}
+	if err := in.open(ctx); err != nil {
+		return nil, r.resticFailed("opening the restic repository of "+d.ID(), err)
+	}
+	return in, nil
+}
+
+func (in *Incremental) stem() string { return resticStem(in.source) + mark(in.restic.Password) + "." }
+
+func (in *Incremental) open(ctx context.Context) error {
+	r := in.repo
+	names, err := r.store.Names(ctx, r.resticPrefix())
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Backward(names) {
+		if id, is := strings.CutPrefix(name, in.stem()); !is || !layout.IsBackup(id) {
+			continue
+		}
+		in.name, in.restic = name, r.restic(name, in.restic.Password)
+		if exists, err := in.restic.Exists(ctx); err != nil {
+			return err
+		} else if exists {
+			_, o, _ := r.newestSnapshot(ctx, func(other string) bool { return other == name })
+			in.Parent = o.Snapshot.ID
+			return nil
+		}
+	}
+	return in.create(ctx, r.clock.Now())
+}
+
+// create makes a new restic repository, which the source uses from now on.
+func (in *Incremental) create(ctx context.Context, at time.Time) error {
+	in.name, in.Parent = in.stem()+layout.NewID(at, rand.Reader), ""
+	in.restic = in.repo.restic(in.name, in.restic.Password)
+	return in.restic.Create(ctx)
+}
+
+// Serve lets the restic that run starts on a host add one snapshot. It sees no other than parent, and can remove nothing.
+func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remote) (state.Snapshot, error) {
+	var failed error // of the host
+	added, err := in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+		failed = run(ctx, password, conn)
+		return failed
+	})
+	if err != nil && err == failed { //nolint:errorlint // the very error: the storage has not failed
+		return state.Snapshot{}, err
+	}
+	return in.snapshot(added, err)
+}
+
+// PutStream stores a tar archive by this machine's restic.
+func (in *Incremental) PutStream(ctx context.Context, src io.Reader, progress func(int64)) (state.Snapshot, error) {
+	from := &source{r: &counting{ctx: ctx, r: src, tell: progress}}
+	added, err := in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: from,
+		Args: []string{"backup", "--quiet", "--host=" + in.source.Node, "--stdin", "--stdin-filename=" + restic.StreamName}})
+	s, err := in.snapshot(added, err) // a stream that fails is an error of Run, though restic takes it for ended
+	s.Stream = true
+	return s, err
+}
+
+func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, error) {
+	if err == nil && len(added.Snapshots) != 1 {
+		err = fmt.Errorf("restic has stored %d snapshots in place of one", len(added.Snapshots))
+	}
+	if err != nil {
+		return state.Snapshot{}, in.repo.resticFailed("storing "+in.source.ID(), err)
+	}
+	return state.Snapshot{Repository: in.name, ID: added.Snapshots[0], Added: added.Bytes}, nil
+}
+
+// PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
+func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
+	if err := in.restic.Check(ctx, s.ID); err != nil {
+		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.source.ID(), err)
+	}
+	var small bytes.Buffer
+	err := archive.WriteTar(&small, []archive.File{
+		{Name: passwordFile, Data: []byte(in.restic.Password + "\n"), Mode: 0o600},
+		{Name: "repository", Data: []byte(in.repo.resticPrefix() + s.Repository + "\n"), Mode: 0o600},
+		{Name: "snapshot", Data: []byte(s.ID + "\n"), Mode: 0o600},
+	})
+	if err != nil {
+		return state.StoredObject{}, err
+	}
+	stored, err := in.repo.PutAhead(ctx, id, "password-"+state.DataArchive(in.source.Kind, in.source.Name), &small, nil)
+	stored.Snapshot = s
+	return stored, err
+}
+
+// ServeSnapshot lets the restic that run starts on a host read the snapshot of a backup's object.
+func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads func(int64), run restic.Remote) error {
+	b, o, err := r.object(ctx, id, name)
+	if err != nil {
+		return err
+	}
+	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	if err != nil {
+		return err
+	}
+	var failed error // of the host
+	_, err = r.restic(o.Snapshot.Repository, password).Serve(ctx, restic.Access{Snapshots: []string{o.Snapshot.ID}, Reads: reads},
+		func(ctx context.Context, password string, conn io.ReadWriter) error {
+			failed = run(ctx, password, conn)
+			return failed
+		})
+	if err == failed { //nolint:errorlint // the very error: the storage has not failed
+		return err
+	}
+	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)
+}
+
+// openSnapshot returns the data that restic holds for an object, as a tar archive.
+func (r *Repository) openSnapshot(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
+	password, err := r.password(ctx, id, o, plain, recipients)
+	if err != nil {
+		return nil, err
+	}
+	doing := "reading " + o.Snapshot.Repository + " for backup " + id
+	if _, err := restic.Program(); err != nil {
+		return nil, r.resticFailed(doing, err)
+	}
+	in := r.restic(o.Snapshot.Repository, password).Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
+	return snapshotReader{in, func(err error) error { return r.resticFailed(doing, err) }}, nil
+}
+
+type snapshotReader struct {
+	io.ReadCloser
+	explain func(error) error
+}
+
+func (s snapshotReader) Read(p []byte) (int, error) {
+	n, err := s.ReadCloser.Read(p)
+	if err != nil && err != io.EOF { //nolint:errorlint // only the very value is the end of a stream
+		err = s.explain(err)
+	}
+	return n, err
+}
+
+// resticFailed explains an error of restic, or of the storage below it.
+func (r *Repository) resticFailed(doing string, err error) error {
+	switch {
+	case errors.Is(err, restic.ErrNoProgram):
+		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine", "requeen reads and checks incremental backups with it",
+			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
+	case errors.Is(err, restic.ErrDamaged):
+		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this source may share the damage", "use another copy, and find out what changed the repository", err)
+	}
+	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are", "fix what the message names, then run it again", err)
+}

@@ -1,0 +1,103 @@
+package restic
+
+import (
+	"archive/tar"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+)
+
+// StreamName is the one file of a snapshot that holds a tar archive.
+const StreamName = "data.tar"
+
+// Check proves that a snapshot's index and directories can be read, and that every pack which they name is
+// there with its size. It reads no file's content.
+func (r Repository) Check(ctx context.Context, snapshot string) error {
+	if err := r.compare(ctx, snapshotsDir, snapshot); err != nil {
+		return err
+	}
+	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}}, Command{Args: []string{"check", "--no-lock", "--quiet"}})
+	return asDamage(err)
+}
+
+// asDamage judges the failure of a restic that only reads. That of the storage would have ended it with its own cause.
+func asDamage(err error) error {
+	if exit := new(ExitError); errors.As(err, &exit) && !strings.HasPrefix(exit.Said, "signal: ") {
+		return fmt.Errorf("%w: %w", ErrDamaged, err)
+	}
+	return err
+}
+
+// Archive returns a snapshot as a tar archive from ./ on. Of a tree it has the files, directories and
+// symbolic links. It is whole only if it ends with io.EOF.
+func (r Repository) Archive(ctx context.Context, snapshot string, isStream bool, reads func(int64)) io.ReadCloser {
+	dump := func(file string) io.ReadCloser {
+		return produce(ctx, func(ctx context.Context, to io.Writer) error {
+			_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, file}, Stdout: to})
+			return asDamage(err)
+		})
+	}
+	if isStream {
+		return dump("/" + StreamName)
+	}
+	return produce(ctx, func(_ context.Context, to io.Writer) error {
+		tree := dump("/")
+		defer func() { _ = tree.Close() }()
+		return withoutTop(to, tree)
+	})
+}
+
+// withoutTop copies an archive of one directory or file, with "." in place of that directory's name.
+func withoutTop(to io.Writer, archive io.Reader) error {
+	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, copyBuffer)
+	for {
+		header, err := in.Next()
+		if errors.Is(err, io.EOF) {
+			if _, err := io.Copy(io.Discard, archive); err != nil { // restic's status comes last
+				return err
+			}
+			return out.Close()
+		}
+		if err != nil {
+			return err
+		}
+		top, below, isInside := strings.Cut(strings.TrimPrefix(header.Name, "/"), "/")
+		if header.Name, header.Format = "./"+below, tar.FormatPAX; !isInside && header.Typeflag != tar.TypeDir {
+			header.Name = "./" + top
+		}
+		if err := out.WriteHeader(header); err != nil {
+			return err
+		}
+		if _, err := io.CopyBuffer(out, in, buffer); err != nil {
+			return err
+		}
+	}
+}
+
+// produced is a stream whose writer has ended when Close returns.
+type produced struct {
+	*io.PipeReader
+	cancel context.CancelFunc
+	ended  chan struct{}
+}
+
+func produce(ctx context.Context, write func(context.Context, io.Writer) error) io.ReadCloser {
+	ctx, cancel := context.WithCancel(ctx)
+	r, w := io.Pipe()
+	p := produced{r, cancel, make(chan struct{})}
+	go func() {
+		defer close(p.ended)
+		_ = w.CloseWithError(cmp.Or(write(ctx, w), io.EOF))
+	}()
+	return p
+}
+
+func (p produced) Close() error {
+	p.cancel()
+	err := p.PipeReader.Close()
+	<-p.ended
+	return err
+}

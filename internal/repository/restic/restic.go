@@ -1,0 +1,154 @@
+// Package restic lets the restic program use a part of a store as its repository. It serves restic's REST
+// protocol to one process at a time, with only the rights that this process needs.
+//
+// restic's locks stay in the server's memory, so none is ever stale. The caller keeps runs apart.
+package restic
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// Repository is a restic repository in a store.
+type Repository struct {
+	Store    store.Store
+	Prefix   string // ends in a slash
+	Password string
+}
+
+// Access is what one restic process may do. With the zero value it may read, and sees no snapshot.
+type Access struct {
+	Snapshots []string // those that it sees, beside the ones that it adds
+	MayAdd    bool
+	MayRemove bool
+	Reads     func(bytes int64) // is told how much was read so far; may be nil
+}
+
+// Added is what a restic process has stored. All of it was read back, and is durable.
+type Added struct {
+	Snapshots []string
+	Bytes     int64
+}
+
+// ErrDamaged marks a repository that lacks a file, or has one with other bytes than its name says.
+var ErrDamaged = errors.New("its restic repository is damaged")
+
+// ErrNoProgram marks a machine without restic.
+var ErrNoProgram = errors.New("restic is not installed on this machine")
+
+// Remote runs restic on another machine, as for a repository of rclone's: it speaks HTTP/2 on conn.
+type Remote func(ctx context.Context, password string, conn io.ReadWriter) error
+
+// uploadWindow is how many bytes may be under way from a host: enough to fill a link that is long and fast.
+const uploadWindow = 8 << 20
+
+// Serve serves the repository to the restic that run starts.
+func (r Repository) Serve(ctx context.Context, a Access, run Remote) (Added, error) {
+	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
+		near, far := net.Pipe()
+		defer func() { _ = far.Close() }()
+		h2 := &http2.Server{MaxUploadBufferPerConnection: uploadWindow, MaxUploadBufferPerStream: uploadWindow}
+		go h2.ServeConn(near, &http2.ServeConnOpts{Context: ctx, Handler: s, BaseConfig: &http.Server{ErrorLog: silent}})
+		return run(ctx, r.Password, far)
+	})
+}
+
+// silent drops the log of a connection that has ended: restic's end says why.
+var silent = log.New(io.Discard, "", 0)
+
+// Command is a run of this machine's restic.
+type Command struct {
+	Args   []string
+	Stdin  io.Reader
+	Stdout io.Writer
+	From   *Repository // for restic copy
+}
+
+// Run runs this machine's restic on the repository.
+func (r Repository) Run(ctx context.Context, a Access, c Command) (Added, error) {
+	return r.listen(ctx, a, func(ctx context.Context, url string) error {
+		env := []string{"RESTIC_REPOSITORY=" + url, "RESTIC_PASSWORD=" + r.Password}
+		if c.From == nil {
+			return run(ctx, c, env)
+		}
+		_, err := c.From.listen(ctx, Access{Snapshots: a.Snapshots, Reads: a.Reads}, func(ctx context.Context, from string) error {
+			return run(ctx, c, append(env, "RESTIC_FROM_REPOSITORY="+from, "RESTIC_FROM_PASSWORD="+c.From.Password))
+		})
+		return err
+	})
+}
+
+// listen serves the repository on loopback while use runs. Other users of the machine don't know the URL's secret.
+func (r Repository) listen(ctx context.Context, a Access, use func(ctx context.Context, url string) error) (Added, error) {
+	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
+		listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		s.secret = rand.Text()
+		web := &http.Server{Handler: s, ErrorLog: silent, ReadHeaderTimeout: time.Minute, BaseContext: func(net.Listener) context.Context { return ctx }}
+		go func() { _ = web.Serve(listener) }()
+		defer func() { _ = web.Close() }()
+		return use(ctx, fmt.Sprintf("rest:http://requeen:%s@%s/", s.secret, listener.Addr()))
+	})
+}
+
+// Program returns the path of this machine's restic.
+func Program() (string, error) {
+	path, err := exec.LookPath(cmp.Or(os.Getenv("RQ_RESTIC"), "restic"))
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", ErrNoProgram, err)
+	}
+	return path, nil
+}
+
+// ExitError is a restic that has ended with another status than 0.
+type ExitError struct {
+	Command string
+	Said    string // its last lines
+}
+
+func (e *ExitError) Error() string { return "restic " + e.Command + " has failed: " + e.Said }
+
+func run(ctx context.Context, c Command, env []string) error {
+	program, err := Program()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, program, append([]string{"--no-cache"}, c.Args...)...)
+	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
+	var said lastLines
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(inherited, env...), c.Stdin, c.Stdout, &said
+	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second // an interrupt at the terminal is for requeen
+	err = cmd.Run()
+	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
+		return &ExitError{Command: c.Args[0], Said: cmp.Or(strings.Join(strings.Fields(string(said)), " "), exit.Error())}
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// lastLines keeps the end of what is written to it.
+type lastLines []byte
+
+func (l *lastLines) Write(p []byte) (int, error) {
+	*l = append(*l, p...)
+	*l = (*l)[max(0, len(*l)-600):]
+	return len(p), nil
+}
