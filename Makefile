@@ -18,7 +18,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version
+.PHONY: build package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version restic
 
 build: go-version
 	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/requeen
@@ -79,18 +79,24 @@ MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts 
 # Some packages mostly wait, so more of them run at once than there are processors. Memory is collected less
 # often (GOGC): that is a fifth less work for the tests of plans and of configurations. go's record of what
 # passed is not kept (-count=1): for it go looks up each file that a test opened, a third of the whole time.
-unit: vet
+unit: vet restic
 	GOGC=400 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -vet=off -count=1 -p 4 -parallel 8 -timeout 30m ./...
 
-scripts: go-version
+scripts: go-version restic
 	$(GO) test $(ONLY_SLOW) -p 1 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
 
 # The quick tests of the packages that start goroutines, with the race detector. It is no part of make
 # test: everything is compiled a second time for it.
 CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.Go\(|AfterFunc\(' . | xargs -n 1 dirname | sort -u)
-race: go-version
+race: go-version restic
 	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
 	CGO_ENABLED=1 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -race -vet=off -count=1 -timeout 60m $(CONCURRENT)
+
+# Tests run the real restic. root gets it installed.
+restic:
+	@command -v restic >/dev/null || { [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && \
+	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic; }; } || \
+	  { echo "The tests need restic 0.14 or later. Install it: sudo apt-get install restic"; exit 1; }
 
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...

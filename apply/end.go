@@ -354,6 +354,9 @@ func (r *runner) doneText() string {
 		text += ", and " + tally
 	}
 	for _, b := range r.result.Backups {
+		if added := b.IncrementWords(); added != "" {
+			text += ". Backup " + b.ID + " " + added
+		}
 		for _, lack := range sayLeftOut(b.ID, r.result.LeftOut[b.ID]) {
 			text += ". " + lack
 		}

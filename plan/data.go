@@ -243,15 +243,19 @@ func commandWords(c DataCommand) string {
 }
 
 func (p *planner) archiveReason(n *cluster.Need, g dataGroup) string {
-	how := "stores it unencrypted"
-	if r := p.cluster.Declared.Repository(n.Block.Repository); r != nil && !r.Plaintext {
-		how = "encrypts it and stores it"
-	}
 	down := ""
 	if len(g.services) > 0 {
 		down = fmt.Sprintf(". Until that is done, %s %s down", words.List(g.services), words.Plural(len(g.services), "stays", "stay"))
 	}
-	return fmt.Sprintf("Reads %s, %s in %q%s%s", sourceNames(g.sources), how, n.Block.Repository, down, databaseWords(g.sources)+dumpWords(g.sources))
+	rest := down + databaseWords(g.sources) + dumpWords(g.sources)
+	if n.Block.Incremental {
+		return incrementalWords(n, g.sources) + rest
+	}
+	how := "stores it unencrypted"
+	if r := p.cluster.Declared.Repository(n.Block.Repository); r != nil && !r.Plaintext {
+		how = "encrypts it and stores it"
+	}
+	return fmt.Sprintf("Reads %s, %s in %q%s", sourceNames(g.sources), how, n.Block.Repository, rest)
 }
 
 func resumeReason(g dataGroup) string {
@@ -322,6 +326,7 @@ func (p *planner) quiesceHazards(s Step) {
 func (p *planner) archiveHazards(s Step) {
 	var live []string
 	p.pauseHazard(s)
+	p.filesPauseHazard(s)
 	for _, d := range s.Data.Sources {
 		switch {
 		case d.LeftOut != "":

@@ -34,7 +34,13 @@ func (p *planner) dataOf(c *lineage.Candidate, wanted func(id string) bool) ([]r
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || isStoredImage || p.isRedundant(c.Backup, held, wanted) {
+		if !wanted(held.ID()) || p.isRedundant(c.Backup, held, wanted) {
+			continue
+		}
+		if isStoredImage {
+			if lack := p.resticLack(c.Backup, held, nil); lack.Exists() {
+				refusals = append(refusals, *resticRefusal(held.ID(), lack))
+			}
 			continue
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
@@ -100,7 +106,7 @@ func refusedData(b *state.Backup, list []dataRefusal) *Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
-		ids, reasons = append(ids, r.id), append(reasons, words.Sentence(r.reason))
+		ids, reasons = append(ids, r.id), appendOnce(reasons, words.Sentence(r.reason))
 		if !slices.Contains(remedies, r.remedy) {
 			remedies = append(remedies, r.remedy)
 		}
@@ -160,6 +166,9 @@ func (p *planner) restorableData(b *state.Backup, held state.BackupData, others 
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
 	case !isInReach:
 		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
+	}
+	if lack := p.resticLack(b, held, n); lack.Exists() {
+		return restoredData{}, resticRefusal(id, lack)
 	}
 	d := restoredData{held: held, cfg: cfg, node: n, object: b.Stored[at]}
 	if d.isDump() {

@@ -28,7 +28,10 @@ type imageLoad struct {
 // imageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
 func (p *planner) imageLoads(b *state.Backup, to *destination, wanted func(id string) bool, replace bool) (list []imageLoad) {
-	held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && wanted(d.ID()) })
+	held := lists.Filter(b.Data, func(d state.BackupData) bool {
+		isStored := d.Image != nil && !d.Missing
+		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
+	})
 	for _, d := range held {
 		load, reference := imageLoad{held: d}, d.Image.Reference
 		users := usersOfImage(to, reference)

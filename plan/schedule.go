@@ -142,6 +142,11 @@ func (p *planner) schedule(b schema.Backup) {
 		unplaced(diag.HelperMissing, fmt.Sprintf("%s needs the requeen program for %s, and only that for %s is available", n.Declared.Name, cmp.Or(n.Host.System, "its system, which is not known"), cmp.Or(words.List(have), "nothing")))
 		return
 	}
+	if lack := p.cluster.Observed.Restic.LackOn(&n.Host); b.Incremental && !n.Host.Restic.IsUsable() && lack.Exists() {
+		p.unmet(Unmet{Code: diag.ResticMissing, About: goal, Node: n.Declared.Name, Remedy: state.InstallRestic(n.Declared.Name),
+			Reason: fmt.Sprintf("Scheduled runs need restic on %s, and this machine has none that could be copied there.", n.Declared.Name)})
+		return
+	}
 	for _, name := range b.Places() {
 		if r := p.cluster.Declared.Repository(name); name != b.Repository && r != nil && !r.SignKeySet() {
 			continue // it gets copies as they were signed

@@ -42,10 +42,12 @@ type Data struct {
 	// Dump is set for DataDatabase.
 	Dump *Dump `json:",omitempty"`
 	// Found reports that an applications block has found it, and no block declares it. Load sets it nowhere.
-	Found   bool `json:",omitempty"`
-	Timeout time.Duration
-	OnError string // OnErrorFail or OnErrorContinue
-	Range   diag.Range
+	Found bool `json:",omitempty"`
+	// Incremental reports that restic stores it, as its backup block says. Load sets it nowhere.
+	Incremental bool `json:",omitempty"`
+	Timeout     time.Duration
+	OnError     string // OnErrorFail or OnErrorContinue
+	Range       diag.Range
 }
 
 // ID names a data source in a backup, and where a part of a backup is asked for:

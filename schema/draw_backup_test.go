@@ -53,6 +53,9 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 			Timeout: rapid.SampledFrom([]time.Duration{DefaultDataTimeout, time.Second, 36 * time.Hour}).Draw(t, "time for each source"),
 		}
 	}
+	if b.Incremental = rapid.Bool().Draw(t, "incremental"); b.Incremental && b.Applications != nil {
+		b.Applications.PauseMax = rapid.SampledFrom([]time.Duration{0, DefaultPauseMax, time.Second}).Draw(t, "pause_max")
+	}
 	if rapid.Bool().Draw(t, "copies") {
 		b.Copies = rapid.SampledFrom([][]string{{"a", "b.c"}, {"b.c", "a"}}).Draw(t, "places")
 		b.Repository, b.KeyEscrow = b.Copies[0], false // one of them is in clear

@@ -28,4 +28,5 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends restic
       - run: make ${{ matrix.target }}

@@ -33,6 +33,8 @@ type Input struct {
 	Repository string   // the URL of the repository; "" = DefaultRepository
 	Recipients []string // may be empty: then they are left to fill in
 	Identity   string   // absolute; may be empty
+
+	Restic state.Restic // of the machine where requeen runs
 }
 
 // Add takes in an observation of further nodes. ids are their node IDs by their names.
@@ -182,6 +184,7 @@ func (m *maker) repository() {
 		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
 	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and local images that services and\n"+
 		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
+	m.incremental(&m.out.Config.Backups[0])
 }
 
 // recovery allows every kind of recovery, so that none begins with an edit.

@@ -143,7 +143,7 @@ func checkKeys(root *cobra.Command, args []string) error {
 
 // checkEnvironment refuses a key in the place of a file's name: ssh would print it, and the log be named after it.
 func checkEnvironment() error {
-	for _, name := range []string{"RQ_SSH_CONFIG", "RQ_HELPER", "RQ_LOG"} {
+	for _, name := range []string{"RQ_SSH_CONFIG", "RQ_HELPER", "RQ_RESTIC", "RQ_LOG"} {
 		if diag.HasSecret(os.Getenv(name)) {
 			return diag.Diagnostic{Severity: diag.Error, Summary: name + " holds a private key or a token",
 				Detail: "It takes the name of a file. Nothing was done.", Remedy: "set it to such a name, or: unset " + name}

@@ -27,7 +27,7 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		return adopt.Input{}, err
 	}
 	first := st.Host(name)
-	in := adopt.Input{Name: f.name, From: from, FromID: adopt.NodeID(first), Repository: f.repository, Recipients: f.recipients,
+	in := adopt.Input{Name: f.name, From: from, FromID: adopt.NodeID(first), Repository: f.repository, Recipients: f.recipients, Restic: st.Restic,
 		Hosts: map[string]state.Host{adopt.NodeID(first): *first}}
 	switch {
 	case st.Swarm != nil:
@@ -67,7 +67,7 @@ func (a *app) look(ctx context.Context, cluster string, nodes []schema.Node, o o
 	if key := os.Getenv(adopt.UnlockKeyVariable); key != "" {
 		cfg.Cluster.UnlockKey = schema.NewSecret(key)
 	}
-	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
+	pool, err := host.NewPool(observe.Targets(cfg), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER"), Restic: os.Getenv("RQ_RESTIC")})
 	if err != nil {
 		return nil, err
 	}

@@ -45,9 +45,10 @@ func (c *Cluster) inventoryNodes() (list []applications.Node) {
 	return list
 }
 
-// addFound adds what each applications block finds to its backup's data, in a copy of the configuration.
+// addFound adds what each applications block finds to its backup's data, and marks the data of incremental backups,
+// in a copy of the configuration.
 func (c *Cluster) addFound() {
-	if !slices.ContainsFunc(c.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil }) {
+	if !slices.ContainsFunc(c.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil || b.Incremental }) {
 		return
 	}
 	inventory, cfg := c.Inventory(), *c.Declared
@@ -57,6 +58,9 @@ func (c *Cluster) addFound() {
 		b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
 		for _, s := range inventory.TakenBy(*b) {
 			b.Data, c.found[s.ID()] = append(b.Data, s.Block(b.Applications)), s
+		}
+		for k := range b.Data {
+			b.Data[k].Incremental = b.Incremental
 		}
 	}
 	c.Declared = &cfg

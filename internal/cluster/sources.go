@@ -163,6 +163,11 @@ func (c *Cluster) DataObstacle(d schema.Data) Obstacle {
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
 	}
+	if d.Incremental && n != nil {
+		if lack := c.Observed.Restic.LackOn(&n.Host); lack.Exists() {
+			return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
+		}
+	}
 	if s, found := c.Found(d); found {
 		return c.foundObstacle(s)
 	}

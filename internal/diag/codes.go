@@ -89,6 +89,7 @@ const (
 	GlobalStops           = "RQ162"
 	DataLeftOut           = "RQ163"
 	ServicesAtRest        = "RQ164"
+	ContainersPaused      = "RQ165"
 	ScheduleStray         = "RQ170"
 	BackupUnread          = "RQ171"
 	FirstUseOnRoot        = "RQ172"
@@ -143,6 +144,7 @@ const (
 	SuspectWaits          = "RQ273"
 	NoSuchService         = "RQ260"
 	DataUnusable          = "RQ261"
+	ResticMissing         = "RQ262"
 	DataNotFresh          = "RQ285"
 	RestoreOvertaken      = "RQ293"
 	HostUnreachable       = "RQ301"
@@ -258,6 +260,7 @@ var codes = []Code{
 	{ServicesDown, Refusal, "Not all services run", "The swarm and the data are back, and all other steps were done. But some services that ran before have no running task, or run without their data.", "Fix what the message names: the swarm then starts the service by itself. To check again: requeen status"},
 	{SourcesFailed, Refusal, "Some application data are not in the backup", "The backup was made with everything else. The last good copy of what is missing stays.", "Fix what the message names, then: requeen apply -backup. To do without a source, add its name to exclude in the applications block."},
 	{ServicesAtRest, Hazard, "Services are still scaled to 0", "An interrupted run scaled them down to read their data. Each service has its old scale in the label io.requeen.scale.", "To scale them up again: requeen apply"},
+	{ContainersPaused, Hazard, "Containers may be paused", "A volume or directory that changes while it is read is read again, with the containers that mount it paused. Only what has changed is read then. Connections stay open, and requests are answered afterwards.", "To bound the pause, set pause_max in the applications block. To never pause for files, set consistency = \"live\" there."},
 	{ScheduleStray, Hazard, "A schedule may run on a host that is not in the configuration", "The schedule on that host made a backup, but the host no longer has a node block, so requeen can't check it. Its timer may still run with the old configuration and delete backups by the old keep rules. The keys that were stored there are still there.", "If the node only has a new name, there is nothing to do. Otherwise add its node block again without the schedule, run requeen apply, then remove the node block. Or clean up by hand, as root on that host: systemctl disable --now requeen-schedule-CLUSTER:BACKUP.timer, then delete /etc/systemd/system/requeen-schedule-CLUSTER:BACKUP.timer, .service and .target, and /var/lib/requeen/schedules/CLUSTER:BACKUP"},
 	{RecoveryLeft, Notice, "An interrupted recovery left something behind", "A recovery stopped before it replaced anything. Either it left a directory beside the swarm directory, with the whole cluster unencrypted, or it still keeps Docker stopped on a host.", "To clean up: requeen abandon"},
 	{BackupUnread, Hazard, "A backup can't be read now", "The storage did not return the backup's manifest: it was busy, refused access, or has moved the file to cold storage. The backup may be fine. requeen does not count it and does not delete it.", "Do what the message says, then try again. If a lifecycle rule moves backups to cold storage, exclude manifest.json from it."},
@@ -305,6 +308,7 @@ var codes = []Code{
 	{SuspectWaits, Refusal, "Confirm or replace a suspect backup", "The newest backup is suspect. The swarm still has the same number of services, so a new backup might be suspect too.", "If the backup failed a drill, make a new one: requeen apply -backup. If services are missing, deploy them again, and the next backup counts. If you removed them on purpose, confirm that once: requeen apply -backup -approve=RQ106"},
 	{NoSuchService, Refusal, "A service in the backup block does not exist", "The data should be read while this service is down, or by a command in it. But the swarm has no service with this name, or it is a job.", "Correct quiesce or service in the backup block. To list the names: docker service ls"},
 	{DataUnusable, Refusal, "Data can't be read for the backup", "A volume, directory or database does not exist, has a driver that requeen can't read, or waits for an interrupted restore. Or its host can't be reached or is not ready. So no backup is made: it would look complete, but would not be.", "Fix what the message names. Or set on_error = \"continue\" for this data, and the backup is made without it and says so."},
+	{ResticMissing, Refusal, "restic is missing", "Incremental backups, and restores from them, need restic 0.14 or later on the machine where requeen runs and on the hosts with the data. A host without it gets a copy of that machine's program, if that runs there.", "Install restic on the machine that the message names. On the machine where requeen runs, RQ_RESTIC can name the program instead."},
 	{HostUnreachable, Hazard, "A host can't be reached", "There is no ssh connection, the login was refused, or the connection was lost. So requeen does not know the state of this host. It may still be running.", "Check the address, the network and the ssh configuration."},
 	{HostKeyUnknown, Hazard, "A host key is unknown", "ssh has no key for this host, and requeen never accepts an unknown key.", "Check the host's key in another way. Then connect once with ssh, or add the key with ssh-keyscan."},
 	{HostKeyChanged, Hazard, "A host key has changed", "The host was reinstalled, or it is another machine.", "Find out why the key changed. Then remove the old key: ssh-keygen -R HOST"},

@@ -27,18 +27,22 @@ type Schedule struct {
 	Directories  []string      // that its runs read on the host
 	Commands     bool          // whether commands of the backup run on the host
 	DataTime     time.Duration // that its data and copies may take
+	Incremental  bool          // its runs need restic
 }
 
-// ReadySchedule finds what a schedule takes along, and puts the program on the host.
+// ReadySchedule finds what a schedule takes along, and puts the programs on the host.
 func (w *World) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
-	if _, err := w.o.Schedule(s.Backup); err != nil {
+	with, err := w.o.Schedule(s.Backup)
+	if err != nil {
 		return err
 	}
 	h, err := w.host(s.Node)
 	if err != nil {
 		return err
 	}
-	_, err = h.EnsureHelper(ctx)
+	if _, err = h.EnsureHelper(ctx); err == nil && with.Incremental {
+		_, err = h.Restic(ctx)
+	}
 	return err
 }
 
@@ -55,7 +59,13 @@ func (w *World) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
 	if err != nil {
 		return err
 	}
-	return h.PutSchedule(ctx, w.scheduled(s, with))
+	schedule := w.scheduled(s, with)
+	if with.Incremental {
+		if schedule.Units.Restic, err = h.Restic(ctx); err != nil {
+			return err
+		}
+	}
+	return h.PutSchedule(ctx, schedule)
 }
 
 // scheduled is a schedule as its host gets it.

@@ -20,7 +20,16 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// helperFile is the binary that is put on hosts; its digest is taken once.
+// programKind is what a binary is to the hosts: the beginning of its file's name, and a command that succeeds
+// if the file $1 runs there.
+type programKind struct{ name, check string }
+
+var (
+	helperProgram = programKind{"helper", `"$1" host-helper check`}
+	resticProgram = programKind{"restic", `said=$("$1" version) && [ "${said%% *}" = restic ]`}
+)
+
+// helperFile is a binary that is put on hosts; its digest is taken once.
 type helperFile struct {
 	once    sync.Once
 	path    string
@@ -124,31 +133,31 @@ const (
 	statusHelperBroken = 115
 )
 
-const helperLook = `dir=$1 sum=$2
+const helperLook = `dir=$1 sum=$2 name=$3
 uname -sm
-f=$dir/helper-$(printf %.12s "$sum")
+f=$dir/$name-$(printf %.12s "$sum")
 [ -x "$f" ] && [ "$(sha256sum <"$f")" = "$sum  -" ] || exit 114
 touch "$f"`
 
-// helperPut installs the helper from standard input, and removes those of other
-// versions that no run names and nobody has asked for in a week.
+// helperPut installs a binary from standard input, and removes those of other
+// versions that no run or schedule names and nobody has asked for in a week.
 const helperPut = `set -eu
 umask 077
-dir=$1 sum=$2
+dir=$1 sum=$2 name=$3 check=$4
 mkdir -p "$dir"; chmod 700 "$dir"
-f=$dir/helper-$(printf %.12s "$sum")
-tmp=$dir/.helper.$$
+f=$dir/$name-$(printf %.12s "$sum")
+tmp=$dir/.$name.$$
 trap 'rm -f "$tmp"' EXIT
 gzip -dc >"$tmp"
-[ "$(sha256sum <"$tmp")" = "$sum  -" ] || { echo "the helper arrived incomplete" >&2; exit 1; }
+[ "$(sha256sum <"$tmp")" = "$sum  -" ] || { echo "the $name arrived incomplete" >&2; exit 1; }
 chmod 700 "$tmp"
-"$tmp" host-helper check >/dev/null || exit 115
+sh -c "$check" sh "$tmp" >/dev/null || exit 115
 mv -f "$tmp" "$f"
 now=$(date +%s)
-for old in "$dir"/helper-*; do
+for old in "$dir/$name"-????????????; do
 	[ -f "$old" ] && [ "$old" != "$f" ] || continue
 	[ $((now - $(stat -c %Y "$old"))) -gt 604800 ] || continue
-	case $(cat "$dir"/runs/*/meta 2>/dev/null) in *"${old##*/}"*) continue ;; esac
+	case $(cat "$dir"/runs/*/meta "$dir"/schedules/*/files/unit.service 2>/dev/null) in *"${old##*/}"*) continue ;; esac
 	rm -f "$old"
 done`
 
@@ -161,15 +170,19 @@ func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer release()
-	if h.helper != "" {
-		return h.helper, nil
+	if h.helper == "" {
+		h.helper, err = h.ensureProgram(ctx, h.pool.helper, helperProgram)
 	}
-	f := h.pool.helper
+	return h.helper, err
+}
+
+// ensureProgram puts a binary on the host unless it is there, and returns its path.
+func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKind) (string, error) {
 	if err := f.load(); err != nil {
 		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	dir := h.pool.stateDir()
-	uname, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum}, Root: true})
+	uname, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
 	var exit *ssh.ExitError
 	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
 	if err != nil && !missing {
@@ -180,21 +193,19 @@ func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Have: f.have, Want: uname}
 	}
 	if missing {
-		if err := h.putHelper(ctx, dir); err != nil {
+		if err := h.putProgram(ctx, dir, f, kind); err != nil {
 			return "", err
 		}
 	}
-	h.helper = fmt.Sprintf("%s/helper-%s", dir, f.sum[:12])
-	return h.helper, nil
+	return fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12]), nil
 }
 
-func (h *Host) putHelper(ctx context.Context, dir string) error {
-	f := h.pool.helper
+func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind) error {
 	packed, err := f.packed()
 	if err != nil {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
-	err = h.Run(ctx, ssh.Command{Script: helperPut, Args: []string{dir, f.sum}, Stdin: taken{bytes.NewReader(packed), h}, Root: true})
+	err = h.Run(ctx, ssh.Command{Script: helperPut, Args: []string{dir, f.sum, kind.name, kind.check}, Stdin: taken{bytes.NewReader(packed), h}, Root: true})
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}

@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 type Options struct {
 	SSHConfig string // ssh -F; empty: ssh's own
 	Helper    string // a requeen binary for the hosts; empty: this executable
+	Restic    string // the restic of this machine; empty: the one in PATH
 	// Zstd reads what a host has packed by zstd, in half of the time of gzip; nil: none does.
 	Zstd func(io.Reader) (io.ReadCloser, error)
 
@@ -27,6 +29,7 @@ type Pool struct {
 	o      Options
 	hosts  map[string]*Host
 	helper *helperFile
+	restic func() localRestic
 }
 
 // Host is one machine. Its methods may be called at once from many goroutines.
@@ -37,8 +40,9 @@ type Host struct {
 	relayed atomic.Bool // its sshd forwards no socket, so that the helper relays them
 	took    atomic.Pointer[time.Time]
 	socket  atomic.Pointer[engineSocket] // as the last Probe found it
-	putting chan struct{}                // held while helper is read or the helper is put there
+	putting chan struct{}                // held while helper or restic is read, or its program is put there
 	helper  string                       // where EnsureHelper has put it
+	restic  string                       // where Restic has found or put it
 }
 
 // NewPool checks the targets. It contacts nobody.
@@ -48,6 +52,7 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 		return nil, err
 	}
 	p := &Pool{Pool: connections, o: o, hosts: map[string]*Host{}, helper: &helperFile{path: o.Helper}}
+	p.restic = sync.OnceValue(func() localRestic { return findRestic(o.Restic) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)
 		p.hosts[t.Name] = &Host{Host: connection, pool: p, putting: make(chan struct{}, 1)}

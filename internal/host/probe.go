@@ -197,6 +197,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host = state.Host{
 		MachineID: v["machine_id"], Hostname: v["hostname"], BootID: v["boot_id"],
 		System:    goSystem(v["uname"]),
+		Restic:    state.ParseRestic(v["restic"]),
 		ClockSkew: skew(clock, unixTime(v["clock_end"]), before, after),
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),

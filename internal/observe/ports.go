@@ -17,6 +17,7 @@ type ports struct {
 	engine     func(node string, dial func(context.Context) (net.Conn, error)) (engineAPI, error)
 	inspect    func(certificate []byte) (clusterID, role, nodeID string, expiry time.Time, err error)
 	repository func(ctx context.Context, cluster string, r schema.Repository, o Options) (repositoryAPI, error)
+	restic     func() state.Restic // of this machine; nil: it has none
 	// survey reads a host's raft log without changing anything, and what it says is
 	// to run where it opens; nil: none does.
 	survey func(ctx context.Context, m machine, swarmDir string, unlockKey []byte) (surveyedLog, error)

@@ -35,6 +35,9 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	for i, r := range cfg.Repositories {
 		wg.Go(func() { s.Repositories[i] = l.repository(ctx, r) })
 	}
+	if p.restic != nil {
+		s.Restic = p.restic()
+	}
 	wg.Wait()
 	defer closeEngines(rows)
 	l.patiently(ctx, rows)

@@ -64,6 +64,7 @@ func wire(pool *host.Pool) ports {
 		inspect:    raftdir.InspectCertificate,
 		repository: openRepository,
 		survey:     surveyHost,
+		restic:     pool.LocalRestic,
 	}
 }
 

@@ -165,7 +165,7 @@ func (s *Session) boots(ctx context.Context, on, repo string, b state.Backup) (s
 		return state.Drill{}, err
 	}
 	others := slices.DeleteFunc(observe.Targets(s.cfg), func(t ssh.Target) bool { return t.Name == target.Name })
-	pool, err := host.NewPool(append(others, target), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER")})
+	pool, err := host.NewPool(append(others, target), host.Options{SSHConfig: os.Getenv("RQ_SSH_CONFIG"), Helper: os.Getenv("RQ_HELPER"), Restic: os.Getenv("RQ_RESTIC")})
 	if err != nil {
 		return state.Drill{}, err
 	}

@@ -96,10 +96,7 @@ func (s *Session) removeFrom(ctx context.Context, r *removal, repo *repository.R
 
 // words say what a backup is of, and how large.
 func (r *removal) words() string {
-	size := int64(0)
-	for _, o := range r.backup.Stored {
-		size += o.Size
-	}
+	size := r.backup.Added()
 	if r.backup.Node == "" {
 		return ", " + words.Size(size)
 	}

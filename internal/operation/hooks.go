@@ -138,9 +138,7 @@ func (s *Session) successHook(b *state.Backup, left []apply.LeftOut, began time.
 	}
 	e := s.hookEvent(eventSucceeded, b.Backup, began)
 	e.ID, e.Node, e.TakenAt, e.Verified, e.Missing = b.ID, b.Node, b.TakenAt, b.Verified, s.lacks(block, b, left)
-	for _, o := range b.Stored {
-		e.Bytes += o.Size
-	}
+	e.Bytes = b.Added()
 	if b.Checked != nil && b.Checked.Drill != nil {
 		d := b.Checked.Drill.Public()
 		e.Drill = &d

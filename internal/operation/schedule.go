@@ -50,7 +50,7 @@ func (s *Session) scheduleOf(backup string) (effects.Schedule, error) {
 	if err := s.scheduleValues(b, &out); err != nil {
 		return effects.Schedule{}, err
 	}
-	out.Repositories, out.DataTime = b.Places(), dataTime(*b)
+	out.Repositories, out.DataTime, out.Incremental = b.Places(), dataTime(*b), b.Incremental
 	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty one of its own there
 		out.Directories = []string{"/tmp", "/var/tmp"}
 	}

@@ -100,6 +100,7 @@ func (s *Session) open() (err error) {
 	s.pool, err = host.NewPool(observe.Targets(s.cfg), host.Options{
 		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
 		Helper:    os.Getenv("RQ_HELPER"),
+		Restic:    os.Getenv("RQ_RESTIC"),
 		Zstd:      archive.Unzstd,
 	})
 	return err

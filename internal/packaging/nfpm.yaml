@@ -14,11 +14,13 @@ description: |
 recommends:
   - ca-certificates
   - openssh-client
+  - restic
 overrides:
   rpm:
     recommends:
       - ca-certificates
       - openssh-clients
+      - restic
 contents:
   - src: dist/build/linux-${ARCH}/requeen
     dst: /usr/bin/requeen

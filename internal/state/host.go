@@ -28,6 +28,7 @@ type Host struct {
 	Hostname string   `json:"hostname,omitempty"`
 	BootID   string   `json:"boot_id,omitempty"`
 	System   string   `json:"system,omitempty"` // "linux/amd64", in Go's names
+	Restic   Restic   `json:"restic,omitzero"`  // the host's own
 
 	// ClockSkew is the host's clock minus the operator's, halved round trip
 	// allowed for.

@@ -22,6 +22,7 @@ type State struct {
 	SwarmProblem  *Problem     `json:"swarm_problem,omitempty"` // why Swarm is nil
 	Stall         *Stall       `json:"stall,omitempty"`         // set where Swarm is nil because the swarm commits nothing
 	Repositories  []Repository `json:"repositories"`            // one for each declared, sorted by Name
+	Restic        Restic       `json:"restic,omitzero"`         // of the machine that observed
 	// Parts are set while a plan is made that brings single objects back; no file has them.
 	Parts []Parts `json:"-"`
 }

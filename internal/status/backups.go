@@ -24,9 +24,7 @@ func (j *judge) backups() {
 		if n := f.Newest; n != nil {
 			b.NewestID, b.Node, b.TakenAt, b.UploadedAt, b.Verified, b.InClear = n.ID, n.Node, n.TakenAt, n.UploadedAt, n.Verified, n.PlainStored
 			b.VerifiedAt = verifiedAt(n, j.in.Now)
-			for _, o := range n.Stored {
-				b.Bytes += o.Size
-			}
+			b.Bytes = n.Added()
 		}
 		j.copies(f, &b)
 		j.sources(f, &b)

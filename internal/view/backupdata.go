@@ -106,12 +106,20 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		return d.Bytes
 	})
 	rows := [][]string{{"SOURCE", "NODE", "SIZE", "FILES", "NOTE"}}
+	isIncremental := slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
+	if isIncremental {
+		rows[0] = slices.Insert(rows[0], 4, "ADDED", "SNAPSHOT")
+	}
 	for _, d := range shown {
 		files := fmt.Sprint(d.Files)
 		if d.Kind == state.DataImage {
 			files = "-"
 		}
-		rows = append(rows, []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files, plain(foundNote(d))})
+		cells := []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files}
+		if snapshot := b.SnapshotOf(d); isIncremental {
+			cells = append(cells, words.Size(snapshot.Added), plain(dash(fmt.Sprintf("%.8s", snapshot.ID))))
+		}
+		rows = append(rows, append(cells, plain(foundNote(d))))
 	}
 	s.table("    ", rows)
 	s.more("    ", rest, "-all")

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -33,7 +34,7 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 				rows = append(rows, []string{b.ID, "-", "-", words.Age(now, b.Taken()), "-", "-", "-", "-", "-", "-", plain(pinnedState(b))})
 				continue
 			}
-			rows = append(rows, []string{b.ID, plain(b.Backup), plain(b.Node), words.Age(now, b.TakenAt), words.Size(storedSize(b)), dataCell(b),
+			rows = append(rows, []string{b.ID, plain(b.Backup), plain(b.Node), words.Age(now, b.TakenAt), sizeCell(b), dataCell(b),
 				fmt.Sprintf("%d.%d", b.Raft.Term, b.Raft.Index), fmt.Sprint(b.Raft.Objects.Services),
 				fmt.Sprint(b.Raft.Objects.Secrets), fmt.Sprint(b.Raft.Objects.Configs), plain(pinnedState(b))})
 		}
@@ -41,11 +42,12 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 	}
 }
 
-func storedSize(b state.Backup) (n int64) {
-	for _, o := range b.Stored {
-		n += o.Size
+// sizeCell is the size of a backup. That of an incremental one is what it has added, and has a plus sign.
+func sizeCell(b state.Backup) string {
+	if slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+		return "+" + words.Size(b.Added())
 	}
-	return n
+	return words.Size(b.Added())
 }
 
 func backupState(b state.Backup) string {
@@ -199,6 +201,7 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 	if b.PlainStored {
 		row("encryption", "none (not encrypted)")
 	}
+	row("incremental", b.IncrementWords())
 	ofFound := map[string]bool{}
 	for _, d := range b.Data {
 		if ofFound[d.Object] = d.Found; !d.Found {
@@ -210,7 +213,10 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 		row("does NOT hold", text)
 	}
 	for _, o := range b.Stored {
-		if s.All || !ofFound[o.Name] {
+		if o.InRestic() && (s.All || !ofFound[o.Name]) {
+			row("snapshot", fmt.Sprintf("%s in %s.restic/%s, added %s", o.Snapshot.ID, b.Cluster, o.Snapshot.Repository, words.Size(o.Snapshot.Added)))
+		}
+		if s.All || !ofFound[o.Name] && !o.InRestic() {
 			row("object", fmt.Sprintf("%s  %s  sha256 %s", o.Name, words.Size(o.Size), o.SHA256))
 		}
 	}

@@ -389,5 +389,6 @@ list_runs
 list_recoveries
 list_schedules
 list_data_asides
+say_restic
 say clock_end "$(date +%s.%N)"
 say end 1

@@ -17,7 +17,7 @@ var (
 	Surgery = Guard + Join("mounts") + surgery
 
 	// Observation.
-	Probe     = Join("first_line", "mounts", "list", "schedules", "host_keys", "last_words", "failure", "probe")
+	Probe     = Join("first_line", "mounts", "list", "schedules", "host_keys", "last_words", "failure", "restic_version", "probe")
 	Paths     = Join("paths")
 	Beside    = Guard + Join("beside")
 	Databases = Guard + Join("databases")
@@ -54,6 +54,8 @@ var (
 	DumpAside       = Guard + Join("dump_aside")
 	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
+
+	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
 
 	// Drills, and the units that they start.
 	Drill         = Guard + Join("drill")

@@ -20,6 +20,8 @@ type ScheduleUnits struct {
 	Paths []string
 	// Open lets a run write where the repository is.
 	Open ScheduleOpen
+	// Restic is the path of the restic that runs use; "" where they need none.
+	Restic string
 }
 
 // ScheduleFlags are the flags of `requeen backup run` by which a run finds what was put
@@ -107,7 +109,14 @@ func (u ScheduleUnits) service(s Job) string {
 		kills = "process"
 		confined = "# Not confined: a command before or after the backup's data runs in it, as it does by hand.\n"
 	}
-	return fmt.Sprintf(serviceText, s.Backup, s.Cluster, u.command(s), confined, longestRun+u.DataSeconds, s.name(), u.missed(s)+u.after(s), kills)
+	return fmt.Sprintf(serviceText, s.Backup, s.Cluster, u.command(s), confined, longestRun+u.DataSeconds, s.name(), u.environment()+u.missed(s)+u.after(s), kills)
+}
+
+func (u ScheduleUnits) environment() string {
+	if u.Restic == "" {
+		return ""
+	}
+	return fmt.Sprintf("Environment=%q\n", "RQ_RESTIC="+strings.ReplaceAll(u.Restic, "%", "%%"))
 }
 
 // missed lets the timer take a run that its host does not live to the end of, as in a power cut, for

@@ -1,0 +1,11 @@
+package ports
+
+import "context"
+
+// ResticKeeper may be implemented by a run's Data port. The run then finds out before its first effect whether
+// restic runs wherever services will wait for it.
+type ResticKeeper interface {
+	// ReadyRestic checks the restic of this machine, and that of a node unless node is "". It changes nothing
+	// but that the program is put on the host.
+	ReadyRestic(ctx context.Context, node string) error
+}

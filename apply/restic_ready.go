@@ -1,0 +1,68 @@
+package apply
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// readyRestic ends a run before its first effect if restic can't run where services would wait for it. A plan
+// can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any other
+// trouble with a host is left to the step that meets it.
+func (r *runner) readyRestic(ctx context.Context) error {
+	keeper, ok := r.Data.(ports.ResticKeeper)
+	if !ok || len(r.changes) > 0 {
+		return nil
+	}
+	for _, s := range r.plan.Steps {
+		if r.journal.Done(s.ID) {
+			continue
+		}
+		for _, node := range resticNodes(s, r.seen) {
+			if err := keeper.ReadyRestic(ctx, node); err != nil && codeOf(err, "") == diag.ResticMissing {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// resticNodes returns the nodes whose restic a step can't do without; "" stands for requeen's machine alone.
+func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
+	if s.Kind == plan.Quiesce && s.Data != nil {
+		for _, d := range s.Data.Sources {
+			if d.Incremental && !d.Continue {
+				nodes = append(nodes, d.Node)
+			}
+		}
+	}
+	if s.DataRestore == nil || seen == nil {
+		return nodes
+	}
+	switch o := restoredObject(s, seen); {
+	case o.Snapshot.Stream:
+		return []string{""}
+	case o.InRestic():
+		return []string{s.Node}
+	}
+	return nil
+}
+
+// restoredObject returns the object that a step restores, the zero value for none.
+func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
+	r := seen.Repository(s.Repository)
+	if r == nil {
+		return state.StoredObject{}
+	}
+	for i := range r.Backups {
+		for _, o := range r.Backups[i].Stored {
+			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {
+				return o
+			}
+		}
+	}
+	return state.StoredObject{}
+}

@@ -1,0 +1,26 @@
+package effects
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/host"
+)
+
+var _ ports.ResticKeeper = (*World)(nil)
+
+// ReadyRestic is ports.ResticKeeper's.
+func (w *World) ReadyRestic(ctx context.Context, node string) error {
+	if lack := w.o.Pool.LocalRestic().LackHere(); lack.Exists() {
+		return host.ResticError(lack)
+	}
+	if node == "" {
+		return nil
+	}
+	h, err := w.host(node)
+	if err != nil {
+		return err
+	}
+	_, err = h.Restic(ctx)
+	return err
+}
