@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -32,13 +33,17 @@ func newShop(t *testing.T, o lab.Options) *shop {
 	return s
 }
 
-// initialises makes what init writes the configuration.
+// initialises makes what init writes the configuration, with full archives.
 func (s *shop) initialises() {
 	s.t.Helper()
 	recipient, err := exec.Command("age-keygen", "-y", s.identity()).Output()
 	must(s.t, err)
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"),
 		"-repository", "file://"+s.repository(), "-recipient", string(recipient), "-identity", s.identity())
+	written := filepath.Join(s.dir, "written/cluster.rq.hcl")
+	text, err := os.ReadFile(written)
+	must(s.t, err)
+	must(s.t, os.WriteFile(written, regexp.MustCompile(`(?m)^ *incremental +=.*\n`).ReplaceAll(text, nil), 0o600))
 	s.adopts("written/cluster.rq.hcl")
 }
 

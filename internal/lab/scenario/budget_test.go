@@ -18,6 +18,7 @@ var budgets = map[string]time.Duration{
 	"TestAutolockedOn28":       210 * time.Second,
 	"TestApplications":         260 * time.Second,
 	"TestDatabases":            130 * time.Second,
+	"TestDataIncremental":      260 * time.Second,
 	"TestDumps":                200 * time.Second,
 	"TestDemo":                 130 * time.Second,
 	"TestRecoveryOn28":         740 * time.Second,

@@ -344,8 +344,9 @@ type backup struct {
 	Verified   string `json:"verified"`
 	Problem    *struct{ Text string }
 	Stored     []struct {
-		Name string
-		Size int64
+		Name     string
+		Size     int64
+		Snapshot struct{ ID string }
 	}
 	Data []struct {
 		Kind, Name string
