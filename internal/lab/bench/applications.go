@@ -138,6 +138,11 @@ func withApplications(config string) string {
 	return strings.Replace(config, "  swarm {", "  applications {}\n\n  swarm {\n    consistency = \"live\"", 1)
 }
 
+// withoutImages is withApplications that leaves the images out.
+func withoutImages(config string) string {
+	return strings.Replace(withApplications(config), "applications {}", `applications { images = "none" }`, 1)
+}
+
 // script runs a script on this machine, in which `on NODE COMMAND` is ssh.
 func (s *swarm) script(ctx context.Context, dir, text string) error {
 	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", `on() { ssh -F "$0" "$@"; }`+"\n"+text, s.lab.SSHConfig())

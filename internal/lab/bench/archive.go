@@ -87,15 +87,9 @@ func (b *bench) newArchives(ctx context.Context) (*archives, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &archives{bench: b, dir: dir, data: filepath.Join(dir, "data"), archiver: filepath.Join(dir, "archiver"), size: archiveSize,
+	a := &archives{bench: b, dir: dir, data: filepath.Join(dir, "data"), archiver: filepath.Join(dir, "archiver"), size: b.sizeOr(archiveSize),
 		speed: map[string][]float64{}, cpu: map[string][]float64{}, memory: map[string][]float64{}, stored: map[string][]float64{}}
-	if b.quick {
-		a.size = quickSize
-	}
-	if b.bytes > 0 {
-		a.size = b.bytes
-	}
-	if err := a.room(); err != nil {
+	if err := needRoom(dir, 2*a.size+a.size/4); err != nil {
 		return a, err
 	}
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-ldflags", "-s -w", "-o", a.archiver, "./internal/lab/bench/archiver")
@@ -116,14 +110,14 @@ func (b *bench) newArchives(ctx context.Context) (*archives, error) {
 	return a, fillDirectory(a.data, a.size)
 }
 
-// room wants space for the data and for one archive of it.
-func (a *archives) room() error {
+// needRoom fails unless the disk of a directory has so many bytes free.
+func needRoom(dir string, want int64) error {
 	var fs syscall.Statfs_t
-	if err := syscall.Statfs(a.dir, &fs); err != nil {
+	if err := syscall.Statfs(dir, &fs); err != nil {
 		return err
 	}
-	if have, want := int64(fs.Bavail)*fs.Bsize, 2*a.size+a.size/4; have < want {
-		return fmt.Errorf("%s has room for %s, and %s are needed; set TMPDIR to a directory with more", a.dir, megabytes(have), megabytes(want))
+	if have := int64(fs.Bavail) * fs.Bsize; have < want {
+		return fmt.Errorf("%s has room for %s, and %s are needed; set TMPDIR to a directory with more", dir, megabytes(have), megabytes(want))
 	}
 	return nil
 }

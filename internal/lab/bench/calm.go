@@ -95,7 +95,7 @@ func (s *swarm) settle(ctx context.Context) error {
 // that has other work never is, and is measured all the same: the load stands
 // in the results.
 func (b *bench) calm(ctx context.Context, limit time.Duration) error {
-	for end := time.Now().Add(limit); time.Now().Before(end); {
+	for end := time.Now().Add(limit); !b.quick && time.Now().Before(end); {
 		work, all := busy()
 		select {
 		case <-ctx.Done():

@@ -44,9 +44,7 @@ func (b *bench) database(ctx context.Context, keep func(Section) error) error {
 	if err != nil {
 		return err
 	}
-	dir, err := s.configure("database", func(text string) string {
-		return strings.Replace(withApplications(text), "applications {}", `applications { images = "none" }`, 1)
-	})
+	dir, err := s.configure("database", withoutImages)
 	if err != nil {
 		return err
 	}
@@ -87,8 +85,8 @@ func (b *bench) database(ctx context.Context, keep func(Section) error) error {
 	}
 	notes := []string{fmt.Sprintf("The database had %s in %d rows.", size, rows)}
 	section := s.section(sectionDatabase, s.engine, notes, []Row{
-		{What: "backup", Ours: Series{"requeen", "s", ways[0].times}, Other: Series{"pg_dump and zstd", "s", ways[1].times}},
-		{What: "restore", Ours: Series{"requeen", "s", ways[2].times}, Other: Series{"pg_restore", "s", ways[3].times}},
+		{What: "backup", Ours: Series{"requeen", "s", ways[0].times}, Other: Series{"pg_dump and zstd", "s", ways[1].times}, Aim: &Bound{Max: 1}},
+		{What: "restore", Ours: Series{"requeen", "s", ways[2].times}, Other: Series{"pg_restore", "s", ways[3].times}, Aim: &Bound{Max: 0.5}},
 		{What: "peak resident memory of a backup", Ours: Series{"requeen", "bytes", memory}, Other: Series{"what it may take for any size", "bytes", limit}, Bound: &Bound{Max: 1}},
 	})
 	section.Details = []string{backup.profile("backup"), restore.profile("restore")}

@@ -2,7 +2,8 @@
 // without it: how long it takes until an application answers on empty hosts,
 // how long PostgreSQL takes to back up and restore, what finding its data adds to a plan, how long an engine is down in a backup, what memory an apply
 // takes, how long a plan of three and of fifty nodes takes, how large the
-// program is, and how fast a directory is archived. make bench runs it; it needs what a lab needs.
+// program is, how fast a directory is archived, what an incremental night costs, and what a year of
+// backups adds to a plan. make bench runs it; it needs what a lab needs.
 //
 // What is compared alternates within one run, on the same manager or on the
 // same nodes, and is judged by the ratios of each round, not by times of
@@ -11,8 +12,9 @@
 //
 // # What this program must not do
 //
-// It drives the built program from outside and imports nothing of it, so that
-// what is measured is what is shipped; the archiver, a program below this one, is what
+// It drives the built program from outside and measures none of its packages, so that
+// what is measured is what is shipped: it imports some only to fill a repository with
+// manifests. The archiver, a program below this one, is what
 // the product does with an archive and no more. It must not throw a value away, nor try
 // a round again because its value is not liked: a round counts, or the whole
 // section fails. It must not hold a secret of a real swarm; all it sees is a

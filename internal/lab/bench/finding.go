@@ -25,14 +25,10 @@ func (b *bench) finding(ctx context.Context, keep func(Section) error) error {
 	if err != nil {
 		return err
 	}
-	if err := s.runWithVolumes(ctx); err != nil {
+	if err := s.runWithVolumes(ctx, b.services); err != nil {
 		return err
 	}
-	ways := []struct {
-		what, dir string
-		edit      func(string) string
-		times     []float64
-	}{
+	ways := []*planWay{
 		{what: "no backup block", edit: func(text string) string { return backupBlock.ReplaceAllString(text, "") }},
 		{what: "the first backup is due", edit: withApplications},
 		{what: "a backup holds all of them", edit: withApplications},
@@ -47,20 +43,8 @@ func (b *bench) finding(ctx context.Context, keep func(Section) error) error {
 		return err
 	}
 	b.say("their backup took %.0f s", e.took.Seconds())
-	rounds := b.rounds(11)
-	for round := range rounds {
-		for turn := range ways {
-			way := &ways[(round+turn)%len(ways)]
-			if err := s.calm(ctx, calmIn); err != nil {
-				return err
-			}
-			e, err := s.requeen(ctx, way.dir, nil, "plan")
-			if err != nil {
-				return err
-			}
-			way.times = append(way.times, rounded(e.took.Seconds()))
-			b.say("finding, round %d of %d, %s: %.2f s", round+1, rounds, way.what, e.took.Seconds())
-		}
+	if err := s.planInTurn(ctx, ways, b.rounds(11)); err != nil {
+		return err
 	}
 	var rows []Row
 	for _, way := range ways[1:] {
@@ -70,14 +54,40 @@ func (b *bench) finding(ctx context.Context, keep func(Section) error) error {
 	return keep(s.section(sectionFinding, s.engine, nil, rows))
 }
 
+// planWay is a configuration, with the time of its plan in each round.
+type planWay struct {
+	what, dir string
+	edit      func(string) string
+	times     []float64
+}
+
+// planInTurn plans every way in each round, in changing order.
+func (s *swarm) planInTurn(ctx context.Context, ways []*planWay, rounds int) error {
+	for round := range rounds {
+		for turn := range ways {
+			way := ways[(round+turn)%len(ways)]
+			if err := s.calm(ctx, calmIn); err != nil {
+				return err
+			}
+			e, err := s.requeen(ctx, way.dir, nil, "plan")
+			if err != nil {
+				return err
+			}
+			way.times = append(way.times, rounded(e.took.Seconds()))
+			s.say("plan, round %d of %d, %s: %.2f s (%.2f s of processor)", round+1, rounds, way.what, e.took.Seconds(), e.cpu.Seconds())
+		}
+	}
+	return nil
+}
+
 // runWithVolumes starts services of one task with two volumes each, and writes a file into every volume.
-func (s *swarm) runWithVolumes(ctx context.Context) error {
-	s.say("starting %d services with two volumes each", s.services)
+func (s *swarm) runWithVolumes(ctx context.Context, services int) error {
+	s.say("starting %d services with two volumes each", services)
 	script := fmt.Sprintf(`set -e
 for i in $(seq %d); do
 	docker service inspect app-$i >/dev/null 2>&1 || docker service create -dq --no-resolve-image --name app-$i \
 		--mount src=app-$i-data,dst=/data --mount src=app-$i-files,dst=/files %s
-done`, s.services, lab.Image)
+done`, services, lab.Image)
 	if _, err := s.lab.Run(ctx, "m1", script); err != nil {
 		return err
 	}

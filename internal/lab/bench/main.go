@@ -15,13 +15,15 @@ import (
 )
 
 const (
-	labOne      = "bn1" // one manager and a worker
-	labThree    = "bn3"
-	labFifty    = "bn50"
-	labLost     = "bnlost"
-	labShop     = "bnshop"
-	labFound    = "bnfound"
-	labDatabase = "bndb"
+	labOne         = "bn1" // one manager and a worker
+	labThree       = "bn3"
+	labFifty       = "bn50"
+	labLost        = "bnlost"
+	labShop        = "bnshop"
+	labFound       = "bnfound"
+	labDatabase    = "bndb"
+	labHistory     = "bnyear"
+	labIncremental = "bninc"
 
 	smallSize = "128 MB of preallocated log"
 )
@@ -51,7 +53,7 @@ func main() {
 	flag.StringVar(&b.only, "only", "", "measure one `SECTION` and keep the others: "+strings.Join(sections, ", "))
 	flag.BoolVar(&b.quick, "quick", false, "one round of everything, to try it; writes no results")
 	flag.IntVar(&b.number, "rounds", 0, "measure `N` rounds of everything, not as many as each section has")
-	flag.Int64Var(&b.bytes, "archive-bytes", 0, "archive a directory, or recover an application, of `N` bytes, not of 2 GB")
+	flag.Int64Var(&b.bytes, "archive-bytes", 0, "measure with `N` bytes of data, not with as many as each section has")
 	flag.IntVar(&b.services, "services", foundServices, "find the volumes of `N` services")
 	flag.BoolVar(&b.keep, "keep", false, "leave the labs, for another run with -keep")
 	flag.Parse()
@@ -93,29 +95,12 @@ func (b *bench) run(ctx context.Context) error {
 		results.put(s)
 		return results.save(b.out, b.page)
 	}
-	if err := b.small(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.lives(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.recoveries(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.fifty(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.finding(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.database(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.applications(ctx, keep); err != nil {
-		return err
-	}
-	if err := b.archives(ctx, keep); err != nil {
-		return err
+	for _, measure := range []func(context.Context, func(Section) error) error{
+		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots,
+	} {
+		if err := measure(ctx, keep); err != nil {
+			return err
+		}
 	}
 	b.say("done")
 	switch {

@@ -27,7 +27,7 @@ func privates() []string {
 }
 
 // watch samples until stop is closed.
-func (s *store) watch(stop <-chan struct{}) {
+func (s *store) watch(_ int, stop <-chan struct{}) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
 )
 
 const fiftyWorkers = 47
@@ -31,7 +32,7 @@ func (s *swarm) planTimes(ctx context.Context, rounds int) (Section, error) {
 	if _, err := s.leader(ctx); err != nil {
 		return Section{}, err
 	}
-	var few, many, fewCPU, manyCPU []float64
+	var few, many, fewCPU, manyCPU, bare []float64
 	for round := range rounds {
 		for turn := range 2 {
 			if err := s.calm(ctx, calmIn); err != nil {
@@ -49,13 +50,41 @@ func (s *swarm) planTimes(ctx context.Context, rounds int) (Section, error) {
 			*cpus = append(*cpus, rounded(e.cpu.Seconds()))
 			s.say("plan, round %d of %d, %d declared nodes: %.2f s (%.2f s of processor)", round+1, rounds, declared(dir), e.took.Seconds(), e.cpu.Seconds())
 		}
+		took, err := s.infoOfAll(ctx)
+		if err != nil {
+			return Section{}, err
+		}
+		bare = append(bare, rounded(took.Seconds()))
+		s.say("plan, round %d of %d, docker info on all nodes: %.2f s", round+1, rounds, took.Seconds())
 	}
-	what := fmt.Sprintf("plan of %d nodes by plan of %d", declared(all), declared(three))
+	what := fmt.Sprintf("plan of %d nodes", declared(all))
+	ours := Series{fmt.Sprintf("%d nodes", declared(all)), "s", many}
 	return s.section(sectionPlan, s.engine, []string{
 		fmt.Sprintf("The swarm had %d nodes. Of the time of the larger plan %.2f s (median) was work of requeen's and its ssh clients' own on the processors.",
 			len(list), spreadOf(manyCPU).Median),
-	}, []Row{{What: what, Ours: Series{fmt.Sprintf("%d nodes", declared(all)), "s", many},
-		Other: Series{fmt.Sprintf("%d nodes", declared(three)), "s", few}}}), nil
+	}, []Row{
+		{What: what, Ours: ours, Other: Series{"`ssh HOST docker info` to all at once", "s", bare}, Aim: &Bound{Max: 2}},
+		{What: what, Ours: ours, Other: Series{fmt.Sprintf("%d nodes", declared(three)), "s", few}},
+	}), nil
+}
+
+// infoOfAll returns how long it takes to run docker info through ssh on all nodes at once.
+func (s *swarm) infoOfAll(ctx context.Context) (time.Duration, error) {
+	nodes, err := s.lab.Nodes()
+	if err != nil {
+		return 0, err
+	}
+	var script strings.Builder
+	for _, n := range nodes {
+		fmt.Fprintf(&script, "on %s docker info </dev/null >/dev/null & all+=($!)\n", n.Name)
+	}
+	script.WriteString(`for one in "${all[@]}"; do wait $one; done`)
+	if err := s.calm(ctx, calmIn); err != nil {
+		return 0, err
+	}
+	begin := time.Now()
+	err = s.script(ctx, s.dir, script.String())
+	return time.Since(begin), err
 }
 
 // declared is how many nodes a configuration declares.

@@ -50,7 +50,17 @@ is a script: ` + "`" + `docker swarm init --force-new-cluster` + "`" + `, after 
 The procedure mostly waits: 10 to 20 s for an election, and after a restore 20 s more for the other managers.
 requeen mostly works, so a slower machine raises the ratio.`},
 	sectionPlan: {"Time of a plan", `` + "`" + `requeen plan` + "`" + ` on a swarm of fifty nodes, with all of them declared or only the three managers. Fifty machines
-of their own would answer sooner.`},
+of their own would answer sooner. Most of requeen's and ssh's own work is ssh's key exchange, once for each host.`},
+	sectionHistory: {"Time of a plan with a year of backups", "`requeen plan` on one manager and three workers, with a `file://` repository in a warm cache. The backups are\n" +
+		"copies of a real one with full archives, each a day older. With `verify_key` every signature is checked."},
+	sectionIncremental: {"Incremental storage", "One volume of mixed data on one host, with `incremental = true` and a `file://` repository. Before each night 1 % of the\n" +
+		"bytes are overwritten: every hundredth small file, and a part of one large file of each kind. requeen's figures are those of\n" +
+		"a whole `apply`, which also plans and backs up the swarm. By hand, restic runs on the same host and writes to the same\n" +
+		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
+		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
+		"and the restic that it starts on its own machine, sampled every 20 ms."},
+	sectionLarge:     {"Incremental storage of a large volume", "The same with more data. It needs 2.5 times their size on the disk."},
+	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
 containers and images, and measures the sources that no backup lists.`},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
@@ -58,11 +68,6 @@ containers and images, and measures the sources that no backup lists.`},
 holes. requeen compresses, encrypts, hashes and reads back what the host's tar writes. The others are
 ` + "`" + `tar -S -cf - . | zstd` + "`" + `, the same with ` + "`" + `age` + "`" + `, and ` + "`" + `restic backup` + "`" + ` into a new repository. Memory is sampled every 10 ms.
 Memory and processor time are the sums of all processes.`},
-}
-
-// aims are ratios that are wanted and not enforced, by section and row.
-var aims = map[string]map[string]*Bound{
-	sectionDatabase: {"backup": {Max: 1}, "restore": {Max: 0.5}},
 }
 
 const tableHead = "| what | requeen | compared with | ratio | n | bound |\n|---|---|---|---|---|---|\n"
@@ -75,6 +80,9 @@ func (r *Results) text() string {
 		title := about[s.Name].title
 		fmt.Fprintf(&b, "| **[%s](#%s)** ||||||\n", title, anchor(title))
 		s.writeRows(&b)
+	}
+	for _, name := range r.missing() {
+		fmt.Fprintf(&b, "| **%s** | not measured yet: `-only %s` |||||\n", about[name].title, name)
 	}
 	b.WriteString(method)
 	noted := map[string]bool{} // sections that measure the same runs have the same notes
@@ -113,13 +121,13 @@ func (s *Section) writeRows(w io.Writer) {
 		if sp.N > 1 {
 			ratio += fmt.Sprintf(" (%.2f–%.2f)", sp.Min, sp.Max)
 		}
-		fmt.Fprintf(w, "%s| %s: %s | %s | %d |%s|\n", ours, cell(r.Other.Label), r.Other.middle(), ratio, sp.N, s.verdict(&r))
+		fmt.Fprintf(w, "%s| %s: %s | %s | %d |%s|\n", ours, cell(r.Other.Label), r.Other.middle(), ratio, sp.N, r.verdict())
 	}
 }
 
 // verdict returns the cell that says whether a row keeps its bound or reaches its aim.
-func (s *Section) verdict(r *Row) string {
-	median, aim := r.spread().Median, aims[s.Name][r.What]
+func (r *Row) verdict() string {
+	median, aim := r.spread().Median, r.Aim
 	switch {
 	case r.Bound != nil && r.Bound.holds(median):
 		return fmt.Sprintf(" %s, kept ", r.Bound)

@@ -14,17 +14,22 @@ import (
 const (
 	sectionApplications = "applications"
 	sectionDatabase     = "database"
+	sectionIncremental  = "incremental"
+	sectionLarge        = "incremental-large"
+	sectionSnapshots    = "snapshots"
 	sectionDowntime     = "downtime"
 	sectionLive         = "live"
 	sectionMemory       = "memory"
 	sectionRecovery     = "recovery"
 	sectionPlan         = "plan"
 	sectionFinding      = "finding"
+	sectionHistory      = "history"
 	sectionSize         = "size"
 	sectionArchive      = "archive"
 )
 
-var sections = []string{sectionApplications, sectionDatabase, sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionSize, sectionArchive}
+var sections = []string{sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
 type Results struct {
@@ -49,6 +54,7 @@ type Row struct {
 	Ours  Series `json:"ours"`
 	Other Series `json:"other"`
 	Bound *Bound `json:"bound,omitempty"` // nil: told, not judged
+	Aim   *Bound `json:"aim,omitempty"`   // wanted, and not enforced
 }
 
 // Series are the values of one side, one a round.
@@ -105,6 +111,13 @@ func (r *Results) put(s Section) {
 	r.Sections = append(r.Sections, s)
 	slices.SortStableFunc(r.Sections, func(a, b Section) int {
 		return slices.Index(sections, a.Name) - slices.Index(sections, b.Name)
+	})
+}
+
+// missing returns the names of the sections that were never measured.
+func (r *Results) missing() []string {
+	return slices.DeleteFunc(slices.Clone(sections), func(name string) bool {
+		return slices.ContainsFunc(r.Sections, func(s Section) bool { return s.Name == name })
 	})
 }
 

@@ -63,11 +63,24 @@ func TestBound(t *testing.T) {
 func TestMissedAimIsShown(t *testing.T) {
 	restore := func(value float64) string {
 		r := Results{Sections: []Section{{Name: sectionDatabase,
-			Rows: []Row{{What: "restore", Ours: Series{"a", "s", []float64{value}}, Other: Series{"b", "s", []float64{1}}}}}}}
+			Rows: []Row{{What: "restore", Ours: Series{"a", "s", []float64{value}}, Other: Series{"b", "s", []float64{1}}, Aim: &Bound{Max: 0.5}}}}}}
 		return r.text()
 	}
 	if !strings.Contains(restore(0.6), "not reached") || strings.Contains(restore(0.4), "not reached") {
 		t.Errorf("the page misjudges the aim of 0.5:\n%s\n%s", restore(0.6), restore(0.4))
+	}
+}
+
+func TestMissingSectionIsShown(t *testing.T) {
+	r := Results{Sections: []Section{{Name: sectionIncremental}}}
+	if page := r.text(); !strings.Contains(page, "not measured yet: `-only incremental-large`") || strings.Contains(page, "`-only incremental`") {
+		t.Errorf("the page does not say which sections are missing:\n%s", page)
+	}
+}
+
+func TestLongestGap(t *testing.T) {
+	if gap, err := longestGap("100.00\n100.05\n102.55\n102.60\n"); gap != 2.5 || err != nil {
+		t.Errorf("the longest gap is %v, %v", gap, err)
 	}
 }
 
@@ -100,26 +113,19 @@ func TestASectionIsReplaced(t *testing.T) {
 	}
 }
 
-// TestResultsAreWhole holds what is kept to what make bench measures: every
-// section, its bounds, and a page that says what results.json holds.
+// TestResultsAreWhole holds what is kept to what make bench measures: the
+// bounds of every section, and a page that says what results.json holds.
 func TestResultsAreWhole(t *testing.T) {
 	r, err := load(".")
 	if err != nil {
 		t.Fatal(err)
 	}
-	have := map[string]bool{}
 	for _, s := range r.Sections {
-		have[s.Name] = true
 		if s.Command == "" || s.Made == "" || s.Engine == "" && s.Name != sectionArchive || s.Machine.Cores == 0 {
 			t.Errorf("%s does not say how it was made", s.Name)
 		}
 		if broken := s.broken(); len(broken) > 0 {
 			t.Errorf("the results that are kept break a bound: %q", broken)
-		}
-	}
-	for _, name := range sections {
-		if !have[name] {
-			t.Errorf("there are no results of %s", name)
 		}
 	}
 	const file = "../../../docs/performance.md"

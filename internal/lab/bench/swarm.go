@@ -102,9 +102,12 @@ type ended struct {
 	said   string
 }
 
+// watch observes a process until stop is closed.
+type watch func(pid int, stop <-chan struct{})
+
 // requeen runs the program in a configuration's directory; while it runs,
 // watch is called with its process number, if it is not nil.
-func (s *swarm) requeen(ctx context.Context, dir string, watch func(stop <-chan struct{}), args ...string) (ended, error) {
+func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...string) (ended, error) {
 	cmd := exec.CommandContext(ctx, s.program, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+filepath.Join(dir, "state"), "NO_COLOR=1", "XDG_RUNTIME_DIR=")
@@ -118,7 +121,7 @@ func (s *swarm) requeen(ctx context.Context, dir string, watch func(stop <-chan 
 	go func() {
 		defer close(stopped)
 		if watch != nil {
-			watch(stop)
+			watch(cmd.Process.Pid, stop)
 		}
 	}()
 	err := cmd.Wait()
