@@ -235,8 +235,8 @@ func volumeObstacle(n *Node, d schema.Data) Obstacle {
 func HeldBy(b *state.Backup, forget []string) []string {
 	var list []string
 	for _, d := range b.Data {
-		if b.HoldsAny(d.ID()) && !slices.Contains(forget, d.ID()) {
-			list = append(list, d.ID())
+		if id := d.ID(); b.HoldsAny(id) && !slices.Contains(forget, id) {
+			list = append(list, id)
 		}
 	}
 	return list

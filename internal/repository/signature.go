@@ -31,16 +31,13 @@ func sign(m state.Backup, key ed25519.PrivateKey) ([]byte, error) {
 // its signature does not hold, and what it gives was read out of the bytes that are
 // signed and no others.
 func (r *Repository) decodeManifest(data []byte) (b state.Backup, forged string, err error) {
-	if err := json.Unmarshal(data, &b); err != nil {
-		return b, "", err
-	}
 	if len(r.verify) > 0 {
-		var sound state.Backup
-		if sound, forged, err = encryption.Verify(data, r.verify); err != nil {
+		b, forged, err = encryption.Verify(data, r.verify)
+	}
+	if isVerified := len(r.verify) > 0 && forged == "" && err == nil; !isVerified {
+		b = state.Backup{}
+		if err := cmp.Or(json.Unmarshal(data, &b), err); err != nil {
 			return b, "", err
-		}
-		if forged == "" {
-			b = sound
 		}
 	}
 	b.Problem, b.Opening, b.KeptUntil, b.RemovalRefusedAt, b.Pinned = nil, nil, time.Time{}, time.Time{}, nil // of an observation, never of a manifest

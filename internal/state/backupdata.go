@@ -3,6 +3,7 @@ package state
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -109,7 +110,8 @@ func (d BackupData) Empty() bool { return !d.Missing && !d.File && d.Files == 1 
 
 // Source finds what a backup says of a data source; nil where it does not name it.
 func (b *Backup) Source(id string) *BackupData {
-	return lists.Pointer(b.Data, func(d *BackupData) bool { return d.ID() == id })
+	kind, name, _ := strings.Cut(id, ".") // no kind has a dot
+	return lists.Pointer(b.Data, func(d *BackupData) bool { return d.Name == name && d.Kind == kind })
 }
 
 // CopyOf returns the copy that a backup holds of a source of another backup, nil for none. A found source may

@@ -38,10 +38,12 @@ func lineageOf(m cluster.Measure, list []state.Backup) lineage.Lineage {
 // block's, another swarm's and a recovery's safety copies are in no list.
 func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, made ...Coming) ([]retention.Verdict, error) {
 	var items []retention.Item
+	var backups []*state.Backup // of each item
 	stored := map[string]time.Time{}
 	l, kept := lineageOf(m, list), map[string]string{}
 	for _, c := range made {
 		items, stored[c.ID] = append(items, c.Item), c.Stored
+		backups = append(backups, &state.Backup{Data: c.Data})
 	}
 	for i := range list {
 		b := &list[i]
@@ -58,16 +60,9 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 			it.Holds = slices.DeleteFunc(it.Holds, func(h retention.Held) bool { return isSuperseded(m, l, list, b, h.Source) })
 		}
 		items, stored[b.ID] = append(items, it), StoredAt(b)
+		backups = append(backups, b)
 	}
-	keepApart(items, func(id, source string) *state.BackupData {
-		if at := slices.IndexFunc(made, func(c Coming) bool { return c.ID == id }); at >= 0 {
-			return (&state.Backup{Data: made[at].Data}).Source(source)
-		}
-		if at := slices.IndexFunc(list, func(b state.Backup) bool { return b.ID == id }); at >= 0 {
-			return list[at].Source(source)
-		}
-		return nil
-	})
+	keepApart(items, backups)
 	inUse(items, stored, m.Now)
 	pinned(items, list)
 	lastOfBranch := slices.Collect(maps.Values(kept))
@@ -101,27 +96,29 @@ func isSuperseded(m cluster.Measure, l lineage.Lineage, list []state.Backup, b *
 
 // keepApart has those copies of data count for themselves, too, whose place no newer one takes: what was read on
 // another machine, for each has a volume of its own, and good copies where another was disturbed.
-func keepApart(items []retention.Item, copyOf func(id, source string) *state.BackupData) {
+func keepApart(items []retention.Item, backups []*state.Backup) {
+	copies := make([]*state.BackupData, len(items))
 	for _, held := range sourcesOf(items) {
 		source := held.Source
 		var newest *state.BackupData
 		var at time.Time
-		for _, it := range items {
-			if d := copyOf(it.ID, source); d != nil && slices.Contains(it.Holds, retention.Held{Source: source}) && !it.Doubtful && it.At.After(at) {
-				newest, at = d, it.At
+		for i, it := range items {
+			copies[i] = backups[i].Source(source)
+			if copies[i] != nil && !it.Doubtful && it.At.After(at) && slices.Contains(it.Holds, retention.Held{Source: source}) {
+				newest, at = copies[i], it.At
 			}
 		}
 		if newest == nil || newest.Kind == state.DataImage || newest.Dump != nil { // these belong to no machine
 			continue
 		}
 		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
-		for _, it := range items {
-			if d := copyOf(it.ID, source); d != nil && !slices.Contains(marks[d.Node], d.Machine) {
+		for _, d := range copies {
+			if d != nil && !slices.Contains(marks[d.Node], d.Machine) {
 				marks[d.Node] = append(marks[d.Node], d.Machine)
 			}
 		}
 		for i, it := range items {
-			d := copyOf(it.ID, source)
+			d := copies[i]
 			if d == nil || !slices.Contains(it.Holds, retention.Held{Source: source}) {
 				continue
 			}
@@ -133,7 +130,7 @@ func keepApart(items []retention.Item, copyOf func(id, source string) *state.Bac
 			disturbed[of[i]] = disturbed[of[i]] || d.IsDoubtful()
 		}
 		for i := range items {
-			if good := of[i]; good.Source != "" && disturbed[good] && !copyOf(items[i].ID, source).IsDoubtful() {
+			if good := of[i]; good.Source != "" && disturbed[good] && !copies[i].IsDoubtful() {
 				good.Good = true
 				items[i].Holds = append(slices.Clone(items[i].Holds), good)
 			}
@@ -294,8 +291,11 @@ func holders(m cluster.Measure, p *document.Prune, r *state.Repository) map[stri
 			best := b
 			for j := range r.Backups {
 				o := &r.Backups[j]
+				if !o.TakenAt.After(best.TakenAt) {
+					continue
+				}
 				isOnBranch := l.Precedes(o, m.Epoch) || (o.Epoch == b.Epoch && !removes(o))
-				counts := o.TakenAt.After(best.TakenAt) && m.Sound(o) && isOnBranch
+				counts := m.Sound(o) && isOnBranch
 				if counts && o.HoldsAsWell(id, b) && o.Source(id).SamePlace(b.Source(id)) {
 					best = o
 				}
