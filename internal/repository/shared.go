@@ -122,7 +122,7 @@ func (r *Repository) PutImage(ctx context.Context, id, source string, src io.Rea
 // FindImage looks for the image d in the good backups of this repository, and fills in what they record of its
 // archive. The object is read to its end first: damage must not pass from one backup to all later ones.
 func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ state.StoredObject, found bool, _ error) {
-	all, err := r.backups(ctx)
+	all, err := r.newestFirst(ctx)
 	if err != nil {
 		return state.StoredObject{}, false, err
 	}
