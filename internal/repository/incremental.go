@@ -75,7 +75,7 @@ func isResticOf(name, stem string) bool {
 
 // newestSnapshot returns the newest good backup with a snapshot in one of the wanted restic repositories.
 func (r *Repository) newestSnapshot(ctx context.Context, wanted func(name string) bool) (state.Backup, state.StoredObject, bool) {
-	if all, err := r.backups(ctx); err == nil { // else the next write reports the storage
+	if all, err := r.newestFirst(ctx); err == nil { // else the next write reports the storage
 		for b := range all {
 			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(o.Snapshot.Repository) })
 			if at >= 0 && b.Problem == nil {
