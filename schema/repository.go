@@ -22,8 +22,8 @@ var repositorySpec = &blockSpec{
 		"neither recipients nor plaintext = true, or both",
 	},
 	attrs: append([]attrSpec{
-		{name: "url", typ: "URL", required: true, doc: "`file:///absolute/path` on the machine where requeen runs, or `s3://`, `gs://` or `azblob://` with a bucket and a path in it.",
-			misuse: []string{"another scheme", "of `file://` a relative path, a host, a query", "credentials in the URL", "a parameter that is not known"}},
+		{name: "url", typ: "URL", required: true, doc: "`file:///absolute/path` on the machine where requeen runs, `sftp://user@host/path` (`/~/path` in the home directory), or `s3://`, `gs://` or `azblob://` with a bucket and a path in it.",
+			misuse: []string{"another scheme", "of `file://` a relative path, a host, a query", "a password or key in the URL", "a parameter that is not known"}},
 		{name: "recipients", public: true, typ: "list of strings", doc: "The public keys that backups are encrypted for: `age1…`, `ssh-ed25519 …` or `ssh-rsa …`. Post-quantum keys, `age1pq1…`, can't be mixed with others, and need `age` 1.3 if you open a backup by hand.",
 			misuse: []string{"an empty list", "a recipient that is mistyped or of another kind", "a private key", "a recipient that stands twice is a warning"}},
 		{name: "plaintext", typ: "bool", def: "false", doc: "Stores backups unencrypted. Whoever can read the repository then has the swarm's keys and secrets."},

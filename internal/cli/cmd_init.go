@@ -64,7 +64,7 @@ key in the environment variable UNLOCK_KEY.`,
 	cmd.Flags().StringVar(&f.name, "name", "swarm", "`NAME` of the cluster, and of its directory in every repository")
 	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo, if the user is not root")
 	mayBe(cmd, "become", "sudo")
-	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups")
+	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")
 	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
 	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups")
 	return cmd

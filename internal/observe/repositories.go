@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -79,13 +80,13 @@ func repositoryProblem(err error) *state.Problem {
 	return &state.Problem{Code: code, Text: text, Remedy: remedy}
 }
 
-// bare is a URL without what could be a credential: user, parameters, fragment.
+// bare is a URL without what could be a credential: login, parameters, fragment.
 func bare(raw string) string {
 	u, err := url.Parse(raw)
 	if err != nil {
 		return "(a URL that can't be read)"
 	}
-	u.User, u.RawQuery, u.ForceQuery, u.Fragment = nil, "", false, ""
+	u.User, u.RawQuery, u.ForceQuery, u.Fragment = repourl.Login(u), "", false, ""
 	return u.String()
 }
 

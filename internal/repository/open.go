@@ -22,7 +22,7 @@ import (
 // Options say which repository to open and how.
 type Options struct {
 	Name    string // the repository block's label, for messages
-	URL     string // file:///…, s3://…, gs://… or azblob://…
+	URL     string // file:///…, sftp://…, s3://…, gs://… or azblob://…
 	Cluster string // the cluster block's label
 
 	// Recipients are whom new backups are encrypted to; Plaintext instead of

@@ -11,12 +11,14 @@ import (
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/gcs"
 	"github.com/requeen/requeen/internal/repository/store/s3"
+	"github.com/requeen/requeen/internal/repository/store/sftp"
 	"github.com/requeen/requeen/internal/repourl"
 )
 
 // storages open a store by the scheme of its URL. Nothing else in this package knows their kinds.
 var storages = map[string]func(store.Options) store.Store{
 	"file":   file.Open,
+	"sftp":   sftp.Open,
 	"s3":     s3.Open,
 	"gs":     gcs.Open,
 	"azblob": azure.Open,
@@ -40,7 +42,7 @@ func redact(raw string) string {
 	if err != nil {
 		return "(a URL that can't be read)"
 	}
-	u.User = nil
+	u.User = repourl.Login(u)
 	if u.RawQuery != "" {
 		u.RawQuery = "…"
 	}

@@ -302,7 +302,7 @@ func (r *Repository) seal(dst io.Writer, src io.Reader) error {
 func (r *Repository) TryStore(ctx context.Context) error {
 	var err error
 	if files, ok := store.As[store.Directory](r.store); ok {
-		err = files.TryStore(r.cluster)
+		err = files.TryStore(ctx, r.cluster)
 	} else if err = r.store.CreateOnce(ctx, store.ProbeKey(r.cluster), []byte(rand.Text())); err == nil {
 		store.DropProbe(ctx, r.store, r.cluster)
 	}

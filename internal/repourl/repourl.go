@@ -48,13 +48,18 @@ func Parse(raw string) (*url.URL, []Problem) {
 	u, err := url.Parse(raw)
 	if err != nil {
 		p := Problem{Summary: notURL, Text: "It can't be read as a URL", Remedy: fileRemedy}
-		if !strings.HasPrefix(raw, "file:") { // a key with a / in it, before the bucket's name, reads so
+		if strings.HasPrefix(raw, "sftp:") { // as scp's host:path does
+			p.Secret, p.Remedy = true, sftpRemedy
+		} else if !strings.HasPrefix(raw, "file:") { // a key with a / in it, before the bucket's name, reads so
 			p.Secret, p.Remedy = true, "Write the bucket and a path in it, such as s3://my-bucket/swarm. If there is a key in it, remove and replace that key, because others may know it by now."
 		}
 		return nil, []Problem{p}
 	}
 	if i := slices.IndexFunc(Buckets, func(b Bucket) bool { return b.Scheme == u.Scheme }); i >= 0 {
 		return u, bucketProblems(u, Buckets[i].Parameters)
+	}
+	if u.Scheme == "sftp" {
+		return u, sftpProblems(u)
 	}
 	return u, fileProblems(u, raw)
 }
@@ -102,7 +107,7 @@ func fileProblems(u *url.URL, raw string) []Problem {
 }
 
 func schemes() []string {
-	list := []string{"file://"}
+	list := []string{"file://", "sftp://"}
 	for _, b := range Buckets {
 		list = append(list, b.Scheme+"://")
 	}

@@ -46,7 +46,7 @@ func TestBadURLs(t *testing.T) {
 	for bad, want := range map[string]string{
 		"":                                      "begins with a scheme",
 		"/srv/backups":                          "begins with a scheme",
-		"ftp://b":                               "there are no ftp:// repositories, only file://, s3://, gs:// and azblob://",
+		"ftp://b":                               "there are no ftp:// repositories, only file://, sftp://, s3://, gs:// and azblob://",
 		"http://[::1":                           "can't be read",
 		"s3://AKIA:hu/sh@bucket":                "can't be read",
 		"https://a.blob.example.net/c?sig=hush": "could be a key",

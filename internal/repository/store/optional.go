@@ -9,12 +9,12 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Directory is a Store on a file system, where CreateOnce is always exclusive and the first write makes the repository.
+// Directory is a Store on a file system, this machine's or a server's, where CreateOnce is always exclusive.
 type Directory interface {
 	// FirstUse returns where the repository would begin, nil where it was used before.
 	FirstUse() (*state.FirstUse, error)
 	// TryStore writes where a cluster's backups would go, and leaves nothing behind.
-	TryStore(cluster string) error
+	TryStore(ctx context.Context, cluster string) error
 }
 
 // Remote is a Store behind a network link that may be away for a moment.

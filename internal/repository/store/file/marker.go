@@ -2,6 +2,7 @@ package file
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -123,7 +124,7 @@ func (s *fileStore) begin() error {
 }
 
 // TryStore writes a file where a cluster's backups go, or would go, and removes it.
-func (s *fileStore) TryStore(cluster string) error {
+func (s *fileStore) TryStore(_ context.Context, cluster string) error {
 	if _, err := s.look(); err != nil {
 		return err
 	}

@@ -63,7 +63,7 @@ func (d onDisk) refuses(what string, words ...string) {
 		"create":      func(s *fileStore) error { _, err := s.Create(ctx, "prod/x"); return err },
 		"create once": func(s *fileStore) error { return s.CreateOnce(ctx, "prod/x", nil) },
 		"remove":      func(s *fileStore) error { return s.Remove(ctx, "prod/x") },
-		"try":         func(s *fileStore) error { return s.TryStore("prod") },
+		"try":         func(s *fileStore) error { return s.TryStore(ctx, "prod") },
 		"first use":   func(s *fileStore) error { _, err := s.FirstUse(); return err },
 	} {
 		err := do(d.open())

@@ -1,0 +1,107 @@
+package sftp
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// directoriesAtOnce is how many directories are read side by side: each takes four round trips.
+const directoriesAtOnce = 32
+
+func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, error) {
+	var found []store.Object
+	for level := []string{strings.TrimSuffix(prefix, "/")}; len(level) > 0; {
+		listings, err := s.readDirectories(ctx, level)
+		if err != nil {
+			return nil, err
+		}
+		var below []string
+		for i, entries := range listings {
+			for _, e := range entries {
+				if key := level[i] + "/" + e.Name(); e.IsDir() {
+					below = append(below, key)
+				} else {
+					found = append(found, store.Object{Key: key, Size: e.Size(), Modified: e.ModTime()})
+				}
+			}
+		}
+		level = below
+	}
+	slices.SortFunc(found, func(a, b store.Object) int { return strings.Compare(a.Key, b.Key) })
+	return found, nil
+}
+
+// readDirectories returns the entries of each directory, or the first failure.
+func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.FileInfo, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	listings, slots := make([][]fs.FileInfo, len(keys)), make(chan struct{}, directoriesAtOnce)
+	var wg sync.WaitGroup
+	for i, key := range keys {
+		slots <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			var err error
+			if listings[i], err = s.readDirectory(ctx, key); err != nil {
+				fail(err)
+			}
+		})
+	}
+	wg.Wait()
+	return listings, context.Cause(ctx)
+}
+
+// readDirectory returns the entries below a key, with links followed. A directory that is not there has none.
+func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInfo, error) {
+	dir := s.path(key)
+	entries, err := ask(ctx, s.server, func(c *connection) ([]fs.FileInfo, error) {
+		all, err := c.ReadDir(dir)
+		if err != nil {
+			return nil, err
+		}
+		var entries []fs.FileInfo
+		for _, e := range slices.DeleteFunc(all, isServersOwn) {
+			if e.Mode()&fs.ModeSymlink != 0 {
+				if e, err = c.Stat(dir + "/" + e.Name()); errors.Is(err, fs.ErrNotExist) {
+					continue
+				} else if err != nil {
+					return nil, err
+				}
+			}
+			entries = append(entries, e)
+		}
+		return entries, nil
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, s.server.do(ctx, s.checkRoot)
+	}
+	return entries, s.explain(dir, err)
+}
+
+// isServersOwn reports whether an entry is a directory that a NAS or a file system keeps for itself, such
+// as @eaDir, #recycle or .zfs. Often nobody else may read it.
+func isServersOwn(e fs.FileInfo) bool {
+	return e.IsDir() && (strings.IndexAny(e.Name(), "@#.") == 0 || e.Name() == "lost+found")
+}
+
+func (s *sftpStore) Names(ctx context.Context, prefix string) ([]string, error) {
+	entries, err := s.readDirectory(ctx, prefix)
+	var names []string
+	for _, e := range entries {
+		if prefix != "" || e.Name() != layout.MarkerName {
+			names = append(names, e.Name())
+		}
+	}
+	slices.Sort(names)
+	return names, err
+}
+
+// NamesAround returns the names at the root.
+func (s *sftpStore) NamesAround(ctx context.Context) ([]string, error) { return s.Names(ctx, "") }

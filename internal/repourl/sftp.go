@@ -1,0 +1,65 @@
+package repourl
+
+import (
+	"net/url"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+const sftpRemedy = "Write sftp://user@host/path, or sftp://user@host/~/path for a path in the home directory. A port stands after the host, as in host:23."
+
+// These are the names that ssh can take for nothing else.
+var (
+	sftpHost = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
+	sftpUser = regexp.MustCompile(`^\w[\w.+-]*$`)
+)
+
+// Login returns what may be shown of the part before a URL's host: the user of an sftp:// URL
+// that has nothing wrong with it, and else nil.
+func Login(u *url.URL) *url.Userinfo {
+	if u.Scheme != "sftp" || len(sftpProblems(u)) > 0 {
+		return nil
+	}
+	return u.User
+}
+
+func sftpProblems(u *url.URL) []Problem {
+	bad := func(text, remedy string) []Problem {
+		return []Problem{{Summary: notURL, Text: text, Remedy: remedy, Secret: true}}
+	}
+	_, hasPassword := u.User.Password()
+	switch {
+	case hasPassword:
+		return bad("It holds a password, and that doesn't belong in a URL",
+			"Remove it, and replace that password, because others may know it by now. requeen logs in with your ssh key: put it on the server with ssh-copy-id -s.")
+	case u.Opaque != "" || !sftpHost.MatchString(u.Hostname()):
+		return bad("It names no server", sftpRemedy)
+	case u.User != nil && !sftpUser.MatchString(u.User.Username()):
+		return bad("The user's name may only have letters, digits, '.', '_', '+' and '-'", "Leave it out, and set User for this host in the ssh configuration.")
+	case u.Port() != "" && !isPort(u.Port()):
+		return bad("The port is not a number from 1 to 65535", sftpRemedy)
+	case u.RawQuery != "" || u.ForceQuery || u.Fragment != "":
+		return bad("It has a query or a fragment, and sftp:// takes neither", "Leave it out. Keys and other options belong in the ssh configuration.")
+	case u.Path == "":
+		return bad("It names no directory", sftpRemedy)
+	case strings.Contains(u.EscapedPath(), "@"): // a password with a / in it reads so
+		return bad("Its path has an @, so it may hold a password", "Remove the password. If the @ belongs to a directory's name, write %40.")
+	case !isPlainRemotePath(u.Path):
+		return bad("The path has to be a plain one, without \"..\" or double slashes, and ~ can only be its whole first part", sftpRemedy)
+	}
+	return nil
+}
+
+func isPort(text string) bool {
+	n, err := strconv.ParseUint(text, 10, 16)
+	return err == nil && n > 0
+}
+
+func isPlainRemotePath(p string) bool {
+	p = strings.TrimSuffix(p, "/") + "/"
+	isClean := strings.TrimSuffix(path.Clean(p), "/")+"/" == p
+	return isClean && !strings.Contains(strings.TrimPrefix(p, "/~/"), "/~") && !strings.ContainsFunc(p, unicode.IsControl)
+}
