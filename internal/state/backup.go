@@ -218,6 +218,9 @@ type Snapshot struct {
 	// Stream reports that it holds one tar archive, and not the source's files.
 	Stream bool  `json:"stream,omitempty"`
 	Added  int64 `json:"added"` // bytes by which its backup made the restic repository grow
+	// Parent is the snapshot with which the next backup compares the files, where that is not this one: this one
+	// was read from a copy of them. Pruning keeps it for the newest backup. No restore needs it.
+	Parent string `json:"parent,omitempty"`
 }
 
 // InRestic reports whether restic holds the object's data.
