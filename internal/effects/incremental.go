@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
@@ -85,6 +86,9 @@ func (w *World) readTree(ctx context.Context, in *repository.Incremental, parent
 	var read host.ResticRead
 	snapshot, err := in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
 		read, err = h.BackUp(ctx, backup, host.ResticLink{Password: password, Conn: conn})
+		if exit := new(ssh.ExitError); errors.As(err, &exit) && report.Failure != "" {
+			return errors.New(report.Failure)
+		}
 		return err
 	})
 	isUnexplained := read.Incomplete && report.Vanished == ""

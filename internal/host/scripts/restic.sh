@@ -8,9 +8,10 @@ restic_session() { # PROGRAM DIR; the first line of the standard input is the pa
 	exec 3<&0 4>&1 </dev/null >&2
 }
 
+# That program has ended, to restic, when its standard error is closed: so only the second cat keeps it.
 run_restic() { # ARGUMENT…; once in a session
 	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c \
-		--repo='rclone:cat <&3 2>/dev/null 4>&- & exec cat >&4 2>/dev/null' --cache-dir="$restic_cache" --cleanup-cache "$@"
+		--repo='rclone:cat <&3 2>/dev/null 4>&- & exec cat >&4' --cache-dir="$restic_cache" --cleanup-cache "$@"
 }
 
 restic_has() { # COMMAND OPTION

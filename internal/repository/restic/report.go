@@ -18,12 +18,13 @@ type Report struct {
 	// Bytes is the size that a tar archive of the source would have, so that it compares with those of earlier backups.
 	Bytes    int64
 	Vanished string // the first file that was removed while the source was read
-	Failure  string // the first other error
+	Failure  string // the first other error, or the one with which restic has ended
 }
 
 type message struct {
 	Type  string `json:"message_type"`
 	Item  string `json:"item"`
+	Text  string `json:"message"`
 	Error struct {
 		Err     json.RawMessage // of restic before 0.17: the number of a system's error
 		Message string          `json:"message"`
@@ -50,6 +51,8 @@ func (r *Report) Line(line string) bool {
 	case "summary":
 		r.Files = m.Files + m.DirsNew + m.DirsChanged + m.DirsUnmodified
 		r.Bytes = m.Bytes + r.Files*entrySize
+	case "exit_error":
+		r.Failure = "restic has failed: " + m.Text
 	case "error":
 		r.note(m)
 	default:
