@@ -14,7 +14,7 @@ import (
 // TestDataIncremental protects the lab's sample through restic, and brings it back on new hosts.
 func TestDataIncremental(t *testing.T) {
 	s := newShop(t, lab.Options{Name: "incr", Suite: "bookworm", Managers: 1, Workers: 1})
-	s.edit("applications {", "incremental = true\n  applications {")
+	s.edit("\n  applications {", "\n  incremental = true\n  applications {")
 	must(t, s.lab.DeployBlog(s.ctx))
 	s.storesOnlyChanges()
 	s.readsSnapshots()
