@@ -59,11 +59,17 @@ func (p *planner) lateData(needs []*cluster.Need) {
 		if n.Repo == nil || n.Unmet {
 			continue
 		}
+		var withoutRestic []cluster.Source
 		for _, s := range n.Sources {
-			if s.Elsewhere != "" || s.Late && !p.reads(n.Block.Name, s.Cfg.ID()) {
+			isUnread := s.Late && !p.reads(n.Block.Name, s.Cfg.ID())
+			switch {
+			case isUnread && p.cluster.ResticLack(s.Cfg).Exists():
+				withoutRestic = append(withoutRestic, s)
+			case isUnread || s.Elsewhere != "":
 				p.unmet(p.lateSource(n, s))
 			}
 		}
+		p.lateForRestic(n, withoutRestic)
 	}
 }
 

@@ -327,8 +327,10 @@ func (p *planner) archiveHazards(s Step) {
 	var live []string
 	p.pauseHazard(s)
 	p.filesPauseHazard(s)
+	p.leftOutHazards(s)
 	for _, d := range s.Data.Sources {
 		switch {
+		case d.LeftOut != "" && d.Incremental: // leftOutHazards
 		case d.LeftOut != "":
 			p.hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
 		case d.Kind == state.DataImage, d.Consistency == state.DataPaused:

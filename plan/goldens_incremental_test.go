@@ -44,7 +44,7 @@ func incrementalCases() []golden {
 			want("quiesce w1, archive-data w1, resume w1, archive-data w1, "+backupM2, "RQ160", "RQ165", "RQ103"),
 		due("incremental-no-restic", "The host of a declared volume can have no restic: nothing is stopped.", pgdata, armWorker).want("", "RQ262"),
 		due("incremental-left-out", "The same of a found volume: the backup is made without it.", pauses, found(armWorker)).
-			want("archive-data m2, "+backupM2, "RQ285", "RQ163", "RQ103"),
+			want("archive-data m2, "+backupM2, "RQ262", "RQ163", "RQ103"),
 		of("incremental-schedule", "The host of the schedule can have no restic.", func(st *state.State) {
 			keep(st, aged(5*time.Hour))
 			armWorker(st)

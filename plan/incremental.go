@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -33,6 +34,33 @@ func (p *planner) filesPauseHazard(s Step) {
 	if users = slices.Compact(users); len(users) > 0 {
 		p.hazard(diag.ContainersPaused, s.ID, "", "%s may be paused for up to %s, if %s files change while they are read", words.Few(users, 8),
 			words.Span(time.Duration(limit)*time.Second), words.Plural(len(users), "its", "their"))
+	}
+}
+
+// leftOutHazards names the incremental sources that a step leaves out, once for each cause: a missing restic is
+// that of many.
+func (p *planner) leftOutHazards(s Step) {
+	left := lists.Filter(s.Data.Sources, func(d DataSource) bool { return d.Incremental && d.LeftOut != "" })
+	for _, group := range words.Alike(left, func(d DataSource) string { return d.LeftOut }) {
+		node := group[0].Node
+		if slices.ContainsFunc(group, func(d DataSource) bool { return d.Node != node }) {
+			node = ""
+		}
+		p.hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s", words.Few(lists.Map(group, DataSource.ID), 8),
+			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
+	}
+}
+
+// lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
+func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Source) {
+	for _, group := range words.Alike(late, func(s cluster.Source) string { return p.cluster.ResticLack(s.Cfg).Node }) {
+		lack, ids := p.cluster.ResticLack(group[0].Cfg), lists.Map(group, func(s cluster.Source) string { return s.Cfg.ID() })
+		goal := sourceGoal(n, group[0])
+		if len(group) > 1 {
+			goal.Subject = words.Count(len(group), "source", "sources")
+		}
+		p.unmet(Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
+			Reason: fmt.Sprintf("%s can't be backed up, because %s.", words.Few(ids, 8), lack.Reason)})
 	}
 }
 

@@ -163,10 +163,8 @@ func (c *Cluster) DataObstacle(d schema.Data) Obstacle {
 	case n.Doubt != nil:
 		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
 	}
-	if d.Incremental && n != nil {
-		if lack := c.Observed.Restic.LackOn(&n.Host); lack.Exists() {
-			return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
-		}
+	if lack := c.ResticLack(d); lack.Exists() {
+		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
 	}
 	if s, found := c.Found(d); found {
 		return c.foundObstacle(s)
@@ -180,6 +178,14 @@ func (c *Cluster) DataObstacle(d schema.Data) Obstacle {
 		return o
 	}
 	return volumeObstacle(n, d)
+}
+
+// ResticLack is why restic can't store an incremental source whose host has answered.
+func (c *Cluster) ResticLack(d schema.Data) state.ResticLack {
+	if n := c.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
+		return c.Observed.Restic.LackOn(&n.Host)
+	}
+	return state.ResticLack{}
 }
 
 // backByPlan tells whether steps of this plan bring the node back before any data is

@@ -116,8 +116,10 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 			files = "-"
 		}
 		cells := []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files}
-		if snapshot := b.SnapshotOf(d); isIncremental {
-			cells = append(cells, words.Size(snapshot.Added), plain(dash(fmt.Sprintf("%.8s", snapshot.ID))))
+		if snapshot := b.SnapshotOf(d); snapshot.ID != "" {
+			cells = append(cells, words.Size(snapshot.Added), plain(fmt.Sprintf("%.8s", snapshot.ID)))
+		} else if isIncremental {
+			cells = append(cells, "-", "-")
 		}
 		rows = append(rows, append(cells, plain(foundNote(d))))
 	}

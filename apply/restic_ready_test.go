@@ -1,0 +1,42 @@
+package apply_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/plan"
+)
+
+// resticAnswer is a Data port whose check of restic ends with err.
+type resticAnswer struct {
+	*applytest.Process
+	err error
+}
+
+func (r resticAnswer) ReadyRestic(context.Context, string) error { return r.err }
+
+func TestNoServiceWaitsForAResticThatDoesNotRun(t *testing.T) {
+	missing := diag.Diagnostic{Severity: diag.Error, Code: diag.ResticMissing, Summary: "restic is missing"}
+	for name, c := range map[string]struct {
+		err               error
+		goesOn, isRefused bool
+	}{
+		"it is missing":            {err: missing, isRefused: true},
+		"the source may be lacked": {err: missing, goesOn: true},
+		"a connection was lost":    {err: errors.New("connection lost")},
+	} {
+		w, p := withData(func(s *plan.DataSource) { s.Incremental, s.Continue = true, c.goesOn })
+		process := w.Process()
+		ports := process.Ports()
+		ports.Data = resticAnswer{process, c.err}
+		_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
+		hasBegun := len(w.Commands()) > 0
+		if (err != nil) != c.isRefused || hasBegun == c.isRefused {
+			t.Errorf("%s: %v, after the commands %q", name, err, w.Commands())
+		}
+	}
+}
