@@ -13,7 +13,7 @@
 // # What this program must not do
 //
 // It drives the built program from outside and measures none of its packages, so that
-// what is measured is what is shipped: it imports some only to fill a repository with
+// what is measured is what is shipped: it imports some only to read and write
 // manifests. The archiver, a program below this one, is what
 // the product does with an archive and no more. It must not throw a value away, nor try
 // a round again because its value is not liked: a round counts, or the whole

@@ -97,12 +97,8 @@ func (s *swarm) fillHistories(ctx context.Context, one, unsigned, signed *planWa
 // backdate puts a backup into the repository of the configuration in dir, as one that is some days
 // older. Its objects are hard links.
 func backdate(backup, dir string, days int, key ed25519.PrivateKey) error {
-	data, err := os.ReadFile(filepath.Join(backup, layout.ManifestName))
+	m, err := readManifest(filepath.Join(backup, layout.ManifestName))
 	if err != nil {
-		return err
-	}
-	var m state.Backup
-	if err := json.Unmarshal(data, &m); err != nil {
 		return err
 	}
 	times := []*time.Time{&m.TakenAt, &m.UploadedAt, &m.VerifiedAt}
@@ -122,6 +118,7 @@ func backdate(backup, dir string, days int, key ed25519.PrivateKey) error {
 			return err
 		}
 	}
+	var data []byte
 	if key != nil {
 		if data, err = json.Marshal(m); err != nil {
 			return err
@@ -134,6 +131,14 @@ func backdate(backup, dir string, days int, key ed25519.PrivateKey) error {
 		return err
 	}
 	return os.WriteFile(filepath.Join(place, layout.ManifestName), data, 0o600)
+}
+
+func readManifest(file string) (m state.Backup, err error) {
+	data, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(data, &m)
+	}
+	return m, err
 }
 
 // checkHistory fails unless requeen accepts every backup: one that it refuses would cost a plan less.

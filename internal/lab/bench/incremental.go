@@ -35,10 +35,10 @@ type nights struct {
 	*application
 	config string // directory
 
-	first, second, stored, restore sides
-	fullBytes, fullDown            float64
-	down, writing                  []float64
-	backupMemory, restoreMemory    int64
+	first, second, stored, restore          sides
+	fullBytes, fullDown                     float64
+	down, writing                           []float64
+	firstMemory, laterMemory, restoreMemory int64
 }
 
 // incrementals measures incremental storage at both sizes.
@@ -166,8 +166,8 @@ func (n *nights) timed(what string, times *[]float64, run func() error) error {
 	return nil
 }
 
-func (n *nights) backUp(ctx context.Context) error {
-	_, err := n.requeen(ctx, n.config, withRestic(&n.backupMemory), "apply", "-auto-approve", "-backup")
+func (n *nights) backUp(ctx context.Context, memory *int64) error {
+	_, err := n.requeen(ctx, n.config, withRestic(memory), "apply", "-auto-approve", "-backup")
 	return err
 }
 
@@ -181,7 +181,7 @@ func (n *nights) firstNight(ctx context.Context) error {
 	if _, err := n.lab.Run(ctx, "m1", allowSFTP); err != nil {
 		return err
 	}
-	if err := n.timed("first night by requeen", &n.first.ours, func() error { return n.backUp(ctx) }); err != nil {
+	if err := n.timed("first night by requeen", &n.first.ours, func() error { return n.backUp(ctx, &n.firstMemory) }); err != nil {
 		return err
 	}
 	return n.timed("first night by hand", &n.first.restic, func() error { return n.onHost(ctx, resticByHand+"init && "+backUpByHand) })
@@ -197,7 +197,7 @@ func (n *nights) quietNight(ctx context.Context) error {
 		times, stored    *[]float64
 		run              func() error
 	}{
-		{"by requeen", filepath.Join(n.config, "repository"), &n.second.ours, &n.stored.ours, func() error { return n.backUp(ctx) }},
+		{"by requeen", filepath.Join(n.config, "repository"), &n.second.ours, &n.stored.ours, func() error { return n.backUp(ctx, &n.laterMemory) }},
 		{"by hand", n.lab.Disk("m1", "by-hand"), &n.second.restic, &n.stored.restic, func() error { return n.onHost(ctx, backUpByHand) }},
 	} {
 		before, err := contentOf(way.repository)
@@ -222,10 +222,13 @@ func (n *nights) writingNight(ctx context.Context) error {
 		return err
 	}
 	down, err := n.unavailable(ctx, func() error {
-		return n.timed("night while the application writes", &n.writing, func() error { return n.backUp(ctx) })
+		return n.timed("night while the application writes", &n.writing, func() error { return n.backUp(ctx, &n.laterMemory) })
 	})
+	if err != nil {
+		return err
+	}
 	n.down = append(n.down, down)
-	return err
+	return checkPaused(n.config)
 }
 
 // restores brings the data back in both ways, each into the emptied volume.
@@ -269,7 +272,10 @@ func (n *nights) rows(isLarge bool) []Row {
 	row := func(what, unit string, ours []float64, other string, others []float64, aim *Bound) Row {
 		return Row{What: gigabytes(n.size) + ": " + what, Ours: Series{"requeen", unit, ours}, Other: Series{other, unit, others}, Aim: aim}
 	}
-	const stored, limit = "bytes stored in the second night", "what it may take for any size"
+	memory := func(of string, peak int64) Row {
+		return row("memory of "+of, "bytes", []float64{float64(peak)}, "what it may take for any size", []float64{incrementalLimit}, &Bound{Max: 1, Below: true})
+	}
+	const stored = "bytes stored in the second night"
 	return []Row{
 		row(stored, "bytes", n.stored.ours, "restic", n.stored.restic, &Bound{Max: 1.1}),
 		row(stored, "bytes", n.stored.ours, "a full archive", slices.Repeat([]float64{n.fullBytes}, len(n.stored.ours)), &Bound{Max: 0.03, Below: true}),
@@ -278,8 +284,9 @@ func (n *nights) rows(isLarge bool) []Row {
 		row("the same while the application writes", "s", n.writing, "restic, while it does not", n.second.restic, nil),
 		row("time of a restore", "s", n.restore.ours, "restic", n.restore.restic, timeAim),
 		row("the application is unavailable", "s", n.down, "`quiesce` with a full archive", slices.Repeat([]float64{n.fullDown}, len(n.down)), &Bound{Max: 0.1}),
-		row("memory of a backup", "bytes", []float64{float64(n.backupMemory)}, limit, []float64{incrementalLimit}, &Bound{Max: 1, Below: true}),
-		row("memory of a restore", "bytes", []float64{float64(n.restoreMemory)}, limit, []float64{incrementalLimit}, &Bound{Max: 1, Below: true}),
+		memory("the first night", n.firstMemory),
+		memory("later nights", n.laterMemory),
+		memory("a restore", n.restoreMemory),
 	}
 }
 

@@ -4,11 +4,13 @@ import (
 	"bufio"
 	"compress/gzip"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 )
 
 // mixed is what a directory holds that is to be archived: the kinds of data that
@@ -32,16 +34,16 @@ var mixed = []struct {
 // fillDirectory makes the mixed data below dir. Size counts content: the holes of the
 // sparse file come on top.
 func fillDirectory(dir string, size int64) error {
-	for _, kind := range mixed {
+	errs := make([]error, len(mixed))
+	var all sync.WaitGroup
+	for i, kind := range mixed {
 		below := filepath.Join(dir, kind.name)
-		if err := os.MkdirAll(below, 0o700); err != nil {
-			return err
-		}
-		if err := kind.make(below, size*int64(kind.share)/100); err != nil {
-			return err
+		if errs[i] = os.MkdirAll(below, 0o700); errs[i] == nil {
+			all.Go(func() { errs[i] = kind.make(below, size*int64(kind.share)/100) })
 		}
 	}
-	return nil
+	all.Wait()
+	return errors.Join(errs...)
 }
 
 // inFiles makes files of at most each bytes of a stream.

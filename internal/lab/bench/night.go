@@ -7,9 +7,13 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // application is a service that appends the time to a file of its data, twenty times a second, for as long as
@@ -130,6 +134,23 @@ func (a *application) unavailable(ctx context.Context, run func() error) (float6
 		}
 	}
 	return longestGap(string(beats))
+}
+
+// checkPaused fails unless the last backup in the repository of a configuration is of one moment: a copy
+// that is not costs the application nothing.
+func checkPaused(dir string) error {
+	manifests, _ := filepath.Glob(filepath.Join(dir, "repository", labIncremental, "*", layout.ManifestName))
+	if len(manifests) == 0 {
+		return fmt.Errorf("there is no backup in %s", dir)
+	}
+	m, err := readManifest(slices.Max(manifests))
+	if err != nil {
+		return err
+	}
+	if len(m.Data) != 1 || m.Data[0].Consistency != state.DataPaused || m.Data[0].IsDoubtful() {
+		return fmt.Errorf("the data were not copied in a pause: %+v", m.Data)
+	}
+	return nil
 }
 
 // longestGap returns the largest difference between one number of a text and the next.

@@ -72,6 +72,9 @@ func (s *swarm) pausesOn(ctx context.Context, kind string, size int64) (down []f
 		}
 		syscall.Sync()
 		gap, err := a.unavailable(ctx, backUp)
+		if err == nil {
+			err = checkPaused(dir)
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -110,7 +110,7 @@ type watch func(pid int, stop <-chan struct{})
 func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...string) (ended, error) {
 	cmd := exec.CommandContext(ctx, s.program, args...)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+filepath.Join(dir, "state"), "NO_COLOR=1", "XDG_RUNTIME_DIR=")
+	cmd.Env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+filepath.Join(dir, "state"), "NO_COLOR=1", "XDG_RUNTIME_DIR=", "GOGC=")
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	begin := time.Now()
