@@ -24,7 +24,7 @@ fi
 # directory is on btrfs, tar is told by name what to leave out: what is in a mount point,
 # whose pattern matches it alone.
 btrfs=
-[ "$(stat -f -c %T .)" != btrfs ] || btrfs=1
+[ "$(stat -f -c %T .)" != btrfs ] || btrfs=1 by_name=1
 inside() { # PATH below the top: sets pattern
 	rest=${1#"${top%/}"/} pattern=./
 	while [ -n "$rest" ]; do
@@ -49,7 +49,7 @@ while read -r _ _ device _ point _; do
 	case $point in *\\*) point=$(printf '%b' "$point") ;; esac
 	case $point in "${top%/}"/*) [ "$device" != "$on" ] || continue ;; *) continue ;; esac
 	printf 'requeen-apart %s\n' "$point" >&2
-	[ -n "$btrfs" ] || continue
+	[ -n "$by_name" ] || continue
 	inside "$point"
 	set -- "$@" "--exclude=$pattern"
 done <"${mount_table:-/proc/self/mountinfo}"
@@ -58,7 +58,7 @@ if [ -n "$btrfs" ] && [ -d .snapshots ] && [ "$(stat -c %i .snapshots)" = 256 ];
 	printf 'requeen-apart %s\n' "${top%/}/.snapshots" >&2
 	set -- "$@" '--exclude=./.snapshots/*'
 fi
-if [ -z "$btrfs" ]; then
+if [ -z "$by_name" ]; then
 	# Only when it is to tell every name does tar tell what it leaves out.
 	set -- --one-file-system --verbose --index-file=/dev/null --quoting-style=literal "$@"
 fi

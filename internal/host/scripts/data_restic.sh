@@ -4,6 +4,10 @@ restic_session "$1" "$2"
 node=$3 parent=$4
 shift 4
 
+# Mount points are left out by their names. restic's --one-file-system would also drop each file that shows
+# another device than its directory, as all do on overlayfs.
+by_name=1
+
 literal() { # TEXT: sets literal to the pattern that matches only the text
 	rest=$1 literal=
 	while [ -n "$rest" ]; do
@@ -21,7 +25,6 @@ archive() { # OPTION… NAME, as for tar
 		case $word in
 		--exclude=./*) set -- "$@" "--exclude=$literal/${word#--exclude=./}" ;;
 		--exclude=\*/*) set -- "$@" "--exclude=$literal/**/${word#--exclude=\*/}" ;;
-		--one-file-system) set -- "$@" "$word" ;;
 		esac
 	done
 	! restic_has backup --no-scan || set -- "$@" --no-scan

@@ -22,10 +22,11 @@ type Report struct {
 }
 
 type message struct {
-	Type  string `json:"message_type"`
-	Item  string `json:"item"`
-	Text  string `json:"message"`
-	Error struct {
+	Type   string `json:"message_type"`
+	Item   string `json:"item"`
+	During string `json:"during"`
+	Text   string `json:"message"`
+	Error  struct {
 		Err     json.RawMessage // of restic before 0.17: the number of a system's error
 		Message string          `json:"message"`
 	} `json:"error"`
@@ -54,7 +55,9 @@ func (r *Report) Line(line string) bool {
 	case "exit_error":
 		r.Failure = "restic has failed: " + m.Text
 	case "error":
-		r.note(m)
+		if m.During != "scan" { // which only counts, for the progress
+			r.note(m)
+		}
 	default:
 		return false
 	}
