@@ -143,6 +143,9 @@ func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, e
 	backup, err := whileMoving(ctx, t, func(call context.Context, tell func(StoreProgress)) (state.Backup, error) {
 		return t.Archive.Store(call, t.storeRequest(st), tell)
 	})
+	if err == nil {
+		t.tidyAfter(ctx, backup)
+	}
 	t.deadline = t.Clock.Now().Add(t.step.Timeout()) // for what is left to do
 	return backup, err
 }

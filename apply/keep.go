@@ -37,9 +37,12 @@ func guardCopy(ctx context.Context, t *task) error {
 }
 
 func copyBackup(ctx context.Context, t *task) error {
-	_, err := whileMoving(ctx, t, func(call context.Context, tell func(StoreProgress)) (state.Backup, error) {
+	copied, err := whileMoving(ctx, t, func(call context.Context, tell func(StoreProgress)) (state.Backup, error) {
 		return t.Archive.Copy(call, CopyRequest{Repository: t.step.Repository, From: t.step.Copy.From, ID: t.copying, Backup: t.step.Backup, SwarmID: t.plan.SwarmID}, tell)
 	})
+	if err == nil {
+		t.tidyAfter(ctx, copied)
+	}
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
@@ -160,6 +163,7 @@ func prune(ctx context.Context, t *task) error {
 	if err := t.Archive.Sweep(call, t.step.Repository); err != nil && ctx.Err() == nil {
 		t.note(t.step, "what cut uploads left could not be swept, which the next backup does: %v", err)
 	}
+	t.pruneSnapshots(ctx, true)
 	return ctx.Err()
 }
 

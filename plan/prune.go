@@ -196,9 +196,13 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 	if len(made) > 0 {
 		also = " once this plan has made a new one"
 	}
+	chunks := ""
+	if slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }) {
+		chunks = " restic then prunes the incremental data that no backup needs."
+	}
 	p.append(Step{Kind: PruneBackups, Backup: n.Block.Name, Repository: r.Name, Prune: &list, Risk: Deletes, TimeoutSeconds: seconds(pruneTimeout),
-		Reason: fmt.Sprintf("Your keep rules (%s) no longer cover %d of %s%s. Permanently deletes %s, and leftovers of interrupted uploads.",
-			rules, len(list.Remove), ofBlock(len(list.Remove)+len(list.Keep), n.Block.Name), also, words.Plural(len(list.Remove), "it", "them"))})
+		Reason: fmt.Sprintf("Your keep rules (%s) no longer cover %d of %s%s. Permanently deletes %s, and leftovers of interrupted uploads.%s",
+			rules, len(list.Remove), ofBlock(len(list.Remove)+len(list.Keep), n.Block.Name), also, words.Plural(len(list.Remove), "it", "them"), chunks)})
 }
 
 // ofBlock counts the backups of a block: 2 "state" backups.

@@ -8,6 +8,7 @@ import (
 
 func newBackupVerifyCommand(a *app) *cobra.Command {
 	var level, on string
+	var readAll bool
 	cmd := &cobra.Command{
 		Use:   "verify ID|latest",
 		Short: "Check that a backup is intact and can be decrypted",
@@ -22,6 +23,9 @@ levels:
 Without -level, requeen goes as far as raft if it has the keys, and says what was
 missing. With -level, it is an error if that level is not reached.
 
+Of an incremental source above 1 GiB it reads another eighth each day; -read-all reads
+everything. From the level raft on, restic also checks that no chunk is missing.
+
 latest is the backup that plan -restore=latest would restore. If a newer one is damaged or
 suspect, or a trial has stored backups beside the swarm's, requeen asks for an ID.
 
@@ -35,7 +39,7 @@ A backup of an auto-locked swarm needs its unlock key: the one stored with it
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.VerifyBackup(cmd.Context(), args[0], level, on)
+			return a.VerifyBackup(cmd.Context(), args[0], level, on, readAll)
 		},
 	}
 	a.repositoryFlags(cmd)
@@ -44,5 +48,6 @@ A backup of an auto-locked swarm needs its unlock key: the one stored with it
 	cmd.Flags().StringVar(&level, "level", "", "check up to `LEVEL`: objects, raft, plan or boot (default raft, if the keys are available)")
 	mayBe(cmd, "level", state.LevelObjects, state.LevelRaft, state.LevelPlan, state.LevelBoot)
 	cmd.Flags().StringVar(&on, "on", "", "with -level=boot: run the test on `NODE` (default this machine)")
+	cmd.Flags().BoolVar(&readAll, "read-all", false, "read all data of incremental sources back (default the day's eighth, above 1 GiB)")
 	return cmd
 }

@@ -25,7 +25,7 @@ func (w *World) repositoryWith(ctx context.Context, name string, set func(*repos
 	if !ok {
 		return nil, fmt.Errorf("repository %s is not declared", name)
 	}
-	o.Patient = true
+	o.Patient, o.HostPasswords = true, w.HostPasswords
 	set(&o)
 	return repository.Open(ctx, o)
 }

@@ -99,7 +99,7 @@ func openObjects(ctx context.Context, repo *repository.Repository, b state.Backu
 	swarm := ""
 	for _, object := range objects {
 		if isData(b, object.Name) {
-			if err := listData(ctx, repo, b, object.Name); err != nil {
+			if err := checkData(ctx, repo, b, object); err != nil {
 				return report, err
 			}
 			continue

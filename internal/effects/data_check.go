@@ -21,6 +21,20 @@ func isData(b state.Backup, object string) bool {
 	return false
 }
 
+// checkData opens an object of an application's data. Of one in restic it opens only the password: to read
+// all data each night would undo what incremental saves, and VerifySnapshots checks them.
+func checkData(ctx context.Context, repo *repository.Repository, b state.Backup, o state.StoredObject) error {
+	if !o.InRestic() {
+		return listData(ctx, repo, b, o.Name)
+	}
+	stream, err := repo.OpenOwn(ctx, b.ID, o.Name)
+	if err != nil {
+		return err
+	}
+	_, err = archive.ListTar(stream)
+	return errors.Join(err, stream.Close())
+}
+
 // listData opens an archive of data and lists it to its end, of any size: nothing of it
 // is kept.
 func listData(ctx context.Context, repo *repository.Repository, b state.Backup, object string) (err error) {

@@ -88,9 +88,13 @@ func (s *Session) removeFrom(ctx context.Context, r *removal, repo *repository.R
 			return err
 		}
 		if full {
-			return repo.RemoveWithoutRoom(ctx, id, lock.Options{Run: run, FindDead: true})
+			return s.removeWithoutRoom(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
 		}
-		return repo.Remove(ctx, id)
+		if err := repo.Remove(ctx, id); err != nil {
+			return err
+		}
+		s.pruneSnapshots(ctx, repo)
+		return nil
 	})
 }
 

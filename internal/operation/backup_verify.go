@@ -21,8 +21,8 @@ import (
 )
 
 // VerifyBackup checks a backup up to a level, or as far as the keys allow, and records the result. on is the node
-// for the level boot.
-func (s *Session) VerifyBackup(ctx context.Context, id, level, on string) error {
+// for the level boot. readAll reads all data of incremental sources back, and not the day's share.
+func (s *Session) VerifyBackup(ctx context.Context, id, level, on string, readAll bool) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	if on != "" && level == "" {
@@ -45,6 +45,10 @@ func (s *Session) VerifyBackup(ctx context.Context, id, level, on string) error 
 		return err
 	}
 	done, err := s.verify(ctx, repo, b, level, on)
+	if err == nil {
+		opens := level != state.LevelObjects && (b.PlainStored || s.cfg.Repository(repo.Name()).Identity != "")
+		done.Snapshots, err = repo.VerifySnapshots(ctx, b.ID, opens, readAll)
+	}
 	if err != nil {
 		if unnoted := noteDamage(ctx, repo, b, s.Now(), err); unnoted != nil && !errors.Is(unnoted, fs.ErrNotExist) { // else somebody has removed it meanwhile
 			return append(diag.From(err), diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " still counts as good, because the damage could not be recorded",
@@ -94,6 +98,8 @@ type verified struct {
 	effects.Checked
 	Onto  string       `json:"onto,omitempty"`
 	Drill *state.Drill `json:"drill,omitempty"`
+	// Snapshots are the sources that restic holds.
+	Snapshots []repository.SnapshotCheck `json:"snapshots,omitempty"`
 }
 
 // verify proves the level that is asked for, or as much of it as can be.
@@ -189,6 +195,9 @@ func restoresAt(p *plan.Plan, at backupAt) (onto, why string) {
 func (s *Session) showVerified(b state.Backup, done verified, unrecorded string) {
 	fmt.Fprintf(s.Out, "Backup %s verified: %s\n", b.ID, done.Level)
 	fmt.Fprintf(s.Out, "  %d files are there and unchanged\n", len(b.Stored))
+	for _, check := range done.Snapshots {
+		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(snapshotWords(check)))
+	}
 	if done.Level != state.LevelObjects {
 		r := done.Report
 		fmt.Fprintf(s.Out, "  decrypted; term %d, index %d; %s\n", r.Term, r.Index, r.Objects.Held())

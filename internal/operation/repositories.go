@@ -42,7 +42,7 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 			continue
 		}
 		options := repositoryOptions(s.cfg, r, s.journal)
-		options.NoNewBackups = r.Name != into
+		options.NoNewBackups, options.HostPasswords = r.Name != into, s.hostPasswords
 		if o.repositories[r.Name], err = repository.Open(ctx, options); err != nil {
 			return opened{}, err
 		}

@@ -65,6 +65,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 		err = r.store.Settle(ctx, prefix)
 	}
 	if err == nil {
+		r.finishUploads(ctx, w.stored)
 		return nil
 	}
 	if stays := w.drop(ctx, key); stays != nil {

@@ -55,9 +55,11 @@ func (r *Repository) Copy(ctx context.Context, from *Repository, id string, prog
 	if progress == nil {
 		progress = func(CopyProgress) {}
 	}
-	if r.takesAsIs(b) {
+	switch err = r.copySnapshots(ctx, from, b, progress); {
+	case err != nil:
+	case r.takesAsIs(b):
 		err = w.copyAsIs(ctx, from, b, raw, progress)
-	} else {
+	default:
 		err = w.copyAnew(ctx, from, b, progress)
 	}
 	if err != nil {
@@ -79,9 +81,6 @@ func (r *Repository) toCopy(ctx context.Context, from *Repository, id string) (s
 	}
 	if b.Problem != nil {
 		return b, nil, from.refuse(repoerr.ErrDigest, "backup "+id+" is damaged: "+b.Problem.Text, "A copy of it would be, too", "copy another one", nil)
-	}
-	if slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
-		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is incremental", "Its data can't be copied", "copy another one", nil)
 	}
 	if b.Cluster != r.cluster {
 		return b, nil, r.refuse(repoerr.ErrManifest, "backup "+id+" is of cluster "+b.Cluster, "Here is cluster "+r.cluster+"'s place", "report this as a bug", nil)
@@ -294,6 +293,7 @@ func (w *Writer) copyAnew(ctx context.Context, from *Repository, b state.Backup,
 		if err != nil {
 			return err
 		}
+		w.keepSnapshot(stored.Name, o.Snapshot)
 		for i := range b.Data {
 			if b.Data[i].Object == o.Name {
 				b.Data[i].Object = stored.Name // one that is encrypted is called otherwise
@@ -317,7 +317,7 @@ func (w *Writer) copyImage(ctx context.Context, from *Repository, o state.Stored
 }
 
 func (w *Writer) putAnew(ctx context.Context, from *Repository, o state.StoredObject, name string, progress func(CopyProgress)) (state.StoredObject, error) {
-	in, err := from.OpenObject(ctx, w.id, o.Name)
+	in, err := from.OpenOwn(ctx, w.id, o.Name)
 	if err != nil {
 		return state.StoredObject{}, err
 	}

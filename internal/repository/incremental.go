@@ -59,7 +59,7 @@ func (r *Repository) PasswordName(d state.BackupData) string {
 // opens it, as after a move or a recovery; else a new one.
 func (r *Repository) Password(ctx context.Context, d state.BackupData) string {
 	b, o, found := r.newestSnapshot(ctx, func(name string) bool { return isResticOf(name, resticStem(d)) })
-	if found && r.takesAsIs(b) {
+	if found && r.takesAsIs(b) && !r.isForeign(ctx, o) {
 		if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 			return password
 		}
@@ -142,12 +142,8 @@ func (in *Incremental) open(ctx context.Context) error {
 			continue
 		}
 		in.name, in.restic = name, r.restic(name, in.restic.Password)
-		if exists, err := in.restic.Exists(ctx); err != nil {
+		if resumed, err := in.resume(ctx); err != nil || resumed {
 			return err
-		} else if exists {
-			_, o, _ := r.newestSnapshot(ctx, func(other string) bool { return other == name })
-			in.Parent = o.Snapshot.ID
-			return nil
 		}
 	}
 	return in.create(ctx, r.clock.Now())
@@ -157,7 +153,10 @@ func (in *Incremental) open(ctx context.Context) error {
 func (in *Incremental) create(ctx context.Context, at time.Time) error {
 	in.name, in.Parent = in.stem()+layout.NewID(at, rand.Reader), ""
 	in.restic = in.repo.restic(in.name, in.restic.Password)
-	return in.restic.Create(ctx)
+	if err := in.restic.Create(ctx); err != nil {
+		return err
+	}
+	return in.restic.Set(ctx, restic.Uploading, in.source.Node)
 }
 
 // Serve lets the restic that run starts on a host add one snapshot. It sees no other than parent, and can remove nothing.
@@ -195,7 +194,7 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 
 // PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
-	if err := in.restic.Check(ctx, s.ID); err != nil {
+	if err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID)); err != nil {
 		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.source.ID(), err)
 	}
 	var small bytes.Buffer
@@ -231,7 +230,7 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 	if err == failed { //nolint:errorlint // the very error: the storage has not failed
 		return err
 	}
-	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)
+	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.restic(o.Snapshot.Repository, "").NoteDamage(ctx, err))
 }
 
 // openSnapshot returns the data that restic holds for an object, as a tar archive.
@@ -244,8 +243,9 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	if _, err := restic.Program(); err != nil {
 		return nil, r.resticFailed(doing, err)
 	}
-	in := r.restic(o.Snapshot.Repository, password).Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
-	return snapshotReader{in, func(err error) error { return r.resticFailed(doing, err) }}, nil
+	repo := r.restic(o.Snapshot.Repository, password)
+	in := repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
+	return snapshotReader{in, func(err error) error { return r.resticFailed(doing, repo.NoteDamage(ctx, err)) }}, nil
 }
 
 type snapshotReader struct {
@@ -268,7 +268,7 @@ func (r *Repository) resticFailed(doing string, err error) error {
 		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine", "requeen reads and checks incremental backups with it",
 			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
-		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this source may share the damage", "use another copy, and find out what changed the repository", err)
+		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this source may share the damage. Its next backup begins a new restic repository", "use another copy, and find out what changed the repository", err)
 	}
 	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are", "fix what the message names, then run it again", err)
 }

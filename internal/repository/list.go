@@ -40,6 +40,7 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 	call, cancel := inTime(ctx)
 	defer cancel()
 	list := r.readEach(call, places, shared)
+	r.noteLost(ctx, list)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -161,7 +162,9 @@ func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
 		return state.Backup{}, r.refuse(repoerr.ErrManifest, "the manifest of backup "+id+" can't be read",
 			"It tells what the backup holds, and without it nothing is verified", "use another backup; the objects may still open by hand", err)
 	}
-	return b, nil
+	one := []state.Backup{b}
+	r.noteLost(ctx, one)
+	return one[0], nil
 }
 
 // unread is why the storage gave no manifest's bytes: it says nothing of what they are.

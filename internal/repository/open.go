@@ -61,6 +61,9 @@ type Options struct {
 	// Measure returns the size of what is being stored, 0 where it is unknown. Only a storage that limits the
 	// number of parts calls it. isFirst reports that there is no earlier archive to go by. It may be nil.
 	Measure func(ctx context.Context, isFirst bool) int64
+	// HostPasswords returns the restic passwords that a node's host keeps under names with a prefix. Pruning and
+	// copying ask for them where there is no identity. It may be nil.
+	HostPasswords func(ctx context.Context, node, prefix string) []string
 }
 
 // Repository is one cluster's part of a repository. Its methods may be called

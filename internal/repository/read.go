@@ -35,6 +35,15 @@ func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCl
 	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
 }
 
+// OpenOwn is OpenObject of the object's own bytes. Where restic holds its data, these are the password.
+func (r *Repository) OpenOwn(ctx context.Context, id, name string) (io.ReadCloser, error) {
+	b, object, err := r.object(ctx, id, name)
+	if err != nil {
+		return nil, err
+	}
+	return r.openArchive(ctx, id, object, b.PlainStored, b.Recipients)
+}
+
 // object returns a backup that can be trusted, and one of its objects.
 func (r *Repository) object(ctx context.Context, id, name string) (state.Backup, state.StoredObject, error) {
 	b, err := r.getTrusted(ctx, id)
@@ -212,7 +221,7 @@ func (o *objectReader) Close() error {
 }
 
 // VerifyObjects reads all stored bytes of a backup and compares their digests.
-// It needs no identity, and names everything that is damaged.
+// It needs no identity, and names everything that is damaged. The data in restic are for VerifySnapshots.
 func (r *Repository) VerifyObjects(ctx context.Context, id string) error {
 	return r.VerifyWanted(ctx, id, func(string) bool { return true })
 }
@@ -231,6 +240,9 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 		err := r.checkStored(ctx, id, o)
 		if errors.Is(err, fs.ErrNotExist) {
 			_, err = r.openStored(ctx, id, o)
+		}
+		if err == nil {
+			err = r.holds(ctx, id, o)
 		}
 		if err != nil {
 			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))

@@ -49,6 +49,7 @@ var (
 	Data            = Guard + Join("mounts", "tar_options", "data_tar", "data")
 	DataRestic      = Guard + Join("mounts", "restic", "data_restic", "data")
 	ResticPassword  = Guard + Join("restic_password")
+	ResticPasswords = Guard + Join("restic_passwords")
 	DataCommand     = Guard + Join("data_command")
 	DataPaused      = Guard + Join("tar_options", "data_paused")
 	DumpAside       = Guard + Join("dump_aside")

@@ -113,7 +113,7 @@ func (s *server) answer(w http.ResponseWriter, r *http.Request, dir, id string) 
 		if err := s.settle(r.Context()); err != nil { // its replacement must outlast a power cut
 			return err
 		}
-		return s.Store.Remove(r.Context(), s.key(dir, id))
+		return s.remove(r.Context(), dir, id)
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		return fmt.Errorf("restic may not %s %s", r.Method, r.URL.Path)
 	case id == "" && dir != configFile:

@@ -1,0 +1,218 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Backups of a source share the files of its restic repository, so damage would pass from each to the next.
+// Whoever finds some marks the restic repository, and the source's next backup begins a new one.
+
+const (
+	// A check reads a restic repository of up to smallRestic bytes in full, and a larger one in checkShares days.
+	smallRestic = 1 << 30
+	checkShares = 8
+	// A backup reads one of nightShares shares back, and of more if that would be over nightBytes.
+	nightShares = 32
+	nightBytes  = 256 << 20
+)
+
+func sharesOfCheck(bytes int64) int64 {
+	if bytes <= smallRestic {
+		return 1
+	}
+	return checkShares
+}
+
+// sharesOfNight doubles the number, so that a repository that grows keeps its rotation for long.
+func sharesOfNight(bytes int64) int64 {
+	n := int64(nightShares)
+	for bytes/n > nightBytes {
+		n *= 2
+	}
+	return n
+}
+
+// SnapshotCheck is what a check has proved of a source that restic holds.
+type SnapshotCheck struct {
+	Source string `json:"source"` // such as volume.pgdata
+	// Share is which of Shares parts of its restic repository was read back. Each day has the next.
+	Share  int64 `json:"share"`
+	Shares int64 `json:"shares"`
+	Bytes  int64 `json:"bytes"` // of that part
+	// Opened reports that restic has found every chunk in the index, and every pack. It needs the identity.
+	Opened bool `json:"opened"`
+	// Decrypted reports that all data of the snapshot were read and decrypted.
+	Decrypted bool `json:"decrypted"`
+	// Damage is that of its restic repository, where the snapshot is whole all the same.
+	Damage string `json:"damage,omitempty"`
+}
+
+// VerifySnapshots checks the sources that restic holds of a backup: the day's share of their files, or all of
+// them. With opens it uses the identity too.
+func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all bool) ([]SnapshotCheck, error) {
+	b, err := r.getTrusted(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	var checks []SnapshotCheck
+	var faults []error
+	for _, o := range b.Stored {
+		if !o.InRestic() {
+			continue
+		}
+		password := ""
+		if opens {
+			if password, err = r.password(ctx, id, o, b.PlainStored, b.Recipients); err != nil {
+				return nil, err
+			}
+		}
+		check, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, all)
+		if err != nil {
+			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err))
+		}
+		if at := slices.IndexFunc(b.Data, func(d state.BackupData) bool { return d.Object == o.Name }); at >= 0 {
+			check.Source = b.Data[at].ID()
+		}
+		checks = append(checks, check)
+	}
+	return checks, errors.Join(faults...)
+}
+
+// verifySnapshot counts damage of the restic repository against the snapshot, unless all of that can be decrypted.
+func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository, snapshot string, all bool) (SnapshotCheck, error) {
+	shares := sharesOfCheck
+	if all {
+		shares = func(int64) int64 { return 1 }
+	}
+	share, err := r.readBack(ctx, repo, snapshot, shares)
+	check := SnapshotCheck{Share: share.Number, Shares: share.Of, Bytes: share.Bytes, Opened: repo.Password != ""}
+	if !check.Opened {
+		return check, err
+	}
+	if err == nil && repo.Check(ctx, snapshot) != nil { // once more: a prune may have run meanwhile
+		err = repo.NoteDamage(ctx, repo.Check(ctx, snapshot))
+	}
+	if errors.Is(err, restic.ErrDamaged) {
+		check.Damage, all, err = err.Error(), true, nil
+	}
+	if check.Decrypted = all; all && err == nil {
+		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, snapshot, r.opts.Reads))
+	}
+	return check, err
+}
+
+// readBack checks a snapshot's file and the day's share of its restic repository. Damage that was found
+// earlier counts, since it may lie in another share.
+func (r *Repository) readBack(ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64) (share restic.Share, err error) {
+	if err = repo.Damage(ctx); err == nil {
+		err = repo.Holds(ctx, snapshot)
+	}
+	if err == nil {
+		share, err = repo.ReadBack(ctx, r.clock.Now(), shares, r.opts.Reads)
+	}
+	return share, repo.NoteDamage(ctx, err)
+}
+
+// holds is the part of a check that reads next to nothing.
+func (r *Repository) holds(ctx context.Context, id string, o state.StoredObject) error {
+	if !o.InRestic() {
+		return nil
+	}
+	repo := r.restic(o.Snapshot.Repository, "")
+	if err := repo.Holds(ctx, o.Snapshot.ID); err != nil {
+		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, repo.NoteDamage(ctx, err))
+	}
+	return nil
+}
+
+// readBackAhead is the night's check of a snapshot that is to become a part of a backup.
+func (r *Repository) readBackAhead(ctx context.Context, o state.StoredObject) error {
+	if !o.InRestic() {
+		return nil
+	}
+	repo := r.restic(o.Snapshot.Repository, "")
+	err := repo.Holds(ctx, o.Snapshot.ID) // it may have been pruned since, which is no damage of the others
+	if err == nil {
+		_, err = r.readBack(ctx, repo, o.Snapshot.ID, sharesOfNight)
+		r.doubtNewest(ctx, o.Snapshot.Repository, err)
+	}
+	if err != nil {
+		return r.resticFailed("reading "+o.Snapshot.Repository+" back", err)
+	}
+	return nil
+}
+
+// doubtNewest records damage of a restic repository with the newest backup that needs it. The older ones are left
+// to a check: most are whole, and keep rules remove a backup that is suspect.
+func (r *Repository) doubtNewest(ctx context.Context, name string, found error) {
+	if !errors.Is(found, restic.ErrDamaged) {
+		return
+	}
+	if b, _, exists := r.newestSnapshot(ctx, func(other string) bool { return other == name }); exists {
+		here, _ := os.Hostname()
+		_ = r.RecordDrill(ctx, b.ID, state.Drill{At: r.clock.Now(), Node: here, Problem: name + ": " + found.Error(), Damaged: true}) // the mark remains
+	}
+}
+
+// resume reports whether the source can go on with its restic repository, and marks the start of an upload.
+// After a try that has not ended in a backup restic checks it first: damage may have been the cause.
+func (in *Incremental) resume(ctx context.Context) (bool, error) {
+	marks, err := in.restic.Marks(ctx)
+	if err != nil || !marks.Exists() || marks.IsClosed() {
+		return false, err
+	}
+	_, o, hasParent := in.repo.newestSnapshot(ctx, func(other string) bool { return other == in.name })
+	if in.Parent = o.Snapshot.ID; hasParent {
+		err = in.restic.Holds(ctx, in.Parent)
+	}
+	if o.Snapshot.Parent != "" && in.restic.Holds(ctx, o.Snapshot.Parent) == nil { // a copy has none, nor an older backup
+		in.Parent = o.Snapshot.Parent
+	}
+	if err == nil && marks.Has(restic.Uploading) {
+		err = in.restic.CheckAll(ctx, []string{o.Snapshot.ID, in.Parent})
+	}
+	if errors.Is(in.noteDamage(ctx, err), restic.ErrDamaged) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, in.restic.Set(ctx, restic.Uploading, in.source.Node)
+}
+
+// noteDamage records err if it is damage, and returns it.
+func (in *Incremental) noteDamage(ctx context.Context, err error) error {
+	in.repo.doubtNewest(ctx, in.name, in.restic.NoteDamage(ctx, err))
+	return err
+}
+
+// noteLost gives a Problem to the backups that name a restic repository which is not there.
+func (r *Repository) noteLost(ctx context.Context, list []state.Backup) {
+	if !slices.ContainsFunc(list, func(b state.Backup) bool { return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) }) {
+		return
+	}
+	names, err := r.store.Names(ctx, r.resticPrefix())
+	isThere := map[string]bool{}
+	for _, name := range names {
+		isThere[name] = true
+	}
+	for i := range list {
+		b := &list[i]
+		at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && !isThere[o.Snapshot.Repository] })
+		switch {
+		case at < 0 || b.Problem != nil:
+		case err != nil:
+			b.Problem = &state.Problem{Code: diag.BackupUnread, Text: r.resticPrefix() + " can't be listed now: " + err.Error(), Remedy: diag.Remedy(diag.BackupUnread)}
+		default:
+			b.Problem = &state.Problem{Code: diag.BackupDamaged, Text: r.resticPrefix() + b.Stored[at].Snapshot.Repository + " is missing",
+				Remedy: "don't rely on this backup; find out what changed the repository"}
+		}
+	}
+}

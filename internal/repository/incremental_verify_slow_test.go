@@ -1,0 +1,231 @@
+//go:build slow
+
+package repository
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// dataPacks returns the packs that hold a night's rows.
+func (n *nights) dataPacks() []string {
+	return slices.DeleteFunc(n.files("data/*/*"), func(path string) bool {
+		info, err := os.Stat(path)
+		return err != nil || info.Size() < 100_000
+	})
+}
+
+func flipByte(t *testing.T, path string) {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	succeeds(t, err)
+	content[len(content)/2]++
+	succeeds(t, os.WriteFile(path, content, 0o600))
+}
+
+func TestVerifyFindsDamageAndTheNextBackupHeals(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	ofFirst := n.dataPacks()[0]
+	damaged := n.backUp(2).Snapshot.Repository
+	checks, err := n.VerifySnapshots(ctx, night(1), true, true)
+	if err != nil || len(checks) != 1 || checks[0].Source != ordersDump.ID() || checks[0].Bytes < 200_000 || !checks[0].Decrypted {
+		t.Fatalf("%+v, %v", checks, err)
+	}
+	flipByte(t, ofFirst)
+	for _, opens := range []bool{false, true} {
+		if _, err := n.VerifySnapshots(ctx, night(1), opens, false); !errors.Is(err, repoerr.ErrDigest) {
+			t.Errorf("with the identity %v: %v", opens, err)
+		}
+	}
+	if checks, err := n.VerifySnapshots(ctx, night(2), true, false); err != nil || checks[0].Damage == "" {
+		t.Errorf("the backup that does not need the pack: %+v, %v", checks, err)
+	}
+	if backUpOrders(t, n.Repository, night(3), n.password, rowsOf(1)).Snapshot.Repository == damaged {
+		t.Error("the next backup stays in the damaged restic repository")
+	}
+	n.restores(3, rowsOf(1))
+	if notes, err := n.PruneSnapshots(ctx, false); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "begins a new one") {
+		t.Errorf("%q, %v", notes, err)
+	}
+}
+
+func TestALostPackIsNotForgottenByACheckWithoutIdentity(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	succeeds(t, os.Remove(n.dataPacks()[0]))
+	for _, opens := range []bool{true, false} {
+		if _, err := n.VerifySnapshots(ctx, night(1), opens, false); !errors.Is(err, repoerr.ErrDigest) {
+			t.Errorf("with the identity %v: %v", opens, err)
+		}
+	}
+}
+
+func TestEachNightReadsAShareBack(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	pack := n.dataPacks()[0]
+	flipByte(t, pack)
+	in, s := n.upload(1)
+	ahead, err := in.PutAhead(ctx, night(2), s)
+	succeeds(t, err)
+	for day := 0; err == nil && day < nightShares; day++ {
+		n.after(time.Duration(day) * 24 * time.Hour)
+		_, err = n.Continue(ctx, night(2), []state.StoredObject{ahead})
+	}
+	if b, _ := n.Get(ctx, night(1)); !errors.Is(err, repoerr.ErrDigest) || !b.StoredDamaged() {
+		t.Errorf("after %d nights: %v, and the backup before is suspect for %q", nightShares, err, b.Suspect)
+	}
+	if shares := sharesOfNight(500 << 30); (500<<30)/shares > nightBytes {
+		t.Errorf("a large repository has only %d shares", shares)
+	}
+}
+
+func TestNoDamageFailsTwoNights(t *testing.T) {
+	t.Parallel()
+	for i, file := range []string{"config", "keys/*", "index/*", "snapshots/*", "data/*/*"} {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			t.Parallel()
+			n := newNights(t, 1)
+			first := n.last.Snapshot.Repository
+			for _, path := range n.files(file) {
+				flipByte(t, path)
+			}
+			in, err := n.OpenIncremental(ctx, ordersDump, n.password)
+			succeeds(t, err)
+			_, _ = in.PutStream(ctx, bytes.NewReader(rowsOf(1)), nil) // the night ends here, whatever came of it
+			if n.backUp(3).Snapshot.Repository == first {
+				t.Errorf("with a damaged %s the source does not begin anew", file)
+			}
+			if b, _ := n.Get(ctx, night(1)); !b.StoredDamaged() {
+				t.Errorf("with a damaged %s the backup is not suspect", file)
+			}
+		})
+	}
+}
+
+func TestABackupWithoutItsResticRepositoryIsDamaged(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	succeeds(t, os.Remove(n.files("snapshots/*")[0]))
+	if err := n.VerifyObjects(ctx, night(1)); !errors.Is(err, repoerr.ErrDigest) {
+		t.Errorf("the password alone passes: %v", err)
+	}
+	succeeds(t, os.RemoveAll(n.files("")[0]))
+	_ = n.VerifyObjects(ctx, night(1))
+	list, err := n.List(ctx)
+	if b, _ := n.Get(ctx, night(1)); err != nil || list[0].Problem == nil || b.Problem == nil {
+		t.Errorf("%+v, %v", list, err)
+	}
+}
+
+// elsewhere returns an empty repository for copies, with the same recipients or with others.
+func (n *nights) elsewhere(sameRecipients bool) *nights {
+	to := newNights(n.t, 0)
+	if to.last = n.last; sameRecipients {
+		to.recipients, to.opts.Recipients, to.identity = n.recipients, n.opts.Recipients, n.identity
+	}
+	return to
+}
+
+func (n *nights) copyFrom(from *nights, i int) error {
+	_, err := n.Copy(ctx, from.Repository, night(i), nil)
+	return err
+}
+
+func TestACopyAddsOnlyNewChunksAndIsPrunedByItself(t *testing.T) {
+	t.Parallel()
+	from := newNights(t, 2)
+	backUpOrders(t, from.Repository, night(3), from.password, rowsOf(2))
+	to := from.elsewhere(true)
+	for i := 1; i <= 3; i++ {
+		succeeds(t, to.copyFrom(from, i))
+	}
+	to.holdsNights(2)
+	if snapshots := to.files("snapshots/*"); len(snapshots) != 3 {
+		t.Errorf("the copies have the snapshots %q", snapshots)
+	}
+	succeeds(t, to.Remove(ctx, night(1)))
+	to.prune()
+	to.holdsNights(1)
+	succeeds(t, from.Remove(ctx, night(2)))
+	succeeds(t, from.Remove(ctx, night(3)))
+	from.prune()
+	to.restores(3, rowsOf(2))
+	succeeds(t, to.copyFrom(from, 1))
+	to.restores(1, rowsOf(1))
+	if to.Password(ctx, ordersDump) != from.password {
+		t.Error("a backup into the copy's repository would upload everything")
+	}
+}
+
+func TestACopyForOtherRecipients(t *testing.T) {
+	t.Parallel()
+	from := newNights(t, 1)
+	to := from.elsewhere(false)
+	succeeds(t, to.copyFrom(from, 1))
+	to.restores(1, rowsOf(1))
+	onward := to.elsewhere(true)
+	succeeds(t, onward.copyFrom(to, 1))
+	if to.Password(ctx, ordersDump) == from.password || onward.Password(ctx, ordersDump) == from.password {
+		t.Error("the old identity would open new backups")
+	}
+}
+
+func TestACopyWithoutIdentityAsksTheHost(t *testing.T) {
+	t.Parallel()
+	from := newNights(t, 1)
+	to := from.elsewhere(true)
+	from.identity = ""
+	if err := to.copyFrom(from, 1); !errors.Is(err, repoerr.ErrNoIdentity) {
+		t.Errorf("without a password: %v", err)
+	}
+	from.opts.HostPasswords = func(context.Context, string, string) []string { return []string{restic.NewPassword(), from.password} }
+	succeeds(t, to.copyFrom(from, 1))
+	to.restores(1, rowsOf(1))
+}
+
+func TestDamageOnEitherSideOfACopyHeals(t *testing.T) {
+	t.Parallel()
+	for _, inCopy := range []bool{false, true} {
+		from := newNights(t, 1)
+		to := from.elsewhere(true)
+		if inCopy {
+			succeeds(t, to.copyFrom(from, 1))
+			succeeds(t, os.Remove(to.dataPacks()[0]))
+		} else {
+			flipByte(t, from.dataPacks()[0])
+		}
+		if from.readsBack(from.dataPacks()[0]) { // the copy is to find it, and not the night's share
+			from.after(24 * time.Hour)
+		}
+		backUpOrders(t, from.Repository, night(2), from.password, rowsOf(1))
+		if err := to.copyFrom(from, 2); !errors.Is(err, repoerr.ErrDigest) {
+			t.Errorf("damage in the copy %v: %v", inCopy, err)
+		}
+		if b, _ := from.Get(ctx, night(2)); b.StoredDamaged() == inCopy {
+			t.Errorf("damage in the copy %v: the original is suspect for %q", inCopy, b.Suspect)
+		}
+		from.backUp(3)
+		succeeds(t, to.copyFrom(from, 3))
+		to.restores(3, rowsOf(3))
+	}
+}
+
+// readsBack reports whether a pack is in the share of a backup made now.
+func (n *nights) readsBack(pack string) bool {
+	number, _ := strconv.ParseInt(filepath.Base(pack)[:8], 16, 64)
+	return number%nightShares == n.clock.Now().Unix()/(24*60*60)%nightShares
+}
