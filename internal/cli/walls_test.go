@@ -51,7 +51,7 @@ var walls = map[string]struct {
 	"internal/clusterlock":           {[]string{"internal/state", "internal/process"}, "one run at a time by a record that a swarm keeps; it reaches no swarm itself"},
 	"internal/process":               {nil, "whether another process still runs; it knows no lock"},
 	"internal/privatedir":            {[]string{"internal/repository/repoerr"}, "directories in memory for plaintext; it knows nothing of what is in them"},
-	"internal/repository/restic":     {[]string{"internal/repository/store"}, "serves a part of a store to the restic program; it knows no backup"},
+	"internal/repository/restic":     {[]string{"internal/repository/layout", "internal/repository/repoerr", "internal/repository/store"}, "serves a part of a store to the restic program; it knows no backup"},
 	"internal/repository/repoerr":    {[]string{"internal/diag", "internal/words"}, "the errors of a repository and its parts"},
 	"internal/repository/archive":    {[]string{"internal/repository/repoerr"}, "tar and zstd; it knows no repository"},
 	"internal/repository/encryption": {[]string{"internal/diag", "internal/recipients", "internal/repository/repoerr", "internal/savedtext", "internal/state"}, "keys, encryption and signatures; it knows no storage"},

@@ -40,15 +40,33 @@ type nights struct {
 func newNights(t *testing.T, count int) *nights {
 	t.Helper()
 	r, root := newRepository(t)
-	n := &nights{Repository: r, t: t, root: root, password: restic.NewPassword()}
+	n := &nights{Repository: r, t: t, root: root, password: nightsPassword}
 	for i := 1; i <= count; i++ {
 		n.backUp(i)
 	}
 	return n
 }
 
+var nightsPassword = restic.NewPassword()
+
+// emptyRestic is made once, since restic init takes seconds.
+var emptyRestic = sync.OnceValues(func() (restic.Repository, error) {
+	repo := restic.Repository{Store: newMemoryStore("some/place/"), Prefix: "empty/", Password: nightsPassword}
+	return repo, repo.Create(ctx)
+})
+
+// begin gives the source its first restic repository.
+func (n *nights) begin() {
+	if len(n.files("")) == 0 {
+		empty, err := emptyRestic()
+		succeeds(n.t, err)
+		succeeds(n.t, n.restic(resticStem(ordersDump)+mark(n.password)+"."+testID, "").BeginLike(ctx, empty))
+	}
+}
+
 func (n *nights) backUp(i int) state.StoredObject {
 	n.t.Helper()
+	n.begin()
 	n.last = backUpOrders(n.t, n.Repository, night(i), n.password, rowsOf(i))
 	return n.last
 }
@@ -56,6 +74,7 @@ func (n *nights) backUp(i int) state.StoredObject {
 // upload stores a snapshot that no backup names.
 func (n *nights) upload(i int) (*Incremental, state.Snapshot) {
 	n.t.Helper()
+	n.begin()
 	in, err := n.OpenIncremental(ctx, ordersDump, n.password)
 	succeeds(n.t, err)
 	s, err := in.PutStream(ctx, bytes.NewReader(rowsOf(i)), nil)
@@ -256,6 +275,7 @@ func (s refusing) Remove(ctx context.Context, key string) error {
 func sharingNights(t *testing.T) (_ *nights, second []byte) {
 	t.Helper()
 	n, second := newNights(t, 0), storetest.Content(1, 9<<20) // more than the largest chunk
+	n.begin()
 	backUpOrders(t, n.Repository, night(1), n.password, slices.Concat(second, storetest.Content(2, 4<<20)))
 	n.last = backUpOrders(t, n.Repository, night(2), n.password, second)
 	succeeds(t, n.Remove(ctx, night(1)))
