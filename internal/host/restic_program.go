@@ -94,5 +94,5 @@ func (h *Host) ensureRestic(ctx context.Context) (string, error) {
 // ResticError returns a lack as a diagnostic.
 func ResticError(lack state.ResticLack) error {
 	row, _ := diag.Lookup(diag.ResticMissing)
-	return diag.Diagnostic{Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title, Detail: words.Sentence(lack.Reason), Remedy: lack.Remedy}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ResticMissing, Node: lack.Node, Summary: row.Title, Detail: words.Sentence("The backup is incremental, but " + lack.Reason), Remedy: lack.Remedy}
 }
