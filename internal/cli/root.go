@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/privatedir"
@@ -26,6 +28,9 @@ import (
 func Main(linkedVersion string) {
 	version = cmp.Or(strings.TrimPrefix(linkedVersion, "v"), version)
 	privatedir.RunJanitorIfAsked()
+	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
+		os.Exit(effects.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))
+	}
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
 		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))
 	}

@@ -179,7 +179,7 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	if req.Incremental && place.head == nil {
+	if req.Incremental {
 		return w.storeTree(ctx, req, place, progress)
 	}
 	h, err := w.host(d.Node)
@@ -202,7 +202,7 @@ func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dat
 	if place.head != nil {
 		listed.src = io.MultiReader(place.head, stream)
 	}
-	out.Object, err = w.putArchive(ctx, repo, req, listed, func(n int64) {
+	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/state"
@@ -128,7 +129,7 @@ func copyEntries(out *tar.Writer, archive io.Reader, rename func(string) string)
 		if header.Name = rename(header.Name); header.Name == "" {
 			continue
 		}
-		header.Format = tar.FormatPAX
+		header.Format, header.AccessTime, header.ChangeTime = tar.FormatPAX, time.Time{}, time.Time{} // no restore sets them
 		if err := out.WriteHeader(header); err != nil {
 			return err
 		}

@@ -46,12 +46,15 @@ type copyError struct {
 }
 
 func (e *copyError) Error() string {
-	cause := e.err.Error()
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), e.cause())
+}
+
+func (e *copyError) cause() string {
 	var refusal *ssh.Error
 	if errors.Is(e.err, host.ErrGuard) && errors.As(e.err, &refusal) { // its title and remedy are for an outdated plan
-		cause = refusal.Diagnostic.Detail
+		return refusal.Diagnostic.Detail
 	}
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), cause)
+	return e.err.Error()
 }
 
 // storeWithDatabases is storePlace for a found source. Where a database's own tools fail, it is paused. Where
@@ -208,6 +211,10 @@ func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place data
 	}
 	if len(copied) == 0 {
 		return w.storePlace(ctx, req, place, progress)
+	}
+	if req.Incremental {
+		rest := host.DataSource{Path: place.path, Exclude: slices.Concat(req.Source.Exclude, place.copied), Witness: place.mounted.Witness, IsSteady: true}
+		return w.storeStream(ctx, stream{Request: req, Rest: rest, Databases: copied}, progress)
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()

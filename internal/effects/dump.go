@@ -9,24 +9,23 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
 //go:embed dump.sh
 var dumpScript string
 
-// dumpPiece is the size of the entries of a dump's archive. A tar header needs a size, and that of a dump is
-// known only at its end.
-const dumpPiece = 4 << 20
-
 // storeDump streams the output of a database's command into the repository.
 func (w *World) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	if req.Incremental {
+		return w.storeStream(ctx, stream{Request: req}, progress)
+	}
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
@@ -36,11 +35,11 @@ func (w *World) storeDump(ctx context.Context, req ports.DataRequest, progress f
 	defer func() { _ = repo.Close() }()
 	d.TakenAt = w.o.Now().UTC()
 	err = w.withDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
-		archive, sent := io.Pipe()
-		defer func() { _ = archive.Close() }()
-		go func() { _ = sent.CloseWithError(writePieces(sent, dump, d.TakenAt)) }()
-		listed := newListing(archive)
-		out.Object, err = w.putArchive(ctx, repo, req, listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
+		pieces, sent := io.Pipe()
+		defer func() { _ = pieces.Close() }()
+		go func() { _ = sent.CloseWithError(archive.WritePieces(sent, dump, d.TakenAt)) }()
+		listed := newListing(pieces)
+		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
 		if err != nil {
 			listed.giveUp()
 			return err
@@ -113,32 +112,6 @@ func (w *World) inService(ctx context.Context, node, service string, e engine.Ex
 		return err
 	})
 	return said, err
-}
-
-// writePieces writes a stream as a tar archive, of which tar -xO makes the stream again.
-func writePieces(to io.Writer, dump io.Reader, at time.Time) error {
-	out, piece := tar.NewWriter(to), make([]byte, dumpPiece)
-	if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./", Mode: 0o700, ModTime: at}); err != nil {
-		return err
-	}
-	for number := 1; ; number++ {
-		n, err := 0, error(nil)
-		for n < len(piece) && err == nil { // io.ReadFull would take a lost connection for the end
-			var more int
-			more, err = dump.Read(piece[n:])
-			n += more
-		}
-		if err != nil && err != io.EOF { //nolint:errorlint // only the very value is the end of a stream
-			return err
-		}
-		failed := out.WriteHeader(&tar.Header{Name: fmt.Sprintf("./dump.%08d", number), Size: int64(n), Mode: 0o600, ModTime: at})
-		if failed == nil {
-			_, failed = out.Write(piece[:n])
-		}
-		if failed != nil || err != nil {
-			return cmp.Or(failed, out.Close())
-		}
-	}
 }
 
 // JoinPieces writes the dump that an archive holds. It reads that to its end, where its digest is compared.

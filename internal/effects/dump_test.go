@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/iotest"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/archive"
 )
 
 func gzipped(text string) string {
@@ -47,15 +49,15 @@ func TestCheckDump(t *testing.T) {
 }
 
 func TestPiecesOfADump(t *testing.T) {
-	for _, size := range []int{1, dumpPiece, 2*dumpPiece + 7} {
+	for _, size := range []int{1, archive.PieceSize, 2*archive.PieceSize + 7} {
 		dump := bytes.Repeat([]byte("abcdefg"), size)[:size]
-		var archive, back bytes.Buffer
-		if err := errors.Join(writePieces(&archive, bytes.NewReader(dump), time.Now()), JoinPieces(&back, &archive)); err != nil || !bytes.Equal(back.Bytes(), dump) {
+		var pieces, back bytes.Buffer
+		if err := errors.Join(archive.WritePieces(&pieces, bytes.NewReader(dump), time.Now()), JoinPieces(&back, &pieces)); err != nil || !bytes.Equal(back.Bytes(), dump) {
 			t.Errorf("%d bytes came back as %d: %v", size, back.Len(), err)
 		}
 	}
 	lost := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
-	if err := writePieces(io.Discard, lost, time.Now()); err == nil {
+	if err := archive.WritePieces(io.Discard, lost, time.Now()); err == nil {
 		t.Error("a lost connection was taken for the end of the dump")
 	}
 }

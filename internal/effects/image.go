@@ -62,12 +62,16 @@ func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress 
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
+	if req.Incremental {
+		req.Source = *d
+		return w.storeImageByRestic(ctx, repo, req, there.ID != "", progress)
+	}
 	var found bool
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
 		return out, err
 	}
 	if there.ID == "" {
-		return out, fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, image.Reference, state.ShortDigest(image.ID))
+		return out, imageGone(*d)
 	}
 	err = w.movesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, image.ID)
@@ -78,6 +82,10 @@ func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress 
 		return putImage(ctx, repo, req.ID, &out, saved, report(StageData))
 	})
 	return out, err
+}
+
+func imageGone(d state.BackupData) error {
+	return fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID))
 }
 
 // movesImage is onEngine for a transfer, which lasts as long as moved changes.

@@ -35,22 +35,6 @@ func (w *World) openIncremental(ctx context.Context, repo *repository.Repository
 	return repo.OpenIncremental(ctx, req.Source, password)
 }
 
-// putArchive stores a source's tar archive ahead of its backup: whole, or through this machine's restic.
-func (w *World) putArchive(ctx context.Context, repo *repository.Repository, req ports.DataRequest, src io.Reader, progress func(int64)) (state.StoredObject, error) {
-	if !req.Incremental {
-		return repo.PutAhead(ctx, req.ID, state.DataArchive(req.Source.Kind, req.Source.Name), src, progress)
-	}
-	in, err := w.openIncremental(ctx, repo, req)
-	if err != nil {
-		return state.StoredObject{}, err
-	}
-	snapshot, err := in.PutStream(ctx, src, progress)
-	if err != nil {
-		return state.StoredObject{}, err
-	}
-	return in.PutAhead(ctx, req.ID, snapshot)
-}
-
 // storeTree is storePlace by the host's restic.
 func (w *World) storeTree(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	repo, err := w.repository(ctx, req.Repository)

@@ -92,6 +92,8 @@ type World struct {
 	// holders are what was seen of repositories' locks while the cluster's was waited for.
 	holders map[string]lock.Sight
 
+	images turns // by the owner of their restic repository
+
 	nonce string // tells this world's lock of the cluster from others'
 }
 

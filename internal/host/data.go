@@ -70,6 +70,8 @@ type DataSource struct {
 	// Witness is set for a volume that is mounted on Path only while a container uses it: the path of
 	// the volume in such a container, through /proc. Nothing is read unless the two are the same.
 	Witness string
+	// IsSteady leaves the times of access out of the archive, so that the same files make the same bytes.
+	IsSteady bool
 }
 
 // args returns the arguments of data.sh.
@@ -86,6 +88,9 @@ func (h *Host) OpenSource(ctx context.Context, machineID string, source DataSour
 	args, err := source.args(machineID)
 	if err != nil {
 		return nil, err
+	}
+	if source.IsSteady {
+		args = append(args, "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime")
 	}
 	stream := &DataStream{}
 	stream.ReadCloser, err = h.streamUntil(ctx, ssh.Command{Script: scripts.Data, Args: args, Root: true}, stream.wait)

@@ -41,7 +41,7 @@ func (r *Repository) restic(name, password string) restic.Repository {
 
 // resticStem returns how the names of a source's restic repositories begin.
 func resticStem(d state.BackupData) string {
-	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), "tar")
+	return strings.TrimSuffix(state.DataArchive(d.Kind, ResticOwner(d)), "tar")
 }
 
 func mark(texts ...string) string {
@@ -172,13 +172,21 @@ func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remo
 	return in.snapshot(added, err)
 }
 
-// PutStream stores a tar archive by this machine's restic.
+// StreamFile returns the name of the one file in the snapshot of a stream, by its source.
+func StreamFile(d state.BackupData) string {
+	if d.Dump != nil {
+		return restic.DumpName
+	}
+	return restic.StreamName
+}
+
+// PutStream stores a stream by this machine's restic.
 func (in *Incremental) PutStream(ctx context.Context, src io.Reader, progress func(int64)) (state.Snapshot, error) {
 	from := &source{r: &counting{ctx: ctx, r: src, tell: progress}}
 	added, err := in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: from,
-		Args: []string{"backup", "--quiet", "--host=" + in.source.Node, "--stdin", "--stdin-filename=" + restic.StreamName}})
+		Args: []string{"backup", "--quiet", "--host=" + in.source.Node, "--stdin", "--stdin-filename=" + StreamFile(in.source)}})
 	s, err := in.snapshot(added, err) // a stream that fails is an error of Run, though restic takes it for ended
-	s.Stream = true
+	s.Stream, s.Dump = true, in.source.Dump != nil
 	return s, err
 }
 
@@ -243,8 +251,14 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	if _, err := restic.Program(); err != nil {
 		return nil, r.resticFailed(doing, err)
 	}
+	var in io.ReadCloser
 	repo := r.restic(o.Snapshot.Repository, password)
-	in := repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
+	if o.Snapshot.Dump {
+		at, _ := layout.ParseID(id) // the backup was found by it
+		in = repo.Dump(ctx, o.Snapshot.ID, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
+	} else {
+		in = repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
+	}
 	return snapshotReader{in, func(err error) error { return r.resticFailed(doing, repo.NoteDamage(ctx, err)) }}, nil
 }
 

@@ -145,9 +145,8 @@ func (r *Repository) FindImage(ctx context.Context, d *state.BackupData) (_ stat
 		}
 		tried[o] = true
 		if _, err := wait.UnlessHung(ctx, func() (bool, error) { return true, r.checkStored(ctx, b.ID, o) }, nil); err == nil {
-			image := *held.Image
-			image.Reference = d.Image.Reference
-			d.Image, d.Object, d.Files, d.Bytes = &image, o.Name, held.Files, held.Bytes
+			takeImage(d, *held)
+			d.Object = o.Name
 			return o, true, nil
 		}
 	}

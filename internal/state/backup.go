@@ -216,8 +216,10 @@ type Snapshot struct {
 	Repository string `json:"repository"` // the directory of its restic repository, below CLUSTER.restic/
 	ID         string `json:"id"`         // restic's
 	// Stream reports that it holds one tar archive, and not the source's files.
-	Stream bool  `json:"stream,omitempty"`
-	Added  int64 `json:"added"` // bytes by which its backup made the restic repository grow
+	Stream bool `json:"stream,omitempty"`
+	// Dump reports that this stream is no archive, but the output of a database's command.
+	Dump  bool  `json:"dump,omitempty"`
+	Added int64 `json:"added"` // bytes by which its backup made the restic repository grow
 	// Parent is the snapshot with which the next backup compares the files, where that is not this one: this one
 	// was read from a copy of them. Pruning keeps it for the newest backup. No restore needs it.
 	Parent string `json:"parent,omitempty"`

@@ -48,6 +48,7 @@ var (
 	// Application data.
 	Data            = Guard + Join("mounts", "tar_options", "data_tar", "data")
 	DataRestic      = Guard + Join("mounts", "restic", "data_restic", "data")
+	DataStream      = Guard + Join("restic", "data_stream")
 	ResticPassword  = Guard + Join("restic_password")
 	ResticPasswords = Guard + Join("restic_passwords")
 	DataCommand     = Guard + Join("data_command")

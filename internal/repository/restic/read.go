@@ -13,6 +13,9 @@ import (
 // StreamName is the one file of a snapshot that holds a tar archive.
 const StreamName = "data.tar"
 
+// DumpName is the one file of a snapshot that holds the output of a database's command.
+const DumpName = "dump"
+
 // Check proves that a snapshot's index and directories can be read, and that every pack which they name is
 // there with its size. It reads no file's content.
 func (r Repository) Check(ctx context.Context, snapshot string) error {
@@ -34,19 +37,28 @@ func asDamage(err error) error {
 // Archive returns a snapshot as a tar archive from ./ on. Of a tree it has the files, directories and
 // symbolic links. It is whole only if it ends with io.EOF.
 func (r Repository) Archive(ctx context.Context, snapshot string, isStream bool, reads func(int64)) io.ReadCloser {
-	dump := func(file string) io.ReadCloser {
-		return produce(ctx, func(ctx context.Context, to io.Writer) error {
-			_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, file}, Stdout: to})
-			return asDamage(err)
-		})
-	}
 	if isStream {
-		return dump("/" + StreamName)
+		return r.file(ctx, snapshot, "/"+StreamName, reads)
 	}
+	return converted(ctx, r.file(ctx, snapshot, "/", reads), withoutTop)
+}
+
+// Dump returns what convert makes of the snapshot of a dump. It is whole only if it ends with io.EOF.
+func (r Repository) Dump(ctx context.Context, snapshot string, reads func(int64), convert func(io.Writer, io.Reader) error) io.ReadCloser {
+	return converted(ctx, r.file(ctx, snapshot, "/"+DumpName, reads), convert)
+}
+
+func (r Repository) file(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
+	return produce(ctx, func(ctx context.Context, to io.Writer) error {
+		_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to})
+		return asDamage(err)
+	})
+}
+
+func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {
 	return produce(ctx, func(_ context.Context, to io.Writer) error {
-		tree := dump("/")
-		defer func() { _ = tree.Close() }()
-		return withoutTop(to, tree)
+		defer func() { _ = from.Close() }()
+		return convert(to, from)
 	})
 }
 

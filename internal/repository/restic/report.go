@@ -17,6 +17,7 @@ type Report struct {
 	Files int64 // directories among them
 	// Bytes is the size that a tar archive of the source would have, so that it compares with those of earlier backups.
 	Bytes    int64
+	Content  int64  // the size of its files alone
 	Vanished string // the first file that was removed while the source was read
 	Failure  string // the first other error, or the one with which restic has ended
 }
@@ -51,7 +52,7 @@ func (r *Report) Line(line string) bool {
 		}
 	case "summary":
 		r.Files = m.Files + m.DirsNew + m.DirsChanged + m.DirsUnmodified
-		r.Bytes = m.Bytes + r.Files*entrySize
+		r.Bytes, r.Content = m.Bytes+r.Files*entrySize, m.Bytes
 	case "exit_error":
 		r.Failure = "restic has failed: " + m.Text
 	case "error":

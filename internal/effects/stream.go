@@ -1,0 +1,166 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// stream is an incremental source that restic gets as one file: an image, a dump, or the archive of a place that
+// begins with the copies of its databases. The helper writes it on the host, and else this machine does.
+type stream struct {
+	Request   ports.DataRequest
+	Rest      host.DataSource // of a place: all but the files of its databases
+	Databases []foundDatabase `json:"-"`
+}
+
+// streamed is what is known of a stream that was written to its end.
+type streamed struct {
+	Size         int64
+	Files, Bytes int64 // of its archive
+	Changed      string
+	Apart        []string
+}
+
+// storeStream stores a stream ahead of its backup.
+func (w *World) storeStream(ctx context.Context, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	repo, err := w.repository(ctx, s.Request.Repository)
+	if err != nil {
+		return ports.StoredData{Data: s.Request.Source}, err
+	}
+	defer func() { _ = repo.Close() }()
+	in, err := w.openIncremental(ctx, repo, s.Request)
+	if err != nil {
+		return ports.StoredData{Data: s.Request.Source}, err
+	}
+	return w.putStream(ctx, in, s, progress)
+}
+
+func (w *World) putStream(ctx context.Context, in *repository.Incremental, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	out := ports.StoredData{Data: s.Request.Source}
+	d := &out.Data
+	d.TakenAt = w.o.Now().UTC()
+	moved := func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }
+	snapshot, read, err := w.streamOnHost(ctx, in, s, moved)
+	if unfit := new(host.HelperError); errors.As(err, &unfit) {
+		out.Fallbacks = []string{fmt.Sprintf("all of %s travels to this machine, since requeen can't run on %s: set RQ_HELPER to a requeen for that host", d.ID(), d.Node)}
+		snapshot, read, err = w.streamHere(ctx, in, s, moved)
+	}
+	if err != nil {
+		return out, err
+	}
+	d.Files, d.Bytes, out.Apart = read.Files, read.Bytes, read.Apart
+	if read.Changed != "" {
+		d.Changed, d.Failure = true, read.Changed
+	}
+	out.Object, err = in.PutAhead(ctx, s.Request.ID, snapshot)
+	d.Object = out.Object.Name
+	return out, err
+}
+
+// streamHere feeds this machine's restic.
+func (w *World) streamHere(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	from, to := io.Pipe()
+	var read streamed
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		read, err = w.writeStream(ctx, s, to)
+		ended <- err
+		_ = to.CloseWithError(err)
+	}()
+	snapshot, err := in.PutStream(ctx, from, progress)
+	select {
+	case failed := <-ended:
+		return snapshot, read, cmp.Or(failed, err)
+	default: // the repository has failed
+		cancel()
+		_ = from.Close()
+		return snapshot, streamed{}, cmp.Or(err, <-ended)
+	}
+}
+
+// writeStream writes a stream, and lists its archive on the way. What it wrote is whole only if it returns no error.
+func (w *World) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
+	d, sent, listed := s.Request.Source, &countingWriter{w: to}, newListing(nil)
+	switch {
+	case d.Kind == state.DataImage:
+		err = w.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
+	case d.Dump != nil: // without the headers of its pieces, which would stand at other rows each night
+		err = w.withDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
+			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
+		})
+	default:
+		read, err = w.writePlace(ctx, s, io.MultiWriter(sent, listed))
+	}
+	if err != nil {
+		listed.giveUp()
+		return read, err
+	}
+	read.Size = sent.n.Load()
+	read.Files, read.Bytes, err = listed.end()
+	return read, err
+}
+
+func (w *World) writeImage(ctx context.Context, d state.BackupData, to io.Writer, moved func() int64) error {
+	return w.movesImage(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
+		saved, err := c.SaveImage(ctx, d.Image.ID)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = saved.Close() }()
+		if err := checkImage(io.TeeReader(saved, to)); err != nil {
+			return fmt.Errorf("%s: %w", d.ID(), err)
+		}
+		return nil
+	})
+}
+
+func (w *World) writePlace(ctx context.Context, s stream, to io.Writer) (streamed, error) {
+	d := s.Request.Source
+	h, err := w.host(d.Node)
+	if err != nil {
+		return streamed{}, err
+	}
+	if err := w.writeDatabases(ctx, s.Request, dataPlace{path: s.Rest.Path}, s.Databases, to); err != nil {
+		return streamed{}, err
+	}
+	rest, err := h.OpenSource(ctx, s.Request.Host.MachineID, s.Rest)
+	if err != nil {
+		return streamed{}, err
+	}
+	_, err = io.Copy(to, rest)
+	if err = cmp.Or(err, rest.Close()); err != nil {
+		return streamed{}, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), s.Rest.Path, err)
+	}
+	return streamed{Changed: rest.Changed(), Apart: rest.Apart()}, nil
+}
+
+type countingWriter struct {
+	w io.Writer
+	n atomic.Int64
+}
+
+func (c *countingWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.n.Add(int64(n))
+	return n, err
+}
+
+// Write lists a part of an archive that has no reader.
+func (l *listing) Write(p []byte) (int, error) {
+	l.bytes += int64(len(p))
+	return l.pipe.Write(p)
+}

@@ -1,0 +1,58 @@
+package effects
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestOnlyAWholeStreamCounts(t *testing.T) {
+	const summary = `{"message_type":"summary","total_files_processed":1,"total_bytes_processed":2048}`
+	const whole = outcomeWord + `{"Read":{"Size":2048,"Files":2}}`
+	s := stream{Databases: []foundDatabase{{Database: state.Database{Kind: state.SQLite}}, {Database: state.Database{Name: "shop_db"}}}}
+	noData := errors.New("no data read")
+	for name, c := range map[string]struct {
+		lines   []string
+		restic  error
+		problem string
+	}{
+		"whole":                    {[]string{whole, summary}, nil, ""},
+		"behind words of restic's": {[]string{"Warning: " + whole, summary}, nil, ""},
+		"a killed helper":          {[]string{summary}, nil, "was killed"},
+		"a truncated outcome":      {[]string{whole[:30], summary}, nil, "was killed"},
+		"fewer bytes in restic":    {[]string{outcomeWord + `{"Read":{"Size":4096}}`, summary}, nil, "2048 of the 4096"},
+		"a restic that has failed": {[]string{whole}, noData, "no data read"},
+		"a truncated dump":         {[]string{outcomeWord + `{"Read":{"Size":2048},"Error":"the dump is truncated"}`, summary}, nil, "truncated"},
+		"a tool that has failed":   {[]string{outcomeWord + `{"Error":"no login","Database":1}`}, noData, "shop_db"},
+	} {
+		var report streamReport
+		for _, line := range c.lines {
+			report.line(line + "\n")
+		}
+		_, err := report.result(s, c.restic)
+		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
+			t.Errorf("%s: %v, want %q", name, err, c.problem)
+		}
+	}
+}
+
+func TestTheHelperNamesTheMethodThatFailed(t *testing.T) {
+	db := foundDatabase{Database: state.Database{Name: "shop_db", Method: state.ByBaseBackup}, paths: []string{"./data"}, containers: []string{"c1"}}
+	s := stream{Request: ports.DataRequest{Source: state.BackupData{Kind: state.DataVolume, Name: "db", Node: "w1"}}, Databases: []foundDatabase{db}}
+	order, err := s.order(t.TempDir() + "/no-engine.sock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var stdout, stderr bytes.Buffer
+	status := RunStreamHelper(bytes.NewReader(order), &stdout, &stderr)
+	var report streamReport
+	report.line(stderr.String())
+	_, err = report.result(s, nil)
+	if failure := new(copyError); status == 0 || !errors.As(err, &failure) || failure.db.containers[0] != "c1" {
+		t.Errorf("status %d: %v", status, err)
+	}
+}

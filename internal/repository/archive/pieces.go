@@ -1,0 +1,39 @@
+package archive
+
+import (
+	"archive/tar"
+	"cmp"
+	"fmt"
+	"io"
+	"time"
+)
+
+// PieceSize is the size of the entries of a dump's archive. A tar header needs a size, and that of a dump is
+// known only at its end.
+const PieceSize = 4 << 20
+
+// WritePieces writes a stream as a tar archive, of which tar -xO makes the stream again.
+func WritePieces(to io.Writer, dump io.Reader, at time.Time) error {
+	out, piece := tar.NewWriter(to), make([]byte, PieceSize)
+	if err := out.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./", Mode: 0o700, ModTime: at}); err != nil {
+		return err
+	}
+	for number := 1; ; number++ {
+		n, err := 0, error(nil)
+		for n < len(piece) && err == nil { // io.ReadFull would take a lost connection for the end
+			var more int
+			more, err = dump.Read(piece[n:])
+			n += more
+		}
+		if err != nil && err != io.EOF { //nolint:errorlint // only the very value is the end of a stream
+			return err
+		}
+		failed := out.WriteHeader(&tar.Header{Name: fmt.Sprintf("./dump.%08d", number), Size: int64(n), Mode: 0o600, ModTime: at})
+		if failed == nil {
+			_, failed = out.Write(piece[:n])
+		}
+		if failed != nil || err != nil {
+			return cmp.Or(failed, out.Close())
+		}
+	}
+}
