@@ -32,7 +32,11 @@ func (w *World) openIncremental(ctx context.Context, repo *repository.Repository
 	if err != nil {
 		return nil, err
 	}
-	return repo.OpenIncremental(ctx, req.Source, password)
+	in, err := repo.OpenIncremental(ctx, req.Source, password)
+	if err == nil {
+		in.IsDirect = req.Direct
+	}
+	return in, err
 }
 
 // storeTree is storePlace by the host's restic.

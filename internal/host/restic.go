@@ -13,7 +13,7 @@ import (
 
 // ResticLink leads a host's restic to its repository, for one run of it.
 type ResticLink struct {
-	Password string
+	Password string // and behind it the settings of a storage that restic is to reach by itself
 	Conn     io.ReadWriter
 }
 

@@ -110,6 +110,8 @@ func (r *Repository) password(ctx context.Context, id string, o state.StoredObje
 type Incremental struct {
 	// Parent is the source's snapshot in its newest backup, or "". restic reads only files that differ from it.
 	Parent string
+	// IsDirect lets the hosts of Serve write to the storage themselves, with all rights of its credentials.
+	IsDirect bool
 
 	repo   *Repository
 	source state.BackupData
@@ -162,7 +164,13 @@ func (in *Incremental) create(ctx context.Context, at time.Time) error {
 // Serve lets the restic that run starts on a host add one snapshot. It sees no other than parent, and can remove nothing.
 func (in *Incremental) Serve(ctx context.Context, parent string, run restic.Remote) (state.Snapshot, error) {
 	var failed error // of the host
-	added, err := in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
+	serve := in.restic.Direct
+	if !in.IsDirect {
+		serve = func(ctx context.Context, run restic.Remote) (restic.Added, error) {
+			return in.restic.Serve(ctx, restic.Access{MayAdd: true, Snapshots: []string{parent}}, run)
+		}
+	}
+	added, err := serve(ctx, func(ctx context.Context, password string, conn io.ReadWriter) error {
 		failed = run(ctx, password, conn)
 		return failed
 	})

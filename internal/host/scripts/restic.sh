@@ -3,13 +3,48 @@
 restic_session() { # PROGRAM DIR; the first line of the standard input is the password
 	restic=$1 restic_cache=$2/restic/cache
 	need "$restic" cat
-	IFS= read -r RESTIC_PASSWORD || refuse 101 "no password has arrived for restic"
+	IFS=' ' read -r RESTIC_PASSWORD restic_direct || refuse 101 "no password has arrived for restic"
 	export RESTIC_PASSWORD
 	exec 3<&0 4>&1 </dev/null >&2
+	[ -z "$restic_direct" ] || restic_reaches
 }
+
+# Where settings follow the password, restic goes to the storage itself. Only restic gets them, in its environment.
+restic_settings() {
+	set -f
+	for setting in $restic_direct; do
+		export "$(printf %b "$setting")"
+	done
+	set +f
+}
+
+# restic would try a storage that does not answer for a quarter of an hour.
+restic_reaches() {
+	need timeout
+	said=$(restic_settings && timeout 60 "$restic" ${RQ_RESTIC_OPTION:+"--option=$RQ_RESTIC_OPTION"} --no-cache --no-lock cat config 2>&1 >/dev/null) ||
+		refuse 101 "with direct = true this host has to reach the storage itself, and its restic does not: $(printf '%.400s' "${said:-no answer}" | tr '\n' ' ')"
+}
+
+# It ends with requeen, whose lock is all that keeps others from pruning. It sees all snapshots, and must pick no parent.
+backup_directly() ( # ARGUMENT…
+	case " $*" in *' --parent='*) ;; *) set -- "$@" --force ;; esac
+	restic_settings
+	exec 5<&0
+	RESTIC_PROGRESS_FPS=1 "$restic" ${RQ_RESTIC_OPTION:+"--option=$RQ_RESTIC_OPTION"} --cache-dir="$restic_cache" --cleanup-cache "$@" <&5 3<&- 4>&- &
+	running=$!
+	{ read -r _ <&3; kill -KILL "$running"; } >/dev/null 2>&1 4>&- 5<&- &
+	wait "$running"
+	status=$?
+	kill -KILL "$!" 2>/dev/null
+	exit "$status"
+)
 
 # That program has ended, to restic, when its standard error is closed: so only the second cat keeps it.
 run_restic() { # ARGUMENT…; once in a session
+	if [ -n "$restic_direct" ]; then
+		backup_directly "$@"
+		return
+	fi
 	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c \
 		--repo='rclone:cat <&3 2>/dev/null 4>&- & exec cat >&4' --cache-dir="$restic_cache" --cleanup-cache "$@"
 }

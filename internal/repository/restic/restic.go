@@ -54,6 +54,7 @@ var ErrDamaged = errors.New("its restic repository is damaged")
 var ErrNoProgram = errors.New("restic is not installed on this machine")
 
 // Remote runs restic on another machine, as for a repository of rclone's: it speaks HTTP/2 on conn.
+// Direct puts the storage's settings behind the password, and conn stays silent.
 type Remote func(ctx context.Context, password string, conn io.ReadWriter) error
 
 // uploadWindow is how many bytes may be under way from a host: enough to fill a link that is long and fast.

@@ -42,7 +42,8 @@ func Open(o store.Options) store.Store {
 		return policy.WithRetryOptions(ctx, policy.RetryOptions{MaxRetries: object.UploadTries - 1, RetryDelay: object.Pause, MaxRetryDelay: 15 * object.Pause})
 	}
 	maxParts := func(context.Context, *blob.Bucket, string) int64 { return azureMaxBlocks }
-	return &object.Store{Service: s, Place: p, MaxParts: maxParts, Dial: dial, Patient: patient}
+	restic := func(_ context.Context, dir string) (map[string]string, error) { return resticSettings(p, dir) }
+	return &object.Store{Service: s, Place: p, MaxParts: maxParts, Dial: dial, Patient: patient, Restic: restic}
 }
 
 // azureConnection is a connection string, as Azure shows it.

@@ -36,7 +36,10 @@ func Open(o store.Options) store.Store {
 		}
 		return blob.NewBucket(bucket), nil
 	}
-	return &object.Store{Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer}, Place: p, Dial: dial}
+	restic := func(ctx context.Context, dir string) (map[string]string, error) {
+		return resticSettings(ctx, p.Name, dir)
+	}
+	return &object.Store{Service: object.Service{Bucket: "bucket " + p.Name, Login: gsLogin, Answered: googleAnswer}, Place: p, Dial: dial, Restic: restic}
 }
 
 func dialGoogle(ctx context.Context, name string) (*googleBucket, error) {

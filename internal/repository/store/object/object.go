@@ -48,6 +48,8 @@ type Store struct {
 	Parts func(ctx context.Context, b *blob.Bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
 	// GivesAll reports whether a ranged read got the object from its beginning; nil where that is an error.
 	GivesAll func(*blob.Reader) bool
+	// Restic is ResticSettings for a directory of the bucket.
+	Restic func(ctx context.Context, dir string) (map[string]string, error)
 
 	dialing sync.Mutex
 	bucket  atomic.Pointer[blob.Bucket]

@@ -41,18 +41,24 @@ func Open(o store.Options) store.Store {
 	endpoint, role := strings.TrimSuffix(p.Take("endpoint"), "/"), p.Take("role")
 	pathStyle, accelerate := p.Yes("use_path_style", endpoint != ""), p.Yes("accelerate", false)
 	options := s3blob.Options{EncryptionType: types.ServerSideEncryption(p.Take("ssetype")), KMSEncryptionID: p.Take("kmskeyid")}
-	dial := func(ctx context.Context) (*blob.Bucket, error) {
+	connect := func(ctx context.Context) (*s3.Client, error) {
 		cfg, err := s3Config(ctx, p.Query, endpoint, role)
 		if err != nil {
 			return nil, err
 		}
-		client := s3.NewFromConfig(cfg, func(o *s3.Options) {
+		return s3.NewFromConfig(cfg, func(o *s3.Options) {
 			o.UsePathStyle, o.UseAccelerate = pathStyle, accelerate
 			if endpoint != "" {
 				o.BaseEndpoint = aws.String(endpoint)
 			}
-		})
-		options.RequestChecksumCalculation = cfg.RequestChecksumCalculation
+		}), nil
+	}
+	dial := func(ctx context.Context) (*blob.Bucket, error) {
+		client, err := connect(ctx)
+		if err != nil {
+			return nil, err
+		}
+		options.RequestChecksumCalculation = client.Options().RequestChecksumCalculation
 		return s3blob.OpenBucket(ctx, client, p.Name, &options)
 	}
 	return &object.Store{
@@ -64,6 +70,16 @@ func Open(o store.Options) store.Store {
 				begin.SSEKMSKeyId = &options.KMSEncryptionID
 			}
 			return s3PartLimit(ctx, b, begin)
+		},
+		Restic: func(ctx context.Context, dir string) (map[string]string, error) {
+			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
+				return nil, store.NotShared("restic can't ask for ssetype or kmskeyid")
+			}
+			client, err := connect(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return resticSettings(ctx, client.Options(), p.Name, dir)
 		},
 		Parts: func(ctx context.Context, b *blob.Bucket, prefix string, left func(string, time.Time) bool) ([]string, error) {
 			return s3Parts(ctx, b, p.Name, prefix, left)

@@ -1,0 +1,97 @@
+package restic
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// Direct lets the restic that run starts write to the storage itself. What it has added is what is new there:
+// the index and the snapshot are read back, the packs are not.
+//
+// That restic leaves a lock where it is killed. The caller keeps runs apart, so every lock here is stale.
+func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
+	storage, ok := store.As[store.Shared](r.Store)
+	if !ok {
+		return Added{}, store.NotShared("they can't reach a directory of this machine")
+	}
+	settings, err := storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
+	if err != nil {
+		return Added{}, err
+	}
+	before, err := r.content(ctx)
+	if err != nil {
+		return Added{}, err
+	}
+	for _, lock := range before[locksDir] {
+		if err := r.Store.Remove(ctx, r.key(locksDir, lock.Name)); err != nil && !errors.Is(err, store.ErrDeclined) { // no backup waits for such a lock
+			return Added{}, err
+		}
+	}
+	silent, end := net.Pipe() // the host ends its restic when this does
+	defer func() { _ = end.Close() }()
+	if err := run(ctx, login(r.Password, settings), struct {
+		io.Reader
+		io.Writer
+	}{silent, io.Discard}); err != nil {
+		return Added{}, err
+	}
+	return r.addedSince(ctx, before)
+}
+
+// login returns the password and the settings as one line. Its words are NAME=VALUE, for printf %b.
+func login(password string, settings map[string]string) string {
+	escape := strings.NewReplacer(`\`, `\\`, " ", `\0040`, "\t", `\0011`, "\n", `\0012`)
+	words := []string{password}
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		words = append(words, name+"="+escape.Replace(settings[name]))
+	}
+	return strings.Join(words, " ")
+}
+
+// content returns the files that restic adds, by their directories.
+func (r Repository) content(ctx context.Context) (map[string][]entry, error) {
+	all := map[string][]entry{}
+	for _, dir := range []string{locksDir, snapshotsDir, indexDir, dataDir} {
+		var err error
+		if all[dir], err = r.files(ctx, dir); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (r Repository) addedSince(ctx context.Context, before map[string][]entry) (added Added, err error) {
+	after, err := r.content(ctx)
+	if err != nil {
+		return added, err
+	}
+	for _, dir := range []string{dataDir, indexDir, snapshotsDir} {
+		known := map[entry]bool{}
+		for _, e := range before[dir] {
+			known[e] = true
+		}
+		for _, e := range slices.DeleteFunc(after[dir], func(e entry) bool { return known[e] }) {
+			if added.Bytes += e.Size; dir == dataDir {
+				continue
+			}
+			if err := r.compare(ctx, dir, e.Name); err != nil {
+				return added, err
+			}
+			if dir == snapshotsDir {
+				added.Snapshots = append(added.Snapshots, e.Name)
+			}
+		}
+	}
+	if len(added.Snapshots) == 0 {
+		return added, fmt.Errorf("the host's snapshot is not in %s: the storage's address leads elsewhere on that host", r.Prefix)
+	}
+	return added, nil
+}
