@@ -70,7 +70,7 @@ var serverTools = map[string]serverTool{
 }
 
 // toolCopy writes the entries of the copy that a database's own tool makes, below its directory in the source.
-func (w *World) toolCopy(ctx context.Context, node string, db foundDatabase, out *tar.Writer) error {
+func (w *World) toolCopy(ctx context.Context, node string, db foundDatabase, out entryWriter) error {
 	tool := serverTools[db.Method]
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -94,7 +94,7 @@ func (w *World) toolCopy(ctx context.Context, node string, db foundDatabase, out
 }
 
 // copyArchive refuses an archive from which no server could start, whatever the tool has said.
-func (t serverTool) copyArchive(out *tar.Writer, archive io.Reader, dir string) error {
+func (t serverTool) copyArchive(out entryWriter, archive io.Reader, dir string) error {
 	lacks := slices.Clone(t.parts)
 	err := copyEntries(out, archive, func(name string) string {
 		name = path.Clean(name)
@@ -115,7 +115,7 @@ func (t serverTool) copyArchive(out *tar.Writer, archive io.Reader, dir string) 
 
 // copyEntries writes the entries of an archive under the names that rename returns, and none for "". It reads
 // the archive to its end, where the error of its maker is.
-func copyEntries(out *tar.Writer, archive io.Reader, rename func(string) string) error {
+func copyEntries(out entryWriter, archive io.Reader, rename func(string) string) error {
 	in, buffer := tar.NewReader(archive), make([]byte, 256<<10)
 	for {
 		header, err := in.Next()

@@ -254,11 +254,15 @@ func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
+		var entries entryWriter = out
+		if req.Incremental {
+			entries = &alignedArchive{Writer: out, hidesTimes: db.IsByTool() && db.Method != state.ByBaseBackup}
+		}
 		var err error
 		if db.IsByTool() {
-			err = w.toolCopy(ctx, req.Source.Node, db, out)
+			err = w.toolCopy(ctx, req.Source.Node, db, entries)
 		} else {
-			err = w.pausedCopy(ctx, req, place, db, out)
+			err = w.pausedCopy(ctx, req, place, db, entries)
 		}
 		if err != nil {
 			return &copyError{db, err}
@@ -267,7 +271,7 @@ func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place
 	return cmp.Or(out.Flush(), buffered.Flush())
 }
 
-func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out *tar.Writer) error {
+func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out entryWriter) error {
 	h, err := w.host(req.Source.Node)
 	if err != nil {
 		return err

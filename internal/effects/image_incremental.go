@@ -41,6 +41,9 @@ func (w *World) storeImageByRestic(ctx context.Context, repo *repository.Reposit
 		if d.Object = out.Object.Name; err == nil || !isThere {
 			return out, err
 		}
+		if in, err = w.openIncremental(ctx, repo, req); err != nil { // a new one, if the check has found damage
+			return out, err
+		}
 	}
 	if isThere {
 		return w.putStream(ctx, in, stream{Request: req}, progress)

@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"archive/tar"
 	"cmp"
 	"context"
 	"errors"
@@ -121,10 +122,14 @@ func (w *World) writeImage(ctx context.Context, d state.BackupData, to io.Writer
 			return err
 		}
 		defer func() { _ = saved.Close() }()
-		if err := checkImage(io.TeeReader(saved, to)); err != nil {
+		checked, checking := io.Pipe()
+		defer func() { _ = checked.Close() }()
+		go func() { _ = checking.CloseWithError(checkImage(io.TeeReader(saved, checking))) }()
+		out := &alignedArchive{Writer: tar.NewWriter(to)}
+		if err := copyEntries(out, checked, func(name string) string { return name }); err != nil {
 			return fmt.Errorf("%s: %w", d.ID(), err)
 		}
-		return nil
+		return out.Close()
 	})
 }
 

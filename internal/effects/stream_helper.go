@@ -78,7 +78,7 @@ func (o streamOrder) write(ctx context.Context, to io.Writer) (streamed, error) 
 
 // order returns the line for the helper.
 func (s stream) order(socket string) ([]byte, error) {
-	s.Request = ports.DataRequest{Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}}
+	s.Request = ports.DataRequest{Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}, Incremental: true}
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
 		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers})
