@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -178,7 +179,11 @@ func (p *pruning) isInUse(name string, c restic.Contents) bool {
 	}
 	stem, _ := stemOf(name)
 	isUploading := c.Marks.Has(restic.Uploading) && !c.Marks.IsClosed() && p.now.Sub(c.Written) < patience
-	return isUploading || p.ahead["password-"+stem+"tar"]
+	object := "password-" + stem + "tar"
+	if strings.HasPrefix(stem, state.DataImage+"-") { // an image's object goes by its tag, so any may be of this repository
+		object = "password-" + state.DataImage + "-"
+	}
+	return isUploading || slices.ContainsFunc(slices.Collect(maps.Keys(p.ahead)), func(name string) bool { return strings.HasPrefix(name, object) })
 }
 
 func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents) error {
