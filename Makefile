@@ -177,7 +177,7 @@ torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # Needs micromamba: MySQL, MongoDB and Valkey are conda-forge's.
 torture-databases:
-	$(TORTURE) -run 'TestDatabaseKinds$$'
+	$(TORTURE) -run 'TestDatabaseKinds$$|TestOneMoment$$'
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/performance.md

@@ -63,12 +63,18 @@ func archiveData(ctx context.Context, t *task) error {
 	return t.tellDisturbed(ctx, nodes)
 }
 
-// unread are the sources of which the journal does not say what became of them.
-func (t *task) unread() []plan.DataSource {
-	return slices.DeleteFunc(t.toRead(), func(s plan.DataSource) bool {
+// unread are the sources of which the journal does not say what became of them, and those of the same moment.
+func (t *task) unread() (list []plan.DataSource) {
+	isUnread := func(s plan.DataSource) bool {
 		_, done := t.journal.Data[t.step.ID][s.ID()]
-		return done
-	})
+		return !done
+	}
+	for _, group := range moments(t.toRead()) {
+		if slices.ContainsFunc(group, isUnread) {
+			list = append(list, group...)
+		}
+	}
+	return list
 }
 
 // reading is sources of several nodes being read. What belongs to the run, which is one
@@ -104,34 +110,23 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 }
 
 func (r *reading) node(ctx context.Context, list []plan.DataSource) {
-	for _, s := range list {
+	for _, group := range moments(list) {
 		if ctx.Err() != nil {
 			return
 		}
-		stored, err := r.read(ctx, s)
-		if err := r.ended(ctx, s, stored, err); err != nil {
-			return
+		for i, result := range r.read(ctx, group) {
+			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
+				return
+			}
 		}
 	}
-}
-
-func (r *reading) read(ctx context.Context, s plan.DataSource) (StoredData, error) {
-	req := r.request(s)
-	limit := time.Duration(s.TimeoutSeconds) * time.Second
-	call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
-	defer cancel()
-	stored, err := r.t.Data.StoreData(call, req, func(p StoreProgress) { r.progress(s, p) })
-	if err != nil && ctx.Err() == nil && call.Err() != nil {
-		err = fmt.Errorf("%w: %w", context.Cause(call), err)
-	}
-	return stored, err
 }
 
 func (r *reading) request(s plan.DataSource) DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.host(s.Node),
-		Incremental: s.Incremental, Direct: s.Direct}
+		Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where
@@ -183,6 +178,9 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 	case err == nil:
 		if stored.Data.Changed {
 			r.t.note(r.t.step, "files of %s changed or vanished while they were read: %s", s.ID(), stored.Data.Failure)
+		}
+		if stored.Paused > 0 {
+			r.t.note(r.t.step, "the containers of %s were paused for %.1f s", s.ID(), stored.Paused.Seconds())
 		}
 		for _, text := range stored.Fallbacks {
 			r.t.note(r.t.step, "%s", diag.Hide(text))

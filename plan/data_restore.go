@@ -108,11 +108,11 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 
 // disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.
 func (p *planner) disturbed(step int, from *lineage.Candidate, held state.BackupData) {
-	if !held.IsDoubtful() {
+	if !held.IsDoubtful() && !held.Busy {
 		return
 	}
 	better := ""
-	if c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsWhole(held.ID()) }); c != nil {
+	if c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsWhole(held.ID()) && !b.Source(held.ID()).Busy }); c != nil {
 		better = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", c.Backup.ID, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), held.ID())
 	}
 	if held.ShrunkFrom > 0 {
@@ -127,6 +127,9 @@ func (p *planner) disturbed(step int, from *lineage.Candidate, held state.Backup
 func doubt(d *state.BackupData) string {
 	if d.ShrunkFrom > 0 {
 		return fmt.Sprintf("it has shrunk from %s to %s", words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes))
+	}
+	if d.Busy {
+		return "it has changed while it was read"
 	}
 	if len(d.Databases) > 0 {
 		return "the files of a database were read while it ran"

@@ -2,6 +2,7 @@ package ports
 
 import (
 	"context"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -56,6 +57,20 @@ type DataRequest struct {
 
 	Incremental bool // restic stores it
 	Direct      bool // its host writes to the storage itself
+	// Pause is how long its containers may be paused so that the copy is of one moment.
+	Pause time.Duration
+}
+
+// DataTogether is a Data that can read several sources of one node as they are at one moment.
+type DataTogether interface {
+	// StoreTogether is StoreData for each request. progress gets the index of one, and may be called side by side.
+	StoreTogether(ctx context.Context, list []DataRequest, progress func(int, StoreProgress)) []DataResult
+}
+
+// DataResult is what StoreData returns for one source.
+type DataResult struct {
+	Stored StoredData
+	Err    error
 }
 
 // StoredData is a data source as a backup holds it.
@@ -67,6 +82,8 @@ type StoredData struct {
 	Apart []string `json:"apart,omitempty"`
 	// Fallbacks say which methods have failed for its databases. They may quote a server, so no file has them.
 	Fallbacks []string `json:"-"`
+	// Paused is how long its containers were paused.
+	Paused time.Duration `json:"-"`
 }
 
 // NotAtRestError says that a service is to have tasks: it never was at rest, or somebody

@@ -147,6 +147,11 @@ func (b *bounded) Write(p []byte) (int, error) {
 // here, in memory or on a disk. What passes is listed on the way, so that only an archive
 // that can be unpacked counts as stored.
 func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	result := w.StoreTogether(ctx, []ports.DataRequest{req}, func(_ int, p ports.StoreProgress) { progress(p) })[0]
+	return result.Stored, result.Err
+}
+
+func (w *World) storeData(ctx context.Context, req ports.DataRequest, join func(*tree), progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	if req.Source.Kind == state.DataImage {
 		return w.storeImage(ctx, req, progress)
 	}
@@ -158,7 +163,7 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 		store = w.storeWithDatabases
 	}
 	if d.Kind != state.DataVolume {
-		return store(ctx, req, dataPlace{path: d.Path}, progress)
+		return store(ctx, req, dataPlace{path: d.Path, join: join}, progress)
 	}
 	out := ports.StoredData{Data: *d}
 	v, err := w.volume(ctx, d.Node, d.Volume)
@@ -170,6 +175,7 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 	}
 	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, w.withholdOptions(d.Node, v)
 	err = w.inVolume(ctx, d.Node, v, func(place dataPlace) (err error) {
+		place.join = join
 		out, err = store(ctx, req, place, progress)
 		return err
 	})

@@ -46,15 +46,16 @@ type copyError struct {
 }
 
 func (e *copyError) Error() string {
-	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), e.cause())
+	return fmt.Sprintf("%s can't be copied %s: %s", e.db.Words(), e.db.MethodWords(), causeOf(e.err))
 }
 
-func (e *copyError) cause() string {
+// causeOf returns an error's text. Of a host's refusal it leaves out the title and the remedy, which are for an outdated plan.
+func causeOf(err error) string {
 	var refusal *ssh.Error
-	if errors.Is(e.err, host.ErrGuard) && errors.As(e.err, &refusal) { // its title and remedy are for an outdated plan
+	if errors.Is(err, host.ErrGuard) && errors.As(err, &refusal) {
 		return refusal.Diagnostic.Detail
 	}
-	return e.err.Error()
+	return err.Error()
 }
 
 // storeWithDatabases is storePlace for a found source. Where a database's own tools fail, it is paused. Where
@@ -206,8 +207,13 @@ func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place data
 		}
 		if db.IsByTool() || db.Method == state.ByPause {
 			copied = append(copied, *db)
-			place.copied = append(place.copied, db.patterns()...)
 		}
+	}
+	if req.Incremental && !slices.ContainsFunc(copied, foundDatabase.IsByTool) {
+		return w.storeTreeWith(ctx, req, place, list, progress)
+	}
+	for _, db := range copied {
+		place.copied = append(place.copied, db.patterns()...)
 	}
 	if len(copied) == 0 {
 		return w.storePlace(ctx, req, place, progress)

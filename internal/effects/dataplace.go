@@ -20,6 +20,12 @@ type dataPlace struct {
 
 	head   io.Reader // the beginning of its archive, with the copies of the databases
 	copied []string  // patterns of the files that head stands for
+
+	// Of a place that is read as a tree.
+
+	join        func(*tree) // brings it, after its first pass, to one moment with the other sources of its containers
+	hasDatabase bool        // which needs that moment, whatever the configuration says
+	comparison  host.Comparison
 }
 
 // holdLimit is longer than any reading or restore may take.

@@ -50,12 +50,12 @@ func (w *World) storeTree(ctx context.Context, req ports.DataRequest, place data
 	if err != nil {
 		return ports.StoredData{Data: req.Source}, err
 	}
-	out, snapshot, err := w.readTree(ctx, in, in.Parent, req, place, progress)
-	if err == nil {
-		out.Object, err = in.PutAhead(ctx, req.ID, snapshot)
-		out.Data.Object = out.Object.Name
+	t := &tree{w: w, in: in, req: req, place: place, progress: progress}
+	if err = t.read(ctx); err == nil {
+		t.out.Object, err = in.PutAhead(ctx, req.ID, t.snapshot)
+		t.out.Data.Object = t.out.Object.Name
 	}
-	return out, err
+	return t.out, err
 }
 
 // readTree has the host's restic read a place once. Of the files that it can't read, only those that have vanished may be missing.
@@ -68,7 +68,7 @@ func (w *World) readTree(ctx context.Context, in *repository.Incremental, parent
 		return out, state.Snapshot{}, err
 	}
 	report := restic.Report{Progress: func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }}
-	backup := host.ResticBackup{MachineID: req.Host.MachineID, Parent: parent, Lines: report.Line,
+	backup := host.ResticBackup{MachineID: req.Host.MachineID, Parent: parent, Comparison: place.comparison, Lines: report.Line,
 		DataSource: host.DataSource{Path: place.path, Exclude: d.Exclude, Witness: place.mounted.Witness}}
 	d.TakenAt = w.o.Now().UTC()
 	var read host.ResticRead

@@ -52,7 +52,7 @@ func RunStreamHelper(stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	if failure := new(copyError); errors.As(err, &failure) {
 		at := slices.IndexFunc(order.Databases, func(db orderedDatabase) bool { return slices.Equal(db.Paths, failure.db.paths) })
-		outcome.Error, outcome.Database = failure.cause(), &at
+		outcome.Error, outcome.Database = causeOf(failure.err), &at
 	} else if err != nil {
 		outcome.Error = err.Error()
 	}

@@ -116,7 +116,35 @@ type Beside func(ctx context.Context, place string, dirs []string) (map[string]s
 
 // Users are the containers that are up and mount the volume ("" for none), the place or
 // a part of it, or may write to it through a directory above, sorted by name.
-func (c *Client) Users(ctx context.Context, name, place string, beside Beside) ([]User, error) {
+func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (users []User, err error) {
+	list, err := c.mounters(ctx, place, beside)
+	for _, s := range list {
+		if !slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return uses(m, name, place) }) {
+			continue
+		}
+		u := User{Name: s.ID, Service: s.Labels[labelServiceName]}
+		if len(s.Names) > 0 {
+			u.Name = strings.TrimPrefix(s.Names[0], "/")
+		}
+		users = append(users, u)
+	}
+	slices.SortFunc(users, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
+	return users, err
+}
+
+// Writers returns the IDs of the Users that may write.
+func (c *Client) Writers(ctx context.Context, name, place string, beside Beside) (ids []string, err error) {
+	list, err := c.mounters(ctx, place, beside)
+	for _, s := range list {
+		if slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return m.RW && uses(m, name, place) }) {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids, err
+}
+
+// mounters returns the containers that are up, with the sources of their mounts named so that they compare with place.
+func (c *Client) mounters(ctx context.Context, place string, beside Beside) ([]container.Summary, error) {
 	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
 		return c.api.ContainerList(ctx, container.ListOptions{})
 	})
@@ -145,19 +173,7 @@ func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (
 			}
 		}
 	}
-	var users []User
-	for _, s := range list {
-		if !slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return uses(m, name, place) }) {
-			continue
-		}
-		u := User{Name: s.ID, Service: s.Labels[labelServiceName]}
-		if len(s.Names) > 0 {
-			u.Name = strings.TrimPrefix(s.Names[0], "/")
-		}
-		users = append(users, u)
-	}
-	slices.SortFunc(users, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
-	return users, nil
+	return list, nil
 }
 
 // uses tells whether a mount makes its container a user. One that sees every volume, or

@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// setAsidePatterns match what restores of data have set aside or unpacked, beside a place or inside it.
-var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*"}
+// setAsidePatterns match what restores of data have set aside or unpacked, beside a place or inside it,
+// and the clone that a backup reads.
+var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
 
 // excludeOptions returns the options of GNU tar that leave out the files which patterns name, and
 // set-asides. A pattern with a slash starts at the top, any other matches a name at any depth.

@@ -36,9 +36,10 @@ func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string
 // ResticBackup is a reading of a source by the host's restic.
 type ResticBackup struct {
 	DataSource
-	MachineID string
-	Parent    string                 // the snapshot from which restic takes unchanged files, or ""
-	Lines     func(line string) bool // takes the lines of restic's JSON
+	MachineID  string
+	Parent     string // the snapshot from which restic takes unchanged files, or ""
+	Comparison Comparison
+	Lines      func(line string) bool // takes the lines of restic's JSON
 }
 
 // ResticRead is what a host reports of a source that its restic has read.
@@ -61,7 +62,7 @@ func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (Res
 	if err != nil {
 		return ResticRead{}, err
 	}
-	args = slices.Concat([]string{program, h.pool.stateDir(), h.Target().Name, b.Parent}, args)
+	args = slices.Concat([]string{program, h.pool.stateDir(), h.Target().Name, b.Parent}, b.Comparison.args(), args)
 	s, err := h.Start(ctx, link.attach(ssh.Command{Script: scripts.DataRestic, Args: args, Lines: b.Lines, Root: true}))
 	if err != nil {
 		return ResticRead{}, err

@@ -56,6 +56,9 @@ type BackupData struct {
 	// Disturbed tells that a service which was to be at rest ran before it was read to its end, or that
 	// nobody could see whether it did: the copy may be of no one moment, though one was asked for.
 	Disturbed bool `json:"disturbed,omitempty"`
+	// Busy reports of a disturbed copy without a database that a pause has not made it one of one moment. That may
+	// happen every night, so it counts as one that was read live.
+	Busy bool `json:"busy,omitempty"`
 	// Machine marks the host on which it was read: another one may have got the node's name since.
 	Machine string `json:"machine,omitempty"`
 	// NodeID is the ID that the node had in the swarm then.

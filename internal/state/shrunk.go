@@ -5,7 +5,7 @@ const leastLoss = 1 << 20
 
 // IsDoubtful reports whether a copy may not be what its application needs: a service ran while it was
 // read, or it has lost most of its size. Such a copy pushes out no good one.
-func (d *BackupData) IsDoubtful() bool { return d.Disturbed || d.ShrunkFrom > 0 }
+func (d *BackupData) IsDoubtful() bool { return d.Disturbed && !d.Busy || d.ShrunkFrom > 0 }
 
 // ShrunkFrom returns the size of a source's last good copy among the earlier backups of a block, where a
 // new copy has less than half of that; 0 otherwise.

@@ -1,8 +1,9 @@
-# data.sh adds a snapshot to a restic repository. Arguments: PROGRAM DIR NODE PARENT, then those of data.sh.
+# data.sh adds a snapshot to a restic repository. Arguments: PROGRAM DIR NODE PARENT COMPARISON SKIP, then
+# those of data.sh. COMPARISON is an option of restic, SKIP a file with patterns; both may be empty.
 # It ends with restic's status: 3 where files could not be read.
 restic_session "$1" "$2"
-node=$3 parent=$4
-shift 4
+node=$3 parent=$4 comparison=$5 skip=$6
+shift 6
 
 # Mount points are left out by their names. restic's --one-file-system would also drop each file that shows
 # another device than its directory, as all do on overlayfs.
@@ -27,6 +28,7 @@ archive() { # OPTION… NAME, as for tar
 		--exclude=\*/*) set -- "$@" "--exclude=$literal/**/${word#--exclude=\*/}" ;;
 		esac
 	done
+	set -- "$@" ${comparison:+"$comparison"} ${skip:+"--exclude-file=$skip"}
 	! restic_has backup --no-scan || set -- "$@" --no-scan
 	(
 		if [ "$name" = . ]; then

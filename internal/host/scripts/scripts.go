@@ -53,6 +53,8 @@ var (
 	ResticPasswords = Guard + Join("restic_passwords")
 	DataCommand     = Guard + Join("data_command")
 	DataPaused      = Guard + Join("tar_options", "data_paused")
+	DataPause       = Guard + Join("data_pause")
+	DataChanges     = Guard + Join("data_changes", "data_clone")
 	DumpAside       = Guard + Join("dump_aside")
 	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")

@@ -45,6 +45,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestClosedPort":          8 * time.Minute,
 	"TestStalledSwarm":        12 * time.Minute,
 	"TestPackage":             5 * time.Minute,
+	"TestOneMoment":           10 * time.Minute,
 }
 
 // The recoveries and the others run side by side, each in one lab after the other.

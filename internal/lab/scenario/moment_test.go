@@ -1,0 +1,162 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"encoding/binary"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// counter is a swarm whose application writes to several sources in step, through mmap.
+type counter struct {
+	*shop
+	container string
+}
+
+// counterSources are in the order in which they are written to. A schedule's unit may not write to /home.
+var counterSources = []string{"volume.first", "/home/app", "/srv/btrfs/data", "/srv/xfs/the $data", "volume.last"}
+
+const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/shared' && chmod 2775 '/srv/xfs/the $data/shared'
+	cp /var/lib/docker/instep /srv/instep
+	docker service create -q -d --no-resolve-image --no-healthcheck --name counter --user 0 --entrypoint /instep \
+		--mount type=bind,src=/srv/instep,dst=/instep,ro --mount src=first,dst=/a --mount type=bind,src=/home/app,dst=/b \
+		--mount type=bind,src=/srv/btrfs/data,dst=/c --mount 'type=bind,src=/srv/xfs/the $data,dst=/d' --mount src=last,dst=/e \
+		` + lab.Image + ` /a /b /c /d /e`
+
+// slowRestic does not begin in a pause while /run/slow exists.
+const slowRestic = `restic=$(command -v restic) && mv "$restic" "$restic.real" && cat >"$restic" <<-'END' && chmod +x "$restic"
+	#!/bin/sh
+	while [ -e /run/slow ] && [ -n "$(docker ps -q -f status=paused)" ]; do sleep 0.1; done
+	exec "$0.real" "$@"
+	END`
+
+// TestOneMoment backs up an application that never rests, on a plain file system, on btrfs and on XFS.
+func TestOneMoment(t *testing.T) {
+	c := &counter{shop: &shop{swarm: newSwarm(t, lab.Options{Name: "moment", Suite: "bookworm", Managers: 1}), manager: "m1"}}
+	t.Cleanup(func() { _, _ = c.lab.Run(c.ctx, "m1", "docker ps -q -f status=paused | xargs -r docker unpause") })
+	c.starts()
+	c.initialises()
+	c.edit("applications {", "incremental = true\n  applications {\n pause_max = \"30s\"\n")
+	c.prints(c.does("apply", "-auto-approve"), "the containers of volume.first were paused")
+	c.isOfOneMoment()
+	c.isOfOneMomentByASchedule()
+	c.leavesAnotherPauseAlone()
+	c.on("m1", "touch /run/slow")
+	c.endsThePauseWhenKilled()
+	c.storesWhatWasTooSlow()
+}
+
+func (c *counter) starts() {
+	c.t.Helper()
+	must(c.t, lab.Install(c.ctx, map[string]string{"mkfs.btrfs": "btrfs-progs", "mkfs.xfs": "xfsprogs"}, func(text string) { c.t.Log(text) }))
+	for _, kind := range []string{"btrfs", "xfs"} { // m1 has no loop devices
+		const script = `truncate -s 320M "$2" && mkfs.$1 -q "$2" && losetup --find --show "$2"`
+		out, err := exec.Command("sh", "-c", script, "sh", kind, filepath.Join(c.t.TempDir(), kind)).Output()
+		must(c.t, err)
+		device := strings.TrimSpace(string(out))
+		c.t.Cleanup(func() { must(c.t, exec.Command("losetup", "--detach", device).Run()) })
+		numbers, err := exec.Command("stat", "-c", "0x%t 0x%T", device).Output()
+		must(c.t, err)
+		c.on("m1", fmt.Sprintf("mkdir -p /srv/%s && mknod /dev/%[1]s-disk b %s && mount /dev/%[1]s-disk /srv/%[1]s", kind, strings.TrimSpace(string(numbers))))
+	}
+	build := exec.Command("go", "build", "-o", c.lab.Disk("m1", "instep"), "./testdata/instep")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	must(c.t, build.Run())
+	c.on("m1", slowRestic)
+	c.on("m1", counterService)
+	c.succeeds("m1", "test -s /var/lib/docker/volumes/last/_data/counter")
+	c.container = c.on("m1", "docker ps -q -f name=counter")
+}
+
+// countsOn expects the same task to be at work, and no clone to be left.
+func (c *counter) countsOn() {
+	c.t.Helper()
+	c.succeeds("m1", `[ "$(cksum </home/app/counter; sleep 0.1)" != "$(cksum </home/app/counter)" ]`)
+	if now := c.on("m1", "docker ps -q -f name=counter; ls -d /srv/*/*.requeen-clone 2>/dev/null; true"); now != c.container {
+		c.t.Errorf("want the container %s alone, got:\n%s", c.container, now)
+	}
+}
+
+func (c *counter) isOfOneMoment() {
+	c.t.Helper()
+	var counts []uint64
+	for _, source := range counterSources {
+		counts = append(counts, binary.NativeEndian.Uint64([]byte(c.does("backup", "files", "latest", source, "counter", "-out", "-").stdout)))
+	}
+	slices.Reverse(counts)
+	if !slices.IsSorted(counts) || counts[len(counts)-1] > counts[0]+1 {
+		c.t.Errorf("the counters are of several moments: %v", counts)
+	}
+	if text := c.does("backup", "list", "-json").stdout; strings.Count(text, `"parent"`) != 2*len(c.backups()) || strings.Contains(text, `"disturbed"`) {
+		c.t.Error("each backup has to be undisturbed, with two sources that were read from clones")
+	}
+	c.countsOn()
+}
+
+func (c *counter) isOfOneMomentByASchedule() {
+	c.t.Helper()
+	c.sharedRepositoryAnew()
+	c.edit("incremental = true\n", "incremental = true\n"+scheduleBlock("m1"))
+	c.does("apply", "-auto-approve")
+	c.on("m1", "systemctl stop "+c.scheduleUnit()+".timer")
+	old, err := filepath.Glob(filepath.Join(c.repository(), c.lab.Name(), "2*"))
+	must(c.t, err)
+	for _, dir := range old {
+		must(c.t, os.RemoveAll(dir))
+	}
+	log := c.on("m1", "systemctl start "+c.scheduleUnit()+".service; journalctl -o cat -u "+c.scheduleUnit()+".service")
+	if c.t.Log(log); strings.Contains(log, "mmap") {
+		c.t.Error("the unit could not renew a ctime")
+	}
+	c.isOfOneMoment()
+	c.edit(scheduleBlock("m1"), "")
+}
+
+func (c *counter) sharedRepositoryAnew() {
+	c.t.Helper()
+	must(c.t, os.RemoveAll(c.repository()))
+	c.sharedRepository("m1")
+}
+
+func (c *counter) leavesAnotherPauseAlone() {
+	c.t.Helper()
+	c.on("m1", "docker pause "+c.container+" && touch /home/app/counter")
+	c.does("apply", "-auto-approve", "-backup")
+	c.on("m1", "docker unpause "+c.container) // which fails for one that runs
+}
+
+func (c *counter) endsThePauseWhenKilled() {
+	c.t.Helper()
+	run := c.command(nil, "apply", "-auto-approve", "-backup")
+	must(c.t, run.Start())
+	c.succeeds("m1", `[ -n "$(docker ps -q -f status=paused)" ] && [ -d /srv/xfs/*.requeen-clone/copy ]`)
+	must(c.t, run.Process.Kill())
+	_ = run.Wait()
+	killed := time.Now()
+	c.succeeds("m1", `[ -z "$(docker ps -q -f status=paused)" ]`)
+	if took := time.Since(killed); took > 10*time.Second {
+		c.t.Errorf("the pause has outlasted requeen by %s", took)
+	}
+}
+
+func (c *counter) storesWhatWasTooSlow() {
+	c.t.Helper()
+	c.on("m1", "rm /run/slow")
+	c.does("apply", "-auto-approve") // the run that was killed
+	c.on("m1", "touch /run/slow")
+	c.edit(`"30s"`, `"1s"`)
+	c.prints(c.does("apply", "-auto-approve", "-backup"), "volume.first is not of one moment", "Raise pause_max")
+	c.countsOn()
+	c.nothingToDo()
+	planned := c.run("plan", "-restore=latest", "-only=volume.first")
+	c.prints(planned, c.backups()[0].ID+" may be damaged: it has changed while it was read")
+}
