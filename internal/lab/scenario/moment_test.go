@@ -23,7 +23,7 @@ type counter struct {
 }
 
 // counterSources are in the order in which they are written to. A schedule's unit may not write to /home.
-var counterSources = []string{"volume.first", "/home/app", "/srv/btrfs/data", "/srv/xfs/the $data", "volume.last"}
+var counterSources = []string{"volume.first", "/home/app", "/srv/btrfs/data", "directory./srv/xfs/the%20$data", "volume.last"}
 
 const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/shared' && chmod 2775 '/srv/xfs/the $data/shared'
 	cp /var/lib/docker/instep /srv/instep
@@ -45,7 +45,7 @@ func TestOneMoment(t *testing.T) {
 	t.Cleanup(func() { _, _ = c.lab.Run(c.ctx, "m1", "docker ps -q -f status=paused | xargs -r docker unpause") })
 	c.starts()
 	c.initialises()
-	c.edit("applications {", "incremental = true\n  applications {\n pause_max = \"30s\"\n")
+	c.edit("\n  applications {", "\n  incremental = true\n  applications {\n pause_max = \"30s\"\n")
 	c.prints(c.does("apply", "-auto-approve"), "the containers of volume.first were paused")
 	c.isOfOneMoment()
 	c.isOfOneMomentByASchedule()
@@ -59,7 +59,7 @@ func (c *counter) starts() {
 	c.t.Helper()
 	must(c.t, lab.Install(c.ctx, map[string]string{"mkfs.btrfs": "btrfs-progs", "mkfs.xfs": "xfsprogs"}, func(text string) { c.t.Log(text) }))
 	for _, kind := range []string{"btrfs", "xfs"} { // m1 has no loop devices
-		const script = `truncate -s 320M "$2" && mkfs.$1 -q "$2" && losetup --find --show "$2"`
+		const script = `truncate -s 320M "$2" && mkfs.$1 -q "$2" >&2 && losetup --find --show "$2"`
 		out, err := exec.Command("sh", "-c", script, "sh", kind, filepath.Join(c.t.TempDir(), kind)).Output()
 		must(c.t, err)
 		device := strings.TrimSpace(string(out))
