@@ -114,7 +114,9 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource) {
 		if ctx.Err() != nil {
 			return
 		}
-		for i, result := range r.read(ctx, group) {
+		results := r.read(ctx, group)
+		r.notePause(group, results)
+		for i, result := range results {
 			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
 				return
 			}
@@ -178,9 +180,6 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 	case err == nil:
 		if stored.Data.Changed {
 			r.t.note(r.t.step, "files of %s changed or vanished while they were read: %s", s.ID(), stored.Data.Failure)
-		}
-		if stored.Paused > 0 {
-			r.t.note(r.t.step, "the containers of %s were paused for %.1f s", s.ID(), stored.Paused.Seconds())
 		}
 		for _, text := range stored.Fallbacks {
 			r.t.note(r.t.step, "%s", diag.Hide(text))

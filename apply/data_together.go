@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -63,4 +64,20 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 		}
 	}
 	return results
+}
+
+// notePause says how long the containers of a group were paused.
+func (r *reading) notePause(group []plan.DataSource, results []ports.DataResult) {
+	var names []string
+	var took time.Duration
+	for i, result := range results {
+		if result.Stored.Paused > 0 {
+			names, took = append(names, group[i].ID()), max(took, result.Stored.Paused)
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if took > 0 {
+		r.t.note(r.t.step, "a pause of %.1f s for %s", took.Seconds(), words.Few(names, 4))
+	}
 }

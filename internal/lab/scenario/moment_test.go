@@ -46,7 +46,7 @@ func TestOneMoment(t *testing.T) {
 	c.starts()
 	c.initialises()
 	c.edit("\n  applications {", "\n  incremental = true\n  applications {\n pause_max = \"30s\"\n")
-	c.prints(c.does("apply", "-auto-approve"), "the containers of volume.first were paused")
+	c.prints(c.does("apply", "-auto-approve"), " s for volume.first, volume.last")
 	c.isOfOneMoment()
 	c.isOfOneMomentByASchedule()
 	c.leavesAnotherPauseAlone()
