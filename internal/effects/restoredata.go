@@ -21,7 +21,7 @@ import (
 var _ ports.DataRestorer = (*World)(nil)
 
 // ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
-// place can take it.
+// place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
 func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 	repo, err := w.repository(ctx, d.Repository)
 	if err != nil {
@@ -36,6 +36,9 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 		if err := w.readyPlace(ctx, d, held); err != nil {
 			return err
 		}
+	}
+	if isTree(stored) {
+		return repo.VerifySnapshot(ctx, d.Backup, stored.Name)
 	}
 	object, err := repo.OpenObject(ctx, d.Backup, stored.Name)
 	if err != nil {

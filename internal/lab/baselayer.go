@@ -24,7 +24,7 @@ const recipe = "1"
 
 // foundation are the machine's packages whose version a layer is built for:
 // when one of them changes, the layer is built again.
-var foundation = []string{"libc6", "systemd", "libsystemd0", "dbus", "openssh-client", "iptables", "libseccomp2", "sudo", "docker.io", "containerd"}
+var foundation = []string{"libc6", "systemd", "libsystemd0", "dbus", "openssh-client", "openssh-server", "iptables", "libseccomp2", "sudo", "docker.io", "containerd"}
 
 // ensureLayer finds the base layer of a suite, or builds it.
 func ensureLayer(ctx context.Context, suite string, say Progress) (string, error) {

@@ -85,6 +85,22 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 	return checks, errors.Join(faults...)
 }
 
+// VerifySnapshot is VerifySnapshots of one object, with the identity and the day's share.
+func (r *Repository) VerifySnapshot(ctx context.Context, id, name string) error {
+	b, o, err := r.object(ctx, id, name)
+	if err != nil {
+		return err
+	}
+	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	if err != nil {
+		return err
+	}
+	if _, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, false); err != nil {
+		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err)
+	}
+	return nil
+}
+
 // verifySnapshot counts damage of the restic repository against the snapshot, unless all of that can be decrypted.
 func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository, snapshot string, all bool) (SnapshotCheck, error) {
 	shares := sharesOfCheck

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format uses it
@@ -43,8 +44,14 @@ func (r Repository) Exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
+// oneAtATime is held while restic makes or checks a repository. Each such process takes some 80 MB, and the
+// sources of several hosts are stored side by side.
+var oneAtATime sync.Mutex
+
 // Create makes the repository under a prefix that was never used.
 func (r Repository) Create(ctx context.Context) error {
+	oneAtATime.Lock()
+	defer oneAtATime.Unlock()
 	dir, err := os.MkdirTemp("", "requeen-restic-")
 	if err != nil {
 		return err

@@ -22,8 +22,7 @@ func (r Repository) Check(ctx context.Context, snapshot string) error {
 	if err := r.compare(ctx, snapshotsDir, snapshot); err != nil {
 		return err
 	}
-	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}}, Command{Args: []string{"check", "--no-lock", "--quiet"}})
-	return asDamage(err)
+	return r.CheckAll(ctx, []string{snapshot})
 }
 
 // asDamage judges the failure of a restic that only reads. That of the storage would have ended it with its own cause.
