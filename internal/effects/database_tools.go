@@ -113,6 +113,21 @@ func (t serverTool) copyArchive(out entryWriter, archive io.Reader, dir string) 
 	return err
 }
 
+// entryWriter takes the entries of a tar archive.
+type entryWriter interface {
+	io.Writer
+	WriteHeader(*tar.Header) error
+}
+
+// timeless gives all entries one time. A tool makes its files anew each night, and each new time costs restic a chunk.
+type timeless struct{ *tar.Writer }
+
+// WriteHeader begins an entry.
+func (t timeless) WriteHeader(h *tar.Header) error {
+	h.ModTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	return t.Writer.WriteHeader(h)
+}
+
 // copyEntries writes the entries of an archive under the names that rename returns, and none for "". It reads
 // the archive to its end, where the error of its maker is.
 func copyEntries(out entryWriter, archive io.Reader, rename func(string) string) error {

@@ -261,8 +261,8 @@ func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
 		var entries entryWriter = out
-		if req.Incremental {
-			entries = &alignedArchive{Writer: out, hidesTimes: db.IsByTool() && db.Method != state.ByBaseBackup}
+		if req.Incremental && db.IsByTool() && db.Method != state.ByBaseBackup {
+			entries = timeless{out}
 		}
 		var err error
 		if db.IsByTool() {

@@ -1,7 +1,6 @@
 package effects
 
 import (
-	"archive/tar"
 	"cmp"
 	"context"
 	"errors"
@@ -122,14 +121,10 @@ func (w *World) writeImage(ctx context.Context, d state.BackupData, to io.Writer
 			return err
 		}
 		defer func() { _ = saved.Close() }()
-		checked, checking := io.Pipe()
-		defer func() { _ = checked.Close() }()
-		go func() { _ = checking.CloseWithError(checkImage(io.TeeReader(saved, checking))) }()
-		out := &alignedArchive{Writer: tar.NewWriter(to)}
-		if err := copyEntries(out, checked, func(name string) string { return name }); err != nil {
+		if err := checkImage(io.TeeReader(saved, to)); err != nil {
 			return fmt.Errorf("%s: %w", d.ID(), err)
 		}
-		return out.Close()
+		return nil
 	})
 }
 

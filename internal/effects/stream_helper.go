@@ -73,6 +73,9 @@ func (o streamOrder) write(ctx context.Context, to io.Writer) (streamed, error) 
 	for _, db := range o.Databases {
 		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers})
 	}
+	if o.Stream.Request.Source.Dump == nil {
+		to = &restic.SwapWriter{To: to}
+	}
 	return New(Options{Pool: pool, Now: time.Now}).writeStream(ctx, o.Stream, to)
 }
 

@@ -1,16 +1,12 @@
 package effects
 
 import (
-	"archive/tar"
 	"bytes"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/repository/restic"
-	"github.com/requeen/requeen/internal/repository/store/file"
-	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -58,36 +54,5 @@ func TestTheHelperNamesTheMethodThatFailed(t *testing.T) {
 	_, err = report.result(s, nil)
 	if failure := new(copyError); status == 0 || !errors.As(err, &failure) || failure.db.containers[0] != "c1" {
 		t.Errorf("status %d: %v", status, err)
-	}
-}
-
-func TestATableThatMovesInItsArchiveIsNotStoredAgain(t *testing.T) {
-	t.Parallel()
-	repo := restic.Repository{Store: file.Open(storetest.At(t, "file://"+t.TempDir())), Prefix: "prod.restic/db/", Password: restic.NewPassword()}
-	if err := repo.Create(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	table := storetest.Content(1, 8<<20)
-	for page := 0; page < len(table); page += 8192 {
-		clear(table[page+200 : page+300]) // its free space
-	}
-	var added []int64
-	for _, before := range []int{8192, 200 << 10} {
-		var archive bytes.Buffer
-		out := &alignedArchive{Writer: tar.NewWriter(&archive)}
-		for _, content := range [][]byte{make([]byte, before), table} {
-			if err := out.WriteHeader(&tar.Header{Name: "file", Size: int64(len(content))}); err != nil {
-				t.Fatal(err)
-			}
-			_, _ = out.Write(content)
-		}
-		night, err := repo.Run(t.Context(), restic.Access{MayAdd: true}, restic.Command{Args: []string{"backup", "--stdin"}, Stdin: &archive})
-		if err != nil {
-			t.Fatal(err)
-		}
-		added = append(added, night.Bytes)
-	}
-	if added[1] > added[0]/100 {
-		t.Errorf("two nights have added %d bytes", added)
 	}
 }

@@ -190,6 +190,9 @@ func StreamFile(d state.BackupData) string {
 
 // PutStream stores a stream by this machine's restic.
 func (in *Incremental) PutStream(ctx context.Context, src io.Reader, progress func(int64)) (state.Snapshot, error) {
+	if in.source.Dump == nil {
+		src = restic.SwapReader{Reader: src}
+	}
 	from := &source{r: &counting{ctx: ctx, r: src, tell: progress}}
 	added, err := in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: from,
 		Args: []string{"backup", "--quiet", "--host=" + in.source.Node, "--stdin", "--stdin-filename=" + StreamFile(in.source)}})

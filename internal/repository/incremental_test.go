@@ -88,13 +88,13 @@ func TestAStreamThatFailsIsNoSnapshot(t *testing.T) {
 func TestPageRestoresASnapshot(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
-	backUpOrders(t, r, testID, restic.NewPassword(), []byte("all rows"))
+	backUpOrders(t, r, testID, restic.NewPassword(), []byte("all\x00rows\xf5"))
 	target := filepath.Join(t.TempDir(), "new")
 	cmd := exec.Command("sh", "-c", fmt.Sprintf("set -eu\ncluster='%s' identity='%s' backup=%s source=database-orders target='%s'\n",
-		filepath.Join(root, "prod"), r.identity, testID, target)+pageBlock(t, "check")+pageBlock(t, "restic"))
+		filepath.Join(root, "prod"), r.identity, testID, target)+pageBlock(t, "check")+pageBlock(t, "restic")+pageBlock(t, "swapped"))
 	cmd.Env = append(os.Environ(), "PATH="+standIn(t), "RESTIC_CACHE_DIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
-	if got, _ := os.ReadFile(filepath.Join(target, restic.StreamName)); err != nil || string(got) != "all rows" {
+	if got, _ := os.ReadFile(filepath.Join(target, "data.tar")); err != nil || string(got) != "all\x00rows\xf5" {
 		t.Errorf("the page's commands restore %q: %v\n%s", got, err, out)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// StreamName is the one file of a snapshot that holds a tar archive.
-const StreamName = "data.tar"
+// StreamName is the one file of a snapshot that holds a tar archive, as a SwapReader returns it.
+const StreamName = "data.tar.swapped"
 
 // DumpName is the one file of a snapshot that holds the output of a database's command.
 const DumpName = "dump"
@@ -37,7 +37,11 @@ func asDamage(err error) error {
 // symbolic links. It is whole only if it ends with io.EOF.
 func (r Repository) Archive(ctx context.Context, snapshot string, isStream bool, reads func(int64)) io.ReadCloser {
 	if isStream {
-		return r.file(ctx, snapshot, "/"+StreamName, reads)
+		in := r.file(ctx, snapshot, "/"+StreamName, reads)
+		return struct {
+			io.Reader
+			io.Closer
+		}{SwapReader{in}, in}
 	}
 	return converted(ctx, r.file(ctx, snapshot, "/", reads), withoutTop)
 }

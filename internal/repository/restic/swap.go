@@ -1,0 +1,45 @@
+package restic
+
+import "io"
+
+// restic ends a chunk at the first run of 64 zeros after 512 KiB. Nearly each page of a database has such a run, so
+// its chunks would all be of one size, and one changed page could move the ends of all later ones. A stream's archive
+// therefore has its zeros swapped with a byte of which runs are rare. Its content then decides where chunks end.
+const zeroStandIn = 0o365
+
+var swapped = func() (table [256]byte) {
+	for b := range table {
+		table[b] = byte(b)
+	}
+	table[0], table[zeroStandIn] = zeroStandIn, 0
+	return table
+}()
+
+func swap(to, from []byte) {
+	for i, b := range from {
+		to[i] = swapped[b]
+	}
+}
+
+// SwapReader turns an archive into the content of StreamName, or that back into the archive.
+type SwapReader struct{ io.Reader }
+
+func (s SwapReader) Read(p []byte) (int, error) {
+	n, err := s.Reader.Read(p)
+	swap(p, p[:n])
+	return n, err
+}
+
+// SwapWriter does the same to what is written.
+type SwapWriter struct {
+	To     io.Writer
+	buffer []byte
+}
+
+func (s *SwapWriter) Write(p []byte) (int, error) {
+	if len(s.buffer) < len(p) {
+		s.buffer = make([]byte, len(p))
+	}
+	swap(s.buffer, p)
+	return s.To.Write(s.buffer[:len(p)])
+}
