@@ -166,7 +166,7 @@ torture-others:
 	RQ_TORTURE=1 GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v ./internal/lab
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
-	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
+	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore

@@ -36,10 +36,13 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 				from.doubtNewest(ctx, name, own)
 				return from.resticFailed("reading "+name+" for backup "+b.ID, own)
 			}
+			if exit := new(restic.ExitError); errors.As(err, &exit) { // restic may have failed for another cause
+				err = cmp.Or(target.CheckAll(ctx, []string{o.Snapshot.ID}), error(exit))
+			}
 			r.doubtNewest(ctx, name, target.NoteDamage(ctx, err))
 		}
 		if marks, _ := target.Marks(ctx); marks.IsClosed() { // the name is the same, so both have to begin anew
-			err = cmp.Or(err, source.Set(ctx, restic.Retired, "its copy in "+r.name+" is closed"))
+			_ = source.Set(ctx, restic.Retired, "its copy in "+r.name+" is closed") // one that is read-only gets no backups
 		}
 		if err != nil {
 			return r.resticFailed("copying "+name+" for backup "+b.ID, err)

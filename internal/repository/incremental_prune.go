@@ -102,10 +102,10 @@ func (p *pruning) run(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
-	if parts, has := store.As[store.PartSweeper](p.store); has {
-		_, err = parts.SweepParts(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool { return p.now.Sub(begun) > longUpload })
+	if parts, has := store.As[store.PartSweeper](p.store); has { // as far as the credentials may
+		_, _ = parts.SweepParts(ctx, p.resticPrefix(), func(_ string, begun time.Time) bool { return p.now.Sub(begun) > longUpload })
 	}
-	return errors.Join(append(failures, err)...)
+	return errors.Join(failures...)
 }
 
 // readNeeds reads all manifests, and reports whether each of them is known to say what it needs.

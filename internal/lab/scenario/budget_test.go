@@ -46,6 +46,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestStalledSwarm":        12 * time.Minute,
 	"TestPackage":             5 * time.Minute,
 	"TestOneMoment":           10 * time.Minute,
+	"TestIncrementalUpkeep":   4 * time.Minute,
 }
 
 // The recoveries and the others run side by side, each in one lab after the other.

@@ -89,7 +89,7 @@ func (r Repository) Remove(ctx context.Context, c Contents) error {
 		left = slices.DeleteFunc(left, isOfPart)
 	}
 	packDirs, err := r.Store.Names(ctx, r.Prefix+dataDir+"/")
-	for _, dir := range []string{dataDir, indexDir, keysDir, snapshotsDir} {
+	for _, dir := range []string{dataDir, indexDir, keysDir, locksDir, snapshotsDir} {
 		dirs = append(dirs, r.Prefix+dir+"/")
 	}
 	for _, dir := range packDirs {
