@@ -92,7 +92,7 @@ func (r *runner) readyData(ctx context.Context) error {
 		if !s.RestoresData() || s.Kind != plan.RestoreVolume || r.plan.Recovery != nil || r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) {
 			continue
 		}
-		r.emit(Event{Type: Note, Text: "reads " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " to its end, before anything is stopped"})
+		r.emit(Event{Type: Note, Text: "checks " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " before anything is stopped"})
 		if err := r.Recoverer.ReadyData(ctx, r.task(s).dataRestore()); err != nil {
 			return r.outOfAnother(s, dataNotReady(s, err))
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -48,13 +49,17 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 	for _, s := range group {
 		requests, limit = append(requests, r.request(s)), limit+time.Duration(s.TimeoutSeconds)*time.Second
 	}
-	call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
+	call, moves, cancel := withReadLimit(ctx, limit, group[0])
 	defer cancel()
+	progress := func(i int, p StoreProgress) {
+		moves(p.Bytes)
+		r.progress(group[i], p)
+	}
 	if together, can := r.t.Data.(ports.DataTogether); can && len(group) > 1 {
-		results = together.StoreTogether(call, requests, func(i int, p StoreProgress) { r.progress(group[i], p) })
+		results = together.StoreTogether(call, requests, progress)
 	} else {
 		for i, req := range requests {
-			stored, err := r.t.Data.StoreData(call, req, func(p StoreProgress) { r.progress(group[i], p) })
+			stored, err := r.t.Data.StoreData(call, req, func(p StoreProgress) { progress(i, p) })
 			results = append(results, ports.DataResult{Stored: stored, Err: err})
 		}
 	}
@@ -64,6 +69,24 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 		}
 	}
 	return results
+}
+
+// withReadLimit bounds a reading. A first incremental upload may take days. So where no service is stopped for
+// it, only the time counts in which no new count of bytes is passed to moves.
+func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, moves func(bytes int64), cancel func()) {
+	if !s.Incremental || len(s.Quiesce) > 0 {
+		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
+		return call, func(int64) {}, cancel
+	}
+	call, end := context.WithCancelCause(ctx)
+	stalled := time.AfterFunc(limit, func() { end(fmt.Errorf("nothing of it moved for %s", limit)) })
+	var last atomic.Int64
+	moves = func(bytes int64) {
+		if last.Swap(bytes) != bytes {
+			stalled.Reset(limit)
+		}
+	}
+	return call, moves, func() { stalled.Stop(); end(nil) }
 }
 
 // notePause says how long the containers of a group were paused.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"path"
+	"regexp"
 	"strings"
 )
 
@@ -14,13 +15,29 @@ var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*
 func excludeOptions(patterns []string) []string {
 	options := []string{"--wildcards", "--no-wildcards-match-slash"}
 	for _, pattern := range append(append([]string{}, setAsidePatterns...), patterns...) {
-		if strings.Contains(pattern, "/") {
+		if pattern = portable(pattern); strings.Contains(pattern, "/") {
 			options = append(options, "--anchored", "--exclude=."+path.Clean("/"+pattern))
 		} else { // with a directory before it, so that .* does not match the top, which tar calls "."
 			options = append(options, "--no-anchored", "--exclude=*/"+pattern)
 		}
 	}
 	return options
+}
+
+var dialect = regexp.MustCompile(`\\.|\[!|\*+`)
+
+// portable returns a pattern that means to restic and to Go what it does to tar: they don't know [!x], and
+// restic takes ** for any number of directories.
+func portable(pattern string) string {
+	return dialect.ReplaceAllStringFunc(pattern, func(part string) string {
+		switch part[0] {
+		case '[':
+			return "[^"
+		case '*':
+			return "*"
+		}
+		return part
+	})
 }
 
 // renameOption returns the option of GNU tar that stores a single file under the name that its path ends
@@ -34,7 +51,7 @@ func IsExcluded(relative string, patterns []string) bool {
 	for p := path.Join("/", relative); p != "/"; p = path.Dir(p) {
 		for _, pattern := range patterns {
 			name := path.Base(p)
-			if strings.Contains(pattern, "/") {
+			if pattern = portable(pattern); strings.Contains(pattern, "/") {
 				pattern, name = path.Clean("/"+pattern), p
 			}
 			if matches, _ := path.Match(pattern, name); matches {

@@ -116,12 +116,12 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 func TestResticLeavesOutWhatTarWould(t *testing.T) {
 	r := newResticHost(t)
 	top := r.path("a.tmp/[odd]*.tmp") // patterns must match neither the directory nor those above it
-	for _, name := range []string{"keep", "x.tmp", "sub/y.tmp", "cache/1", "sub/cache/1", "d.requeen-1.volume.x/old", "share/far"} {
+	for _, name := range []string{"keep", "x.tmp", "sub/y.tmp", "cache/1", "sub/cache/1", "d.requeen-1.volume.x/old", "share/far", "log/kept", "log/other", "a/b/deep"} {
 		write(t, top+"/"+name, name, 0o600)
 	}
 	write(t, r.path("mounts"), "1 0 8:1 / / rw\n2 1 0:50 / "+top+"/share rw\n", 0o644)
-	added, _ := r.mustBackUp(DataSource{Path: top, Exclude: []string{"*.tmp", "/cache"}}, "")
-	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"keep", "sub/cache/1"}) {
+	added, _ := r.mustBackUp(DataSource{Path: top, Exclude: []string{"*.tmp", "/cache", "log/[!k]*", "**/deep"}}, "")
+	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"a/b/deep", "keep", "log/kept", "sub/cache/1"}) {
 		t.Errorf("stored: %q", got)
 	}
 }

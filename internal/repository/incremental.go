@@ -249,7 +249,7 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 	if err == failed { //nolint:errorlint // the very error: the storage has not failed
 		return err
 	}
-	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.restic(o.Snapshot.Repository, "").NoteDamage(ctx, err))
+	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
 }
 
 // openSnapshot returns the data that restic holds for an object, as a tar archive.
@@ -270,7 +270,9 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	} else {
 		in = repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
 	}
-	return snapshotReader{in, func(err error) error { return r.resticFailed(doing, repo.NoteDamage(ctx, err)) }}, nil
+	return snapshotReader{in, func(err error) error {
+		return r.resticFailed(doing, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
+	}}, nil
 }
 
 type snapshotReader struct {

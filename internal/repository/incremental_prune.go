@@ -156,7 +156,9 @@ func (p *pruning) prune(ctx context.Context, name string) error {
 	case !isNamed:
 		return repo.Remove(ctx, c)
 	}
-	err = repo.NoteDamage(ctx, c.Lacks(n.named()))
+	for _, h := range n.holders {
+		err = cmp.Or(p.noteUnreadable(ctx, h.backup.ID, name, c.Lacks([]string{h.object.Snapshot.ID})), err)
+	}
 	if err == nil && c.Marks.Has(restic.Damaged) {
 		err = repo.Damage(ctx)
 	}

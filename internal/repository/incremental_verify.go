@@ -172,9 +172,17 @@ func (r *Repository) doubtNewest(ctx context.Context, name string, found error) 
 		return
 	}
 	if b, _, exists := r.newestSnapshot(ctx, func(other string) bool { return other == name }); exists {
-		here, _ := os.Hostname()
-		_ = r.RecordDrill(ctx, b.ID, state.Drill{At: r.clock.Now(), Node: here, Problem: name + ": " + found.Error(), Damaged: true}) // the mark remains
+		_ = r.noteUnreadable(ctx, b.ID, name, found)
 	}
+}
+
+// noteUnreadable records damage of a restic repository there, and with a backup that needs it. It returns found.
+func (r *Repository) noteUnreadable(ctx context.Context, id, name string, found error) error {
+	if errors.Is(r.restic(name, "").NoteDamage(ctx, found), restic.ErrDamaged) {
+		here, _ := os.Hostname()
+		_ = r.RecordDrill(ctx, id, state.Drill{At: r.clock.Now(), Node: here, Problem: name + ": " + found.Error(), Damaged: true}) // the mark remains
+	}
+	return found
 }
 
 // resume reports whether the source can go on with its restic repository, and marks the start of an upload.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 )
 
@@ -25,12 +26,28 @@ func (r Repository) Check(ctx context.Context, snapshot string) error {
 	return r.CheckAll(ctx, []string{snapshot})
 }
 
-// asDamage judges the failure of a restic that only reads. That of the storage would have ended it with its own cause.
+// damageWords are those by which restic reports bytes that it can't use. A file that is missing or too short
+// the server reports itself. Any other failure, such as a full disk or a restic that is too old, says nothing of the data.
+var damageWords = regexp.MustCompile(`repository contains errors|ciphertext verification failed|not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
+
+// asDamage judges the failure of a restic that only reads.
 func asDamage(err error) error {
-	if exit := new(ExitError); errors.As(err, &exit) && !strings.HasPrefix(exit.Said, "signal: ") {
+	if exit := new(ExitError); errors.As(err, &exit) && damageWords.MatchString(exit.Said) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return err
+}
+
+// errMissing is the ErrDamaged of a file that restic has asked for.
+var errMissing = fmt.Errorf("%w: a file is missing", ErrDamaged)
+
+// dump writes a file or a directory of a snapshot. Readers take no lock, so a prune may move its chunks meanwhile.
+func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(int64), to io.Writer) error {
+	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to})
+	if errors.Is(err, errMissing) && r.Check(ctx, snapshot) == nil {
+		return errors.New("its restic repository was pruned while it was read")
+	}
+	return asDamage(err)
 }
 
 // Archive returns a snapshot as a tar archive from ./ on. Of a tree it has the files, directories and
@@ -52,10 +69,7 @@ func (r Repository) Dump(ctx context.Context, snapshot string, reads func(int64)
 }
 
 func (r Repository) file(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
-	return produce(ctx, func(ctx context.Context, to io.Writer) error {
-		_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, name}, Stdout: to})
-		return asDamage(err)
-	})
+	return produce(ctx, func(ctx context.Context, to io.Writer) error { return r.dump(ctx, snapshot, name, reads, to) })
 }
 
 func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, io.Reader) error) io.ReadCloser {

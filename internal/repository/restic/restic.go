@@ -133,7 +133,16 @@ func run(ctx context.Context, c Command, env []string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, program, append([]string{"--no-cache"}, c.Args...)...)
+	// With a cache restic fetches all directories at once, and not each by a request. It is new, so that
+	// it hides no damage. A copy has none: its two repositories have the same ID.
+	cache := "--no-cache"
+	if dir, err := os.MkdirTemp("", "requeen-restic-"); err == nil {
+		defer func() { _ = os.RemoveAll(dir) }()
+		if c.From == nil {
+			cache = "--cache-dir=" + dir
+		}
+	}
+	cmd := exec.CommandContext(ctx, program, append([]string{cache}, c.Args...)...)
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
 	var said lastLines
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(inherited, env...), c.Stdin, c.Stdout, &said

@@ -170,7 +170,7 @@ func (s *server) send(w http.ResponseWriter, r *http.Request, dir, id string) er
 	name := strings.TrimPrefix(s.key(dir, id), s.Prefix)
 	in, size, err := s.Store.OpenRange(r.Context(), s.Prefix+name, offset, length)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: %s is missing", ErrDamaged, name)
+		return fmt.Errorf("%w: %s", errMissing, name)
 	}
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package restic
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -89,6 +90,20 @@ func TestOnlyVanishedFilesMayBeMissing(t *testing.T) {
 		r.Line(`{"message_type":"error","error":` + cause + `,"during":"archival","item":"/a"}`)
 		if (r.Vanished != "") != hasVanished || (r.Failure == "") != hasVanished {
 			t.Errorf("%s: %+v", cause, r)
+		}
+	}
+}
+
+func TestOnlyBadBytesAreDamage(t *testing.T) {
+	for said, isDamage := range map[string]bool{
+		"Fatal: repository contains errors":                              true,
+		"decrypting blob 12ab failed: ciphertext verification failed":    true,
+		"Fatal: config cannot be loaded: unsupported repository version": false,
+		"write /tmp/restic-temp-pack-1: no space left on device":         false,
+		"signal: killed": false,
+	} {
+		if errors.Is(asDamage(&ExitError{Command: "check", Said: said}), ErrDamaged) != isDamage {
+			t.Errorf("%q is damage: %v", said, !isDamage)
 		}
 	}
 }

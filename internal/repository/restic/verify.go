@@ -86,6 +86,5 @@ func (r Repository) compareUnlessPruned(ctx context.Context, dir string, f entry
 
 // ReadAll reads and decrypts all data of a snapshot.
 func (r Repository) ReadAll(ctx context.Context, snapshot string, reads func(int64)) error {
-	_, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, Reads: reads}, Command{Args: []string{"dump", "--no-lock", snapshot, "/"}, Stdout: io.Discard})
-	return asDamage(err)
+	return r.dump(ctx, snapshot, "/", reads, io.Discard)
 }
