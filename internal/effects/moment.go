@@ -73,7 +73,8 @@ type tree struct {
 	hasChanged bool
 	isPrepared bool // for a clone
 	clone      string
-	flaw       error // why it is not of one moment
+	heldAt     time.Time // when it had no more need of the pause
+	flaw       error     // why it is not of one moment
 
 	// Of its last pass.
 
@@ -161,11 +162,13 @@ func (w *World) readMoment(ctx context.Context, trees []*tree) {
 	}
 	defer each(trees, func(t *tree) { t.removeClone(ctx) })
 	each(trees, func(t *tree) { t.prepareClone(ctx) })
+	asked := time.Now()
 	took, err := w.pause(ctx, trees, func() {
 		each(trees, func(t *tree) { t.hold(ctx) }) // all first: two trees may share a file
 		each(trees, func(t *tree) {
 			if t.clone == "" {
 				t.flaw = t.readChanges(ctx)
+				t.heldAt = time.Now()
 			}
 		})
 	})
@@ -173,7 +176,8 @@ func (w *World) readMoment(ctx context.Context, trees []*tree) {
 		if t.clone != "" {
 			t.flaw = t.readClone(ctx)
 		}
-		if t.hasChanged {
+		wasInTime := errors.Is(err, host.ErrPauseLimit) && t.heldAt.Sub(asked) < took // though another tree was not
+		if t.hasChanged && !wasInTime {
 			t.flaw = cmp.Or(err, t.flaw)
 		}
 		t.out.Paused = took
@@ -237,6 +241,7 @@ func (t *tree) hold(ctx context.Context) {
 	t.hasChanged = true // for all that is known
 	if t.isPrepared {
 		if t.clone, _ = t.changes.Clone(ctx); t.clone != "" {
+			t.heldAt = time.Now()
 			return
 		}
 	}

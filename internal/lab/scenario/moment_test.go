@@ -53,6 +53,7 @@ func TestOneMoment(t *testing.T) {
 	c.on("m1", "touch /run/slow")
 	c.endsThePauseWhenKilled()
 	c.storesWhatWasTooSlow()
+	c.pausesOnlyForADatabaseWhenLive()
 }
 
 func (c *counter) starts() {
@@ -153,10 +154,21 @@ func (c *counter) storesWhatWasTooSlow() {
 	c.on("m1", "rm /run/slow")
 	c.does("apply", "-auto-approve") // the run that was killed
 	c.on("m1", "touch /run/slow")
-	c.edit(`"30s"`, `"1s"`)
-	c.prints(c.does("apply", "-auto-approve", "-backup"), "volume.first is not of one moment", "Raise pause_max")
+	c.edit(`"30s"`, `"5s"`)
+	slow := c.does("apply", "-auto-approve", "-backup")
+	if c.prints(slow, "volume.first is not of one moment", "Raise pause_max"); strings.Contains(slow.both(), "btrfs/data is not") {
+		c.t.Error("the snapshot was taken in time")
+	}
 	c.countsOn()
 	c.nothingToDo()
 	planned := c.run("plan", "-restore=latest", "-only=volume.first")
 	c.prints(planned, c.backups()[0].ID+" may be damaged: it has changed while it was read")
+}
+
+func (c *counter) pausesOnlyForADatabaseWhenLive() {
+	c.t.Helper()
+	c.on("m1", `rm /run/slow && printf 'SQLite format 3\0%4080s' '' >/home/app/main.db`)
+	c.edit(`pause_max = "5s"`, `consistency = "live"`)
+	c.prints(c.does("apply", "-auto-approve", "-backup"), " s for directory./home/app ", "SQLite of counter in directory./home/app was copied in a short pause")
+	c.countsOn()
 }
