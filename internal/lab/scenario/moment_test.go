@@ -25,10 +25,11 @@ type counter struct {
 // counterSources are in the order in which they are written to. A schedule's unit may not write to /home.
 var counterSources = []string{"volume.first", "/home/app", "/srv/btrfs/data", "directory./srv/xfs/the%20$data", "volume.last"}
 
+// counterService has its program in /etc, which is read before /home/app: a later flush would hide a missed write there.
 const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/shared' && chmod 2775 '/srv/xfs/the $data/shared'
-	cp /var/lib/docker/instep /srv/instep
+	cp /var/lib/docker/instep /etc/instep
 	docker service create -q -d --no-resolve-image --no-healthcheck --name counter --user 0 --entrypoint /instep \
-		--mount type=bind,src=/srv/instep,dst=/instep,ro --mount src=first,dst=/a --mount type=bind,src=/home/app,dst=/b \
+		--mount type=bind,src=/etc/instep,dst=/instep,ro --mount src=first,dst=/a --mount type=bind,src=/home/app,dst=/b \
 		--mount type=bind,src=/srv/btrfs/data,dst=/c --mount 'type=bind,src=/srv/xfs/the $data,dst=/d' --mount src=last,dst=/e \
 		` + lab.Image + ` /a /b /c /d /e`
 
