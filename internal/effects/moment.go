@@ -71,7 +71,7 @@ type tree struct {
 
 	changes    *host.Changes
 	hasChanged bool
-	isPrepared bool // for a clone
+	method     host.CloneMethod // by which a clone is prepared
 	clone      string
 	heldAt     time.Time // when it had no more need of the pause
 	flaw       error     // why it is not of one moment
@@ -217,18 +217,16 @@ func (w *World) pause(ctx context.Context, trees []*tree, work func()) (took tim
 }
 
 func (t *tree) prepareClone(ctx context.Context) {
-	method := t.changes.PrepareClone(ctx)
-	t.isPrepared = method != host.NoClone
-	if method == host.ByReflink && !t.hasChanged { // to see that it still has not is quicker
+	if t.method = t.changes.PrepareClone(ctx); t.method == host.ByReflink && !t.hasChanged { // to see that it still has not is quicker
 		t.removeClone(ctx)
 	}
 }
 
 func (t *tree) removeClone(ctx context.Context) {
-	if !t.isPrepared {
+	if t.method == host.NoClone {
 		return
 	}
-	t.isPrepared = false
+	t.method = host.NoClone
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	if err := t.changes.RemoveClone(ctx); err != nil {
@@ -239,13 +237,28 @@ func (t *tree) removeClone(ctx context.Context) {
 // hold makes the clone, or else readies the tree for its second pass.
 func (t *tree) hold(ctx context.Context) {
 	t.hasChanged = true // for all that is known
-	if t.isPrepared {
-		if t.clone, _ = t.changes.Clone(ctx); t.clone != "" {
+	if t.method != host.NoClone {
+		if t.clone = t.cloneOfOneMoment(ctx); t.clone != "" {
 			t.heldAt = time.Now()
 			return
 		}
 	}
 	t.place.comparison.ReadsAll = t.changes.Renew(ctx) != nil || t.changes.HasUnreliableTimes
+}
+
+// cloneOfOneMoment returns the path of a new clone, or "". A reflink copy is made file by file, and does not
+// serve if something that is not paused has written meanwhile.
+func (t *tree) cloneOfOneMoment(ctx context.Context) string {
+	if t.method != host.ByReflink {
+		clone, _ := t.changes.Clone(ctx) // without one the tree is read again
+		return clone
+	}
+	before, err := t.changes.Sum(ctx)
+	clone, _ := t.changes.Clone(ctx)
+	if after, failed := t.changes.Sum(ctx); cmp.Or(err, failed) != nil || after != before {
+		return ""
+	}
+	return clone
 }
 
 var errUnpausedWriter = errors.New("it has changed while its containers on this node were paused. If a program of the host or of " +

@@ -68,6 +68,7 @@ type Changes struct {
 	machineID string
 	source    DataSource
 	since     string
+	before    string // the sum of all files at the flush, where another machine's clock may set their times
 }
 
 // Flush flushes a source's file system, and removes the clone that an interrupted run has left.
@@ -76,13 +77,16 @@ func (h *Host) Flush(ctx context.Context, machineID string, source DataSource) (
 	answer, err := c.run(ctx, "flush")
 	since, clock, _ := strings.Cut(answer, " ")
 	c.since, c.HasUnreliableTimes = since, clock == "unknown"
+	if err == nil && (clock == "server" || clock == "unknown") {
+		c.before, err = c.Sum(ctx)
+	}
 	return c, err
 }
 
 // Sum returns a checksum that differs after each further change, and "" where nothing has changed.
 func (c *Changes) Sum(ctx context.Context) (string, error) {
 	sum, err := c.run(ctx, "sum", c.excluded()...)
-	if strings.HasSuffix(sum, " 0") {
+	if strings.HasSuffix(sum, " 0") || sum == c.before {
 		sum = ""
 	}
 	return sum, err
@@ -106,9 +110,6 @@ const (
 
 // PrepareClone returns how Clone can work. RemoveClone undoes it.
 func (c *Changes) PrepareClone(ctx context.Context) CloneMethod {
-	if len(c.Apart) > 0 {
-		return NoClone
-	}
 	answer, err := c.run(ctx, "prepare")
 	if method := CloneMethod(answer); err == nil && (method == BySnapshot || method == ByReflink) {
 		return method

@@ -46,11 +46,8 @@ changed() { # ACTION EXCLUDED…
 
 case $operation in
 flush) # answers SINCE, and whose clock sets the times
-	case $clock in
-	own) since=$(date +%s.%N) && sleep 0.02 ;; # a file's time lags by up to a tick of the kernel
-	none) since=0 ;;
-	*) since=$(($(date +%s) - 60)) ;;
-	esac
+	since=0
+	[ "$clock" != own ] || { since=$(date +%s.%N) && sleep 0.02; } # a file's time lags by up to a tick of the kernel
 	sync -f "$start" || refuse 101 "$top can't be flushed"
 	echo "$since $clock"
 	;;

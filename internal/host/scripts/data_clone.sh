@@ -25,6 +25,9 @@ flush | remove)
 	;;
 prepare) # answers how a clone can be made, or nothing
 	[ "$start" = . ] && [ "$clock" = own ] && [ "$system" != ext2/ext3 ] || exit 0
+	while read -r _ _ _ _ point _; do # a clone would lack what is mounted there, also from the same file system
+		case $(printf '%b' "$point") in "$top"/*) exit 0 ;; esac
+	done <"${mount_table:-/proc/self/mountinfo}"
 	leave_unit
 	[ "$system" != btrfs ] || [ -z "$(find . -mindepth 1 -type d -inum 256 -print -quit)" ] || exit 0 # a clone would lack it
 	mkdir -- "$aside" || exit 0

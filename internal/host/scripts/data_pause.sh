@@ -14,14 +14,14 @@ engine() { timeout -s KILL 10 docker -H "$socket" "$@"; }
 ours=$(engine ps --quiet --filter=status=running "$@") || refuse 101 "the engine does not list its containers"
 trap '' HUP INT PIPE TERM
 unit=requeen-unpause-$$-$(date +%s)
-status=0
+status=0 pending=0
 if [ -n "$ours" ]; then
 	# Whatever ends this script, the host lets the containers run again.
 	# shellcheck disable=SC2086
 	systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 5)) --timer-property=AccuracySec=1s \
 		"$(command -v docker)" -H "$socket" unpause $ours || refuse 101 "no timer can be set that ends the pause"
 	# shellcheck disable=SC2086
-	said=$(engine pause $ours 2>&1) || status=101
+	said=$(engine pause $ours 2>&1) || pending=$? status=101
 fi
 if [ "$status" = 0 ]; then
 	echo requeen-paused
@@ -32,8 +32,8 @@ fi
 # shellcheck disable=SC2086
 if resumed=$(engine unpause $ours 2>&1); then
 	systemctl --no-block stop "$unit.timer"
-else # the timer tries again, unless it could only end the next pause
-	left=$(engine ps --quiet --filter=status=paused "$@") && [ -z "$left" ] && systemctl --no-block stop "$unit.timer"
+else # the timer tries again, unless it could only end the next pause. One that was not answered in time may still come
+	[ "$pending" != 137 ] && left=$(engine ps --quiet --filter=status=paused "$@") && [ -z "$left" ] && systemctl --no-block stop "$unit.timer"
 	[ "$status" != 0 ] || status=101 said=$resumed
 fi
 [ "$status" != 101 ] || refuse 101 "the pause has failed: $(reason "$said")"

@@ -14,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format uses it
@@ -44,14 +43,26 @@ func (r Repository) Exists(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
-// oneAtATime is held while restic makes or checks a repository. Each such process takes some 80 MB, and the
+// turns lets restic make or check one repository at a time. Each such process takes some 80 MB, and the
 // sources of several hosts are stored side by side.
-var oneAtATime sync.Mutex
+var turns = make(chan struct{}, 1)
+
+func turn(ctx context.Context) (release func(), _ error) {
+	select {
+	case turns <- struct{}{}:
+		return func() { <-turns }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
 
 // Create makes the repository under a prefix that was never used.
 func (r Repository) Create(ctx context.Context) error {
-	oneAtATime.Lock()
-	defer oneAtATime.Unlock()
+	release, err := turn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	dir, err := os.MkdirTemp("", "requeen-restic-")
 	if err != nil {
 		return err

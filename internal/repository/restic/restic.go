@@ -21,8 +21,6 @@ import (
 	"syscall"
 	"time"
 
-	"golang.org/x/net/http2"
-
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
@@ -57,19 +55,34 @@ var ErrNoProgram = errors.New("restic is not installed on this machine")
 // Direct puts the storage's settings behind the password, and conn stays silent.
 type Remote func(ctx context.Context, password string, conn io.ReadWriter) error
 
-// uploadWindow is how many bytes may be under way from a host: enough to fill a link that is long and fast.
-const uploadWindow = 8 << 20
+// uploadWindow is how many bytes may be under way from a host: the most that net/http allows.
+const uploadWindow = 4<<20 - 1
 
 // Serve serves the repository to the restic that run starts.
 func (r Repository) Serve(ctx context.Context, a Access, run Remote) (Added, error) {
 	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
-		h2 := &http2.Server{MaxUploadBufferPerConnection: uploadWindow, MaxUploadBufferPerStream: uploadWindow}
-		go h2.ServeConn(near, &http2.ServeConnOpts{Context: ctx, Handler: s, BaseConfig: &http.Server{ErrorLog: silent}})
+		web := &http.Server{Handler: s, ErrorLog: silent, Protocols: new(http.Protocols), BaseContext: func(net.Listener) context.Context { return ctx },
+			HTTP2: &http.HTTP2Config{MaxReceiveBufferPerConnection: uploadWindow, MaxReceiveBufferPerStream: uploadWindow}}
+		web.Protocols.SetUnencryptedHTTP2(true)
+		go func() { _ = web.Serve(&oneConnection{near}) }() // it returns at once, and the connection is served on
 		return run(ctx, r.Password, far)
 	})
 }
+
+// oneConnection is a listener that accepts one connection.
+type oneConnection struct{ conn net.Conn }
+
+func (l *oneConnection) Accept() (conn net.Conn, err error) {
+	if conn, l.conn = l.conn, nil; conn == nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+func (*oneConnection) Close() error   { return nil }
+func (*oneConnection) Addr() net.Addr { return &net.UnixAddr{} }
 
 // silent drops the log of a connection that has ended: restic's end says why.
 var silent = log.New(io.Discard, "", 0)

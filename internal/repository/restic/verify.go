@@ -24,9 +24,12 @@ func (r Repository) Holds(ctx context.Context, snapshot string) error {
 
 // CheckAll is Check of those of the snapshots that are there. With none it checks the index and the packs.
 func (r Repository) CheckAll(ctx context.Context, snapshots []string) error {
-	oneAtATime.Lock()
-	defer oneAtATime.Unlock()
-	_, err := r.Run(ctx, Access{Snapshots: snapshots}, Command{Args: []string{"check", "--no-lock", "--quiet"}})
+	release, err := turn(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
+	_, err = r.Run(ctx, Access{Snapshots: snapshots}, Command{Args: []string{"check", "--no-lock", "--quiet"}})
 	return asDamage(err)
 }
 
