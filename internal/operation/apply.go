@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/schema"
 )
 
 // ApplyOptions are the options of Apply and ApplyFile.
@@ -215,6 +217,10 @@ func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 	}
 	if err := s.printPlan(p, digest); err != nil {
 		return err
+	}
+	hasRules := slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool { return b.Keep != nil })
+	if hasRules && len(p.Steps) == 0 && !s.JSON {
+		_, _ = fmt.Fprintln(s.Err, "Whatever keep says, a backup stays for an hour after a newer one was made: a saved plan may restore it.")
 	}
 	if dryRun || len(p.Steps) == 0 {
 		return planStatus(p, false)

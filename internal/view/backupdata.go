@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -47,6 +48,11 @@ func dataWords(d state.BackupData) string {
 
 func dumpWords(d state.BackupData) string {
 	return fmt.Sprintf("%s, %s, %s, made %s on %s", d.ID(), d.Dump.Words(), words.Size(d.Bytes), stamp(d.TakenAt), d.Node)
+}
+
+// disturbed returns the sources that were to be of one moment, and are not.
+func disturbed(b state.Backup) []string {
+	return lists.Map(lists.Filter(b.Data, func(d state.BackupData) bool { return d.Disturbed }), state.BackupData.ID)
 }
 
 // shrunk returns the sources that have lost most of their size.
@@ -135,6 +141,9 @@ func foundNote(d state.BackupData) string {
 	}
 	for _, db := range d.Databases {
 		notes = append(notes, db.Words()+", copied "+db.MethodWords())
+	}
+	if d.Disturbed {
+		notes = append(notes, "not of one moment")
 	}
 	if d.Changed {
 		notes = append(notes, "files changed while it was read")

@@ -77,6 +77,9 @@ func backupState(b state.Backup) string {
 	if list := shrunk(b); len(list) > 0 {
 		words += ", shrunk: " + someOf(list)
 	}
+	if list := disturbed(b); len(list) > 0 {
+		words += ", not of one moment: " + someOf(list)
+	}
 	if b.Kind != state.KindRegular {
 		return b.Kind + ", " + words
 	}

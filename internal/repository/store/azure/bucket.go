@@ -2,6 +2,7 @@ package azure
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strconv"
 	"strings"
@@ -81,6 +82,9 @@ func (b *azureBucket) NewRangeReader(ctx context.Context, key string, offset, le
 			r.Body.Close()
 			return nil, err
 		}
+	} else if offset > 0 {
+		_ = r.Body.Close()
+		return nil, errors.New("the server does not send the part of an object that it was asked for")
 	}
 	return &object.Reader{ReadCloser: r.Body, About: about}, nil
 }

@@ -56,6 +56,7 @@ func (s *blobServer) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 		delete(s.blobs, key)
 		w.WriteHeader(http.StatusAccepted)
 	default:
+		q.Header.Set("Range", q.Header.Get("x-ms-range"))
 		http.ServeContent(w, q, "", time.Time{}, bytes.NewReader(data))
 	}
 }

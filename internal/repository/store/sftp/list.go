@@ -66,6 +66,9 @@ func (s *sftpStore) readDirectory(ctx context.Context, key string) ([]fs.FileInf
 		if err != nil {
 			return nil, err
 		}
+		// A server may list a directory twice: it reads on after the end, where some file systems begin again.
+		slices.SortFunc(all, func(a, b fs.FileInfo) int { return strings.Compare(a.Name(), b.Name()) })
+		all = slices.CompactFunc(all, func(a, b fs.FileInfo) bool { return a.Name() == b.Name() })
 		var entries []fs.FileInfo
 		for _, e := range slices.DeleteFunc(all, isServersOwn) {
 			if e.Mode()&fs.ModeSymlink != 0 {
