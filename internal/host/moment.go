@@ -156,7 +156,11 @@ func (c *Changes) excluded() []string {
 		deeper := "." + strings.Repeat("/*", strings.Count(pattern, "/")+1) // find's wildcards match slashes too
 		list = append(list, "-o", "-path", "."+pattern, "!", "-path", deeper)
 	}
-	for _, point := range c.Apart {
+	apart := c.Apart
+	if c.before != "" { // which was summed without them. find enters no other file system anyway
+		apart = nil
+	}
+	for _, point := range apart {
 		if below, is := strings.CutPrefix(point, c.source.Path+"/"); is {
 			list = append(list, "-o", "-path", "./"+LiteralPattern(below))
 		}

@@ -25,8 +25,9 @@ flush | remove)
 	;;
 prepare) # answers how a clone can be made, or nothing
 	[ "$start" = . ] && [ "$clock" = own ] && [ "$system" != ext2/ext3 ] || exit 0
+	case $top in *[[:space:]\\]*) exit 0 ;; esac # which the table of mounts spells otherwise
 	while read -r _ _ _ _ point _; do # a clone would lack what is mounted there, also from the same file system
-		case $(printf '%b' "$point") in "$top"/*) exit 0 ;; esac
+		case $point in "$top"/*) exit 0 ;; esac
 	done <"${mount_table:-/proc/self/mountinfo}"
 	leave_unit
 	[ "$system" != btrfs ] || [ -z "$(find . -mindepth 1 -type d -inum 256 -print -quit)" ] || exit 0 # a clone would lack it
@@ -41,8 +42,9 @@ prepare) # answers how a clone can be made, or nothing
 	;;
 clone) # answers its path
 	leave_unit
-	if find_subvolume && mkdir -- "${snapshot%/*}" && btrfs subvolume snapshot -r "$subvolume/" "$snapshot" >/dev/null; then
-		printf '%s\n' "$snapshot${top#"$subvolume"}"
+	if find_subvolume; then
+		mkdir -- "${snapshot%/*}" && btrfs subvolume snapshot -r "$subvolume/" "$snapshot" >/dev/null &&
+			printf '%s\n' "$snapshot${top#"$subvolume"}"
 	else
 		mkdir -- "$aside/copy" && cp -a --preserve=xattr --reflink=always -- "$top" "$aside/copy/" && printf '%s\n' "$aside/copy/$name"
 	fi

@@ -18,7 +18,7 @@ status=0 pending=0
 if [ -n "$ours" ]; then
 	# Whatever ends this script, the host lets the containers run again.
 	# shellcheck disable=SC2086
-	systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 5)) --timer-property=AccuracySec=1s \
+	systemd-run --quiet --collect --unit="$unit" --on-active=$((seconds + 25)) --timer-property=AccuracySec=1s \
 		"$(command -v docker)" -H "$socket" unpause $ours || refuse 101 "no timer can be set that ends the pause"
 	# shellcheck disable=SC2086
 	said=$(engine pause $ours 2>&1) || pending=$? status=101
