@@ -162,7 +162,7 @@ func run(ctx context.Context, c Command, env []string) error {
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second // an interrupt at the terminal is for requeen
 	err = cmd.Run()
 	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
-		return &ExitError{Command: c.Args[0], Said: cmp.Or(strings.Join(strings.Fields(string(said)), " "), exit.Error())}
+		return &ExitError{Command: c.Args[0], Said: cmp.Or(said.sentences(), exit.Error())}
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
@@ -172,6 +172,18 @@ type lastLines []byte
 
 func (l *lastLines) Write(p []byte) (int, error) {
 	*l = append(*l, p...)
-	*l = (*l)[max(0, len(*l)-600):]
+	*l = (*l)[max(0, len(*l)-16<<10):]
 	return len(p), nil
+}
+
+// sentences returns the last few lines, without the stack traces that older versions print: those lines have one word.
+func (l *lastLines) sentences() string {
+	const most = 4
+	var list []string
+	for line := range strings.Lines(string(*l)) {
+		if words := strings.Fields(line); len(words) > 1 {
+			list = append(list, strings.Join(words, " "))
+		}
+	}
+	return strings.Join(list[max(0, len(list)-most):], "; ")
 }
