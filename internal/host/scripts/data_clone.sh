@@ -25,9 +25,15 @@ flush | remove)
 	;;
 prepare) # answers how a clone can be made, or nothing
 	[ "$start" = . ] && [ "$clock" = own ] && [ "$system" != ext2/ext3 ] || exit 0
-	case $top in *[[:space:]\\]*) exit 0 ;; esac # which the table of mounts spells otherwise
+	# The directory as the table of mounts spells it.
+	listed='' rest=$top
+	while [ -n "$rest" ]; do
+		char=${rest%"${rest#?}"} rest=${rest#?}
+		case $char in ' ' | '	' | \\) char=$(printf '\\%03o' "'$char") ;; esac
+		listed=$listed$char
+	done
 	while read -r _ _ _ _ point _; do # a clone would lack what is mounted there, also from the same file system
-		case $point in "$top"/*) exit 0 ;; esac
+		case $point in "$listed"/*) exit 0 ;; esac
 	done <"${mount_table:-/proc/self/mountinfo}"
 	leave_unit
 	[ "$system" != btrfs ] || [ -z "$(find . -mindepth 1 -type d -inum 256 -print -quit)" ] || exit 0 # a clone would lack it
