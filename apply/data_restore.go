@@ -314,7 +314,11 @@ func (t *task) tellRestore(what string) func(StoreProgress) {
 		t.heedInterrupt()
 		if now := t.Clock.Now(); now.Sub(told) >= progressEvery {
 			told = now
-			t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("restores %s, %s of %s", what, words.RoundSize(p.Bytes), words.RoundSize(p.Total))})
+			total := " read" // restic's stored size is not known beforehand
+			if p.Total > 0 {
+				total = " of " + words.RoundSize(p.Total)
+			}
+			t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total)})
 		}
 	}
 }
