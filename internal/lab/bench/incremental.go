@@ -103,9 +103,10 @@ func (b *bench) incremental(ctx context.Context, section string, size int64, rou
 	return keep(s.section(section, s.engine, []string{note}, n.rows(section == sectionLarge)))
 }
 
-// withIncremental is withoutImages, with incremental storage.
+// withIncremental is withoutImages, with incremental storage, and a pause that is measured however long it takes.
 func withIncremental(config string) string {
-	return strings.Replace(withoutImages(config), "  max_age ", "  incremental = true\n  max_age ", 1)
+	return strings.NewReplacer("  max_age ", "  incremental = true\n  max_age ",
+		`{ images = "none" }`, "{\nimages = \"none\"\npause_max = \"5m\"\n}").Replace(withoutImages(config))
 }
 
 func (n *nights) measure(ctx context.Context, rounds int) error {
