@@ -38,7 +38,7 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 			b.Drill = &Drill{Every: drawDuration(t, minDrills), On: rapid.SampledFrom(names).Draw(t, "booted on")}
 		}
 		if rapid.Bool().Draw(t, "schedule") {
-			b.Schedule = &Schedule{Every: drawDuration(t, MinEvery), On: rapid.SampledFrom(names).Draw(t, "on"),
+			b.Schedule = &Schedule{Authorize: rapid.Bool().Draw(t, "authorize"), Every: drawDuration(t, MinEvery), On: rapid.SampledFrom(names).Draw(t, "on"),
 				Environment: rapid.SampledFrom([][]string{nil, {"A"}, {"AWS_ACCESS_KEY_ID", "_x"}}).Draw(t, "environment"), Textfile: rapid.SampledFrom([]string{"", "/var/lib/${x}.prom"}).Draw(t, "textfile")}
 			if rapid.Bool().Draw(t, "at") {
 				b.Schedule.Every, b.Schedule.At = 0, "03:10"

@@ -27,6 +27,7 @@ type Schedule struct {
 	On          string        // the name of a declared node
 	Environment []string      // names of environment variables that its runs need beside those of env(), sorted
 	Textfile    string        // absolute; where a run leaves its metrics, "" = nowhere
+	Authorize   bool          `json:",omitempty"` // the schedule has an ssh key of its own, which the nodes that it needs accept
 	Range       diag.Range
 }
 
@@ -90,6 +91,7 @@ var scheduleSpec = &blockSpec{
 			misuse: []string{"a zone that is not known", "\"Local\"", "with every"}},
 		{name: "on", typ: "a node's name", required: true, doc: "The host with the timer, a manager or a worker. If it is the manager that `swarm { from }` names, it needs no ssh to the others.",
 			misuse: []string{"a node that is not declared, or has no connection"}},
+		{name: "authorize", typ: "bool", def: "false", doc: "Gives the schedule an ssh key of its own. `apply` adds it to authorized_keys on the nodes that the runs need, valid only from the address of the schedule's host. Root on that host can then log in there as you do."},
 		{name: "environment", typ: "list of strings", def: "none", doc: "More environment variables that the runs need, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. `apply` copies their values to the host. Those that `env()` names are copied anyway. Without credentials here, the runs look for them in the usual places on that host.",
 			misuse: []string{"what can't be such a name", "a name that stands twice"}},
 		{name: "textfile", typ: "path", def: "none", doc: "A file for node_exporter's textfile collector on that host. Each run writes the metrics of `requeen status -textfile FILE` to it. If several schedules on one host have different files, each writes the metrics of its own backup. The one that runs most often also writes those of the cluster.",
@@ -128,6 +130,7 @@ func (l *loader) readSchedule(c *content, at *schedulePlaces) *Schedule {
 	if f := l.str(c, "on", scope{}); f.ok {
 		s.On, at.on = f.val, f.at
 	}
+	s.Authorize = l.bool(c, "authorize", scope{}).val
 	names := l.strs(c, "environment", scope{})
 	l.onceEach(c, "environment", names)
 	for i, name := range names.val {
@@ -178,6 +181,9 @@ func (w *sourceWriter) schedule(s *Schedule) {
 	in.duration("every", s.Every)
 	in.text("time_zone", s.TimeZone)
 	in.text("on", s.On)
+	if s.Authorize {
+		in.boolean("authorize", &s.Authorize)
+	}
 	in.texts("environment", s.Environment)
 	in.text("textfile", s.Textfile)
 	w.nested("schedule", in)
