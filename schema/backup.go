@@ -37,7 +37,7 @@ var backupSpec = &blockSpec{
 		incrementalAttrs[0], incrementalAttrs[1],
 		hookAttrs[0], hookAttrs[1],
 	},
-	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, databaseSpec, keepSpec, scheduleSpec, drillSpec},
+	blocks: []*blockSpec{swarmSpec, applicationsSpec, volumeSpec, directorySpec, databaseSpec, keepSpec, scheduleSpec, drillSpec, notifySpec},
 	example: `backup "state" {
   repository = "offsite"
   max_age    = "24h"
@@ -101,6 +101,9 @@ func (l *loader) readBackups() {
 		}
 		if d := c.blocks["drill"]; len(d) > 0 {
 			out.Drill = l.readDrill(l.read(drillSpec, d[0]), &at.drill)
+		}
+		if n := c.blocks["notify"]; len(n) > 0 {
+			out.Notify = l.readNotify(l.read(notifySpec, n[0]))
 		}
 		out.OnSuccess, out.OnFailure = l.hook(c, "on_success"), l.hook(c, "on_failure")
 		l.cfg.Backups = append(l.cfg.Backups, out)

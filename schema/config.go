@@ -210,6 +210,7 @@ type Backup struct {
 	KeyEscrow bool
 	Schedule  *Schedule `json:",omitempty"` // when a host makes it by itself; nil = never
 	Drill     *Drill    `json:",omitempty"` // how often one is booted; nil = only by hand
+	Notify    *Notify   `json:",omitempty"` // who hears of its runs; nil = nobody
 	// OnSuccess and OnFailure are commands with their arguments; nil = none.
 	OnSuccess []string `json:",omitempty"`
 	OnFailure []string `json:",omitempty"`

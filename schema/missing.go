@@ -18,6 +18,8 @@ var withoutSecret = map[string]string{
 	"unlock_key": "If the swarm is locked and no manager runs, a recovery can't unlock it.",
 	"identity":   "Without it, encrypted backups can't be opened or restored here.",
 	"sign_key":   "No backup can be made.",
+	"urls":       "A backup that is made here sends no message.",
+	"heartbeat":  "A backup that is made here requests no heartbeat.",
 }
 
 // unsetIn are the environment variables that a value would need, sorted.

@@ -24,6 +24,9 @@ type SourceOptions struct {
 	// UnlockKeyVariable is the environment variable from which an unlock key that is set is read.
 	// Where it is empty, a comment stands in the key's place.
 	UnlockKeyVariable string
+	// NotifyVariable and HeartbeatVariable are likewise those of a notify block's URL and
+	// heartbeat. Where one is empty, its attribute is left out.
+	NotifyVariable, HeartbeatVariable string
 }
 
 // Source writes a configuration as formatted HCL that Load reads back as the
@@ -44,7 +47,7 @@ func Source(cfg *Config, o SourceOptions) ([]byte, error) {
 		w.repository(&cfg.Repositories[i])
 	}
 	for i := range cfg.Backups {
-		w.backup(&cfg.Backups[i])
+		w.backup(&cfg.Backups[i], o)
 	}
 	if cfg.Recovery != nil {
 		w.recovery(cfg.Recovery)
@@ -158,7 +161,7 @@ func (w *sourceWriter) repository(r *Repository) {
 	w.end()
 }
 
-func (w *sourceWriter) backup(b *Backup) {
+func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 	w.begin("backup", b.Name)
 	if len(b.Copies) > 0 {
 		w.texts("copies", b.Copies)
@@ -186,6 +189,7 @@ func (w *sourceWriter) backup(b *Backup) {
 	}
 	w.schedule(b.Schedule)
 	w.drill(b.Drill)
+	w.notify(b.Notify, o)
 	w.texts("on_success", b.OnSuccess)
 	w.texts("on_failure", b.OnFailure)
 	w.end()

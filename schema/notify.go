@@ -1,0 +1,135 @@
+package schema
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/requeen/requeen/internal/diag"
+)
+
+// The results of a run that can be notified (Notify.On).
+const (
+	NotifyFailure = "failure"
+	NotifySuccess = "success"
+)
+
+// Notify is the notify block of a backup: who hears of its runs. Load does not judge
+// the URLs, since a wrong one must not keep a backup from being made.
+type Notify struct {
+	URLs      []Secret // of shoutrrr; one that has no value here is not Known
+	On        []string // of the Notify constants, sorted; nil = NotifyFailure
+	Heartbeat Secret   // an http or https URL
+	Range     diag.Range
+}
+
+// OnSuccess reports whether every good backup gets a message. Failures always get one.
+func (n *Notify) OnSuccess() bool { return slices.Contains(n.On, NotifySuccess) }
+
+var notifySpec = &blockSpec{
+	name: "notify", count: "at most one",
+	doc:    "Sends a message when a backup fails, and a sign of life when it succeeds.",
+	effect: "[Notifications](notifications.md) has examples. To try it, type `requeen notify test`.",
+	misuse: []string{"neither urls nor heartbeat"},
+	attrs: []attrSpec{
+		{name: "urls", typ: "list of strings", def: "none", secret: true, doc: "Where messages go: `ntfy://…`, `slack://…`, `telegram://…`, `smtp://…`, `generic+https://…` and the other URLs of shoutrrr. They are always sensitive, so take them from `env()`. If one is wrong or not set, a run warns and makes its backup."},
+		{name: "on", typ: "list of strings", def: `["failure"]`, doc: "With `\"success\"`, every good backup gets a message too. Failures always get one.",
+			misuse: []string{`anything but "failure" and "success"`, "an empty list"}},
+		{name: "heartbeat", typ: "string", def: "none", secret: true, doc: "An `https://` or `http://` URL that is requested after each good backup. The service behind it alerts you when the requests stop. It is always sensitive."},
+	},
+	example: `notify {
+  urls      = [env("ALERT_URL")]
+  heartbeat = env("HEARTBEAT_URL")
+}`,
+}
+
+func (l *loader) readNotify(c *content) *Notify {
+	n := &Notify{Range: toRange(c.def), On: l.readNotifyOn(c)}
+	urls := l.hiddenValue(c, "urls", cty.List(cty.String))
+	if urls.ok {
+		n.URLs = l.secretURLs(urls.val)
+		l.missingValue(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
+	}
+	beat := l.hiddenValue(c, "heartbeat", cty.String)
+	if beat.ok {
+		n.Heartbeat = l.secretURL(beat.val)
+		l.missingValue(field[string]{at: beat.at, ok: !n.Heartbeat.Known(), unset: beat.unset}, "heartbeat")
+	}
+	hasURLs := urls.present && (!urls.ok || len(n.URLs) > 0)
+	if !hasURLs && !beat.present {
+		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.", `Write urls = [env("ALERT_URL")], or remove the block.`)
+	}
+	return n
+}
+
+// hiddenValue reads an attribute whose line no diagnostic shows.
+func (l *loader) hiddenValue(c *content, name string, want cty.Type) field[cty.Value] {
+	from := len(l.diags)
+	f := l.value(c, name, want, scope{})
+	for i := from; i < len(l.diags); i++ {
+		l.diags[i].Snippet = redacted
+	}
+	return f
+}
+
+func (l *loader) readNotifyOn(c *content) []string {
+	const remedy = `Write on = ["failure"] or on = ["failure", "success"].`
+	on := l.strs(c, "on", scope{})
+	if on.ok && len(on.val) == 0 {
+		l.err(on.at, "Empty list of results", "on names no result.", remedy)
+	}
+	l.onceEach(c, "on", on)
+	for i, result := range on.val {
+		if result != NotifyFailure && result != NotifySuccess {
+			l.err(itemRange(c.attrs["on"].Expr, i, len(on.val)), "Unknown result", fmt.Sprintf("%q is not a result of a run.", result), remedy)
+		}
+	}
+	return slices.Sorted(slices.Values(on.val))
+}
+
+// secretURLs reads a list of URLs. A list that is not known counts as one URL that is not.
+func (l *loader) secretURLs(list cty.Value) (urls []Secret) {
+	if !list.IsKnown() {
+		return []Secret{UnknownSecret()}
+	}
+	for _, item := range list.AsValueSlice() {
+		urls = append(urls, l.secretURL(item))
+	}
+	return urls
+}
+
+// secretURL reads a URL without the blanks that pasting leaves around it. An empty one is not known.
+func (l *loader) secretURL(v cty.Value) Secret {
+	if !v.IsKnown() || v.IsNull() {
+		return UnknownSecret()
+	}
+	l.secret(v)
+	if text := strings.Trim(v.AsString(), "\ufeff \t\r\n"); text != "" {
+		return NewSecret(text)
+	}
+	return UnknownSecret()
+}
+
+// notify writes the block with its URLs as env(). Without a variable for any, it is a comment.
+func (w *sourceWriter) notify(n *Notify, o SourceOptions) {
+	if n == nil {
+		return
+	}
+	hasURLs, hasHeartbeat := len(n.URLs) > 0 && o.NotifyVariable != "", n.Heartbeat.Set() && o.HeartbeatVariable != ""
+	if !hasURLs && !hasHeartbeat {
+		w.comment("", "notify is left out, because its URLs are secrets:\nnotify { urls = [env(\"ALERT_URL\")] }")
+		return
+	}
+	in := &sourceWriter{}
+	if hasURLs {
+		in.line("urls", "[env("+strconv.Quote(o.NotifyVariable)+")]")
+	}
+	in.texts("on", n.On)
+	if hasHeartbeat {
+		in.line("heartbeat", "env("+strconv.Quote(o.HeartbeatVariable)+")")
+	}
+	w.nested("notify", in)
+}
