@@ -70,6 +70,7 @@ var (
 	// Schedules.
 	SchedulePut  = Guard + Join("textfile", "schedule_put")
 	ScheduleTake = Guard + Join("textfile", "schedule_take")
+	ScheduleTwin = Guard + Join("schedule_twin")
 
 	// along.sh writes the script of its unit itself, wherever it stands.
 	along   = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"

@@ -2,7 +2,10 @@ package systemd
 
 import (
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // ScheduleUnits are the service and the timer of a schedule, and the target by which the
@@ -42,9 +45,11 @@ type Job struct{ Cluster, Backup, Dir string }
 
 func (s Job) name() string { return ScheduleName(s.Cluster, s.Backup) }
 
-// Files returns the texts of the units by their file names in the schedule's directory.
+// Files returns the texts of the units, and of the script for other commands, by their file names in the
+// schedule's directory.
 func (u ScheduleUnits) Files(s Job) map[string][]byte {
-	return map[string][]byte{"unit.service": []byte(u.service(s)), "unit.timer": []byte(u.timer(s)), "unit.target": []byte(u.disks(s))}
+	return map[string][]byte{"unit.service": []byte(u.service(s)), "unit.timer": []byte(u.timer(s)), "unit.target": []byte(u.disks(s)),
+		"command": []byte(u.script(s))}
 }
 
 // ScheduleOpen says what of the machine is open to a run though a service need not have
@@ -155,14 +160,32 @@ func (u ScheduleUnits) disks(s Job) string {
 	return fmt.Sprintf("# Of requeen: it is replaced and removed by the plan.\n[Unit]\nDescription=requeen: the disks and shares that backup %s of cluster %s needs\nStopWhenUnneeded=yes\n%s", s.Backup, s.Cluster, paths.String())
 }
 
+// program is the schedule's requeen, in the directory of its configuration.
+func (s Job) program() []string {
+	return []string{s.Dir + "/files/requeen", "-chdir=" + s.Dir + "/files/config"}
+}
+
+// given are the flags by which any command finds what was put beside the program.
+func (u ScheduleUnits) given(s Job) []string {
+	words := []string{"-on=" + u.Flags.Node, "-given=" + s.Dir + "/files", "-journal=" + s.Dir + "/journal"}
+	if len(u.Flags.Exported) > 0 {
+		words = append(words, "-export="+strings.Join(u.Flags.Exported, ","))
+	}
+	return words
+}
+
+// script runs the command in its arguments as the service runs a backup.
+func (u ScheduleUnits) script(s Job) string {
+	quoted := func(words []string) string {
+		return strings.Join(lists.Map(words, func(w string) string { return "'" + strings.ReplaceAll(w, "'", `'\''`) + "'" }), " ")
+	}
+	return "exec " + quoted(s.program()) + ` "$@" ` + quoted(u.given(s)) + "\n"
+}
+
 // command is the line of ExecStart. Nothing secret is in it.
 func (u ScheduleUnits) command(s Job) string {
-	f, dir := u.Flags, s.Dir
-	words := []string{dir + "/files/requeen", "-chdir=" + dir + "/files/config", "backup", "run", s.Backup, "-on=" + f.Node,
-		"-given=" + dir + "/files", "-journal=" + dir + "/journal", "-last=" + dir + "/last", fmt.Sprintf("-fresh=%ds", f.FreshSeconds)}
-	if len(f.Exported) > 0 {
-		words = append(words, "-export="+strings.Join(f.Exported, ","))
-	}
+	f := u.Flags
+	words := slices.Concat(s.program(), []string{"backup", "run", s.Backup}, u.given(s), []string{"-last=" + s.Dir + "/last", fmt.Sprintf("-fresh=%ds", f.FreshSeconds)})
 	if f.Textfile != "" {
 		words = append(words, "-textfile="+f.Textfile)
 	}
