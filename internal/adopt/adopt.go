@@ -33,6 +33,11 @@ type Input struct {
 	Repository string   // the URL of the repository; "" = DefaultRepository
 	Recipients []string // may be empty: then they are left to fill in
 	Identity   string   // absolute; may be empty
+	HasBackups bool     // the repository holds some of this cluster
+
+	// Schedule may be nil. Without a node it runs on the node FromID.
+	Schedule                   *schema.Schedule
+	HasNotifyURL, HasHeartbeat bool
 
 	Restic state.Restic // of the machine where requeen runs
 }
@@ -185,6 +190,7 @@ func (m *maker) repository() {
 	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and local images that services and\n"+
 		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.incremental(&m.out.Config.Backups[0])
+	m.nights(&m.out.Config.Backups[0])
 }
 
 // recovery allows every kind of recovery, so that none begins with an edit.

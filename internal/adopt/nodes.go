@@ -180,8 +180,8 @@ func (m *maker) connection(name string, n state.SwarmNode, h state.Host, address
 		return c
 	}
 	m.comment("node "+name, "Not reached: "+why)
-	m.warn("A worker could not be reached", fmt.Sprintf("%s: %s. It is declared without a connection; backups need none.", name, why),
-		"Write connection { ssh = … } in its node block once it can be reached.")
+	m.warn("A worker could not be reached", fmt.Sprintf("%s: %s. It is declared without a connection, so its volumes, files and images are not backed up.", name, why),
+		"Make this work without a question: ssh "+c.SSH.String()+". Then delete the configuration and run init again, or write connection { ssh = … } in its node block.")
 	return schema.Connection{None: true}
 }
 

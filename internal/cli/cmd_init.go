@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -24,8 +26,10 @@ import (
 )
 
 type initFlags struct {
-	from, out, name, become, repository, identity string
-	recipients                                    []string
+	from, out, name, become, repository string
+	identity, newIdentity               string
+	recipients                          []string
+	nightFlags
 }
 
 // initFile is the one file that init writes.
@@ -40,19 +44,25 @@ func newInitCommand(a *app) *cobra.Command {
 		Use:   "init",
 		Short: "Write a configuration from a running or broken swarm",
 		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a
-repository, a backup of the swarm and its applications, and what a recovery may do. It
-lists the volumes, files and images that the first backup will take. Nothing on the
-hosts is changed, and no file is overwritten.
+repository, a backup of the swarm and its applications, which backups stay, and what a
+recovery may do. It lists the volumes, files and images that the first backup will
+take. Nothing on the hosts is changed, and no file is overwritten.
+
+With -schedule, requeen apply puts a timer on a node, and gives it an ssh key for the
+other nodes. The storage's credentials that are set in the environment go there, too.
+-notify and -heartbeat name environment variables, because their URLs are secrets.
 
 requeen asks the manager of -from, and reaches the other nodes as the same user and with
-the same -become. Without -recipient, you have to complete the repository block
-yourself; requeen validate says how.
+the same -become. Without -new-identity, -identity or -recipient, you have to complete the
+repository block yourself; requeen validate says how.
 
 If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes
 from the hosts' disks. The configuration then has a repository only with -repository, and
 requeen plan and requeen apply recover the swarm. An auto-locked swarm needs its unlock
 key in the environment variable UNLOCK_KEY.`,
 		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
+  requeen init -from ssh://root@m1 -repository s3://my-bucket/swarm \
+      -new-identity ~/requeen-identity.txt -schedule 03:10 -notify ALERT_URL
   requeen init -from ssh://ops@10.0.0.11 -become sudo \
       -repository file:///mnt/nas/swarm-backups -recipient age1…
   requeen init -from local`,
@@ -66,7 +76,9 @@ key in the environment variable UNLOCK_KEY.`,
 	mayBe(cmd, "become", "sudo")
 	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")
 	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
-	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups")
+	cmd.Flags().StringVar(&f.identity, "identity", "", "`FILE` with the key (identity) that decrypts backups; without -recipient they are encrypted for it")
+	cmd.Flags().StringVar(&f.newIdentity, "new-identity", "", "make that key, and write it to the new `FILE`")
+	f.add(cmd)
 	return cmd
 }
 
@@ -77,21 +89,30 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := f.judge(); err != nil {
+	if err := cmp.Or(f.judge(), f.checkVariables(), roomFor(f.out)); err != nil {
 		return err
 	}
-	if err := roomFor(f.out); err != nil {
-		return err
-	}
-	in, err := a.survey(ctx, from, f)
+	schedule, err := f.plannedSchedule(f.repository)
 	if err != nil {
 		return err
 	}
-	made := adopt.Config(in)
+	newKey, err := f.findRecipients()
+	if err != nil {
+		return err
+	}
+	in, err := a.survey(ctx, from, f)
+	if err == nil {
+		err = f.complete(&in, schedule)
+	}
+	if err != nil {
+		return err
+	}
+	made := a.adoptWithRepository(ctx, in)
 	if made.Diagnostics.HasErrors() {
 		return made.Diagnostics
 	}
-	text, err := initText(made, initHeader(in, f))
+	text, err := initText(made, schema.SourceOptions{Comments: made.Comments, Header: initHeader(in, f),
+		UnlockKeyVariable: adopt.UnlockKeyVariable, NotifyVariable: f.notify, HeartbeatVariable: f.heartbeat})
 	if err != nil {
 		return err
 	}
@@ -103,17 +124,31 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		}
 		used = status.Used(made.Config, st, a.Now())
 	}
+	if newKey != "" {
+		if err := writeNewKey(f.newIdentity, newKey); err != nil {
+			return err
+		}
+	}
 	if err := writeNew(f.out, text); err != nil {
 		return err
 	}
 	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
-	if f.repository != "" {
-		for _, r := range a.CheckRepositories(ctx, made.Config) {
-			terminal.ScreenOf(a.Err).Diagnostics(asWarnings(r.Diagnostics()))
-		}
-	}
 	a.saidInit(made, in, f, used)
 	return nil
+}
+
+// adoptWithRepository makes the configuration, and tries its repository if one is named.
+func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input) adopt.Adopted {
+	made := adopt.Config(in)
+	if in.Repository == "" || made.Diagnostics.HasErrors() {
+		return made
+	}
+	for _, r := range a.CheckRepositories(ctx, made.Config) {
+		in.HasBackups = r.Backups > 0
+		made = adopt.Config(in)
+		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
+	}
+	return made
 }
 
 // asWarnings are diagnostics of what does not keep the configuration from being written.
@@ -196,8 +231,7 @@ func initHeader(in adopt.Input, f initFlags) string {
 // initText writes the configuration and reads it again: what does not come
 // back the same is a mistake of this program, and not left to be found in a
 // plan.
-func initText(made adopt.Adopted, header string) ([]byte, error) {
-	o := schema.SourceOptions{Comments: made.Comments, Header: header, UnlockKeyVariable: adopt.UnlockKeyVariable}
+func initText(made adopt.Adopted, o schema.SourceOptions) ([]byte, error) {
 	text, err := schema.Source(made.Config, o)
 	if err != nil {
 		return nil, fmt.Errorf("writing the configuration: %w", err)
@@ -275,6 +309,14 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 		step++
 	}
 	fmt.Fprintln(a.Out, "Next:")
+	if f.newIdentity != "" {
+		next("keep a copy of %s off the swarm, as in a password manager: without it no backup can be opened", f.newIdentity)
+	}
+	for _, name := range []string{f.notify, f.heartbeat} {
+		if name != "" && os.Getenv(name) == "" {
+			next("export %s='the URL'", name)
+		}
+	}
 	if len(made.Config.Repositories) > 0 && (f.repository == "" || len(f.recipients) == 0) {
 		next("complete the repository block in %s", path)
 	}
@@ -287,6 +329,8 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 		next("read the plan, then type the requeen apply command at its end")
 		return
 	}
-	next("requeen%s validate", chdir)
-	next("requeen%s plan", chdir)
+	next("requeen%s apply    # shows the plan, and asks before it changes anything", chdir)
+	if f.notify != "" {
+		next("requeen%s notify test", chdir)
+	}
 }

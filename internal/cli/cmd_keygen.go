@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/terminal"
 )
 
@@ -33,11 +32,11 @@ Signing backups needs another key: requeen backup keygen`,
 				return diag.Diagnostic{Severity: diag.Error, Summary: "-out is missing",
 					Detail: "The private key (identity) is written to a file and never shown.", Remedy: "add -out FILE"}
 			}
-			identity, recipient, err := encryption.NewIdentity()
+			text, recipient, err := newIdentityFile()
 			if err != nil {
 				return err
 			}
-			if err := writeNewKey(out, fmt.Sprintf("# public key: %s\n%s\n", recipient, identity)); err != nil {
+			if err := writeNewKey(out, text); err != nil {
 				return err
 			}
 			if asJSON {

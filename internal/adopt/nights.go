@@ -1,0 +1,57 @@
+package adopt
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// runTime is added to a schedule's period for max_age, so that a backup is not overdue while it is made.
+const runTime = 2 * time.Hour
+
+// nights adds to the backup what it needs while nobody watches: retention, a schedule and notifications.
+func (m *maker) nights(b *schema.Backup) {
+	block := "backup " + b.Name
+	switch {
+	case m.in.HasBackups:
+		m.comment(block, "The repository has backups already, so there is no keep block, and none is deleted.\n"+
+			"To limit their number: keep { daily = 30 }")
+	case !m.in.ForRecovery:
+		b.Keep = &schema.Keep{Last: 3, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
+		m.comment(block, "keep says which backups stay. The others are deleted after each new one.")
+	}
+	if m.in.Schedule != nil {
+		m.schedule(b)
+	}
+	if m.in.HasNotifyURL || m.in.HasHeartbeat {
+		b.Notify = &schema.Notify{}
+	}
+	if m.in.HasNotifyURL {
+		b.Notify.URLs = []schema.Secret{schema.UnknownSecret()}
+	}
+	if m.in.HasHeartbeat {
+		b.Notify.Heartbeat = schema.UnknownSecret()
+	}
+}
+
+func (m *maker) schedule(b *schema.Backup) {
+	s, names := *m.in.Schedule, slices.Sorted(maps.Keys(m.out.IDs))
+	for _, name := range names {
+		if m.out.IDs[name] == m.in.FromID {
+			s.On = cmp.Or(s.On, name)
+		}
+	}
+	if !slices.Contains(names, s.On) {
+		m.fail("", "The node of the schedule is not in the swarm", fmt.Sprintf("There is no node %q. Nothing was written.", s.On),
+			"use one of these in -schedule-on: "+words.List(names))
+		return
+	}
+	s.Authorize = true
+	b.Schedule, b.MaxAge = &s, s.Period()+min(s.Period(), runTime)
+	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for the other nodes.")
+}

@@ -1,0 +1,60 @@
+package adopt_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/schema"
+)
+
+func TestNightsReadBack(t *testing.T) {
+	for _, s := range []schema.Schedule{{At: "03:10"}, {At: "Sun 03:10", On: "w1"}, {Every: time.Hour, Environment: []string{"AWS_REGION"}}} {
+		in := observed()
+		in.Schedule, in.HasNotifyURL, in.HasHeartbeat = &s, s.On == "", s.Every == 0
+		made := adopt.Config(in)
+		text, err := schema.Source(made.Config, schema.SourceOptions{Comments: made.Comments, NotifyVariable: "ALERT", HeartbeatVariable: "BEAT"})
+		dir := t.TempDir()
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, "cluster.rq.hcl"), text, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg, ds := schema.Load(dir, schema.Options{})
+		if ds.HasErrors() || strings.Contains(ds.Error(), "max_age") {
+			t.Fatalf("%v\n%s", ds, text)
+		}
+		if a, b := adopt.Comparable(made.Config), adopt.Comparable(cfg); a != b {
+			t.Errorf("written %s\nread    %s", a, b)
+		}
+		if b := cfg.Backups[0]; s.On == "" && b.Schedule.On != "m1" || !b.Schedule.Authorize || b.Keep == nil {
+			t.Errorf("the backup block is not ready for the night:\n%s", text)
+		}
+	}
+}
+
+func TestScheduleOnUnknownNode(t *testing.T) {
+	in := observed()
+	in.Schedule = &schema.Schedule{At: "03:10", On: "m3"}
+	if ds := adopt.Config(in).Diagnostics; !ds.HasErrors() || !strings.Contains(ds[0].Remedy, "m1, m2 and w1") {
+		t.Errorf("the nodes are not named: %+v", ds)
+	}
+}
+
+// The first apply after a second init must not delete the history of the first.
+func TestNoRetentionOverExistingBackups(t *testing.T) {
+	for name, change := range map[string]func(*adopt.Input){
+		"the repository has backups": func(in *adopt.Input) { in.HasBackups = true },
+		"for a recovery":             func(in *adopt.Input) { in.ForRecovery, in.Repository = true, "file:///backups" },
+	} {
+		in := observed()
+		change(&in)
+		if keep := adopt.Config(in).Config.Backups[0].Keep; keep != nil {
+			t.Errorf("%s: keep is %+v", name, keep)
+		}
+	}
+}

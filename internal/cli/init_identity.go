@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository/encryption"
+)
+
+// findRecipients completes the recipients from the identity. For -new-identity it makes one, and returns the
+// text of its file, which is written once nothing else can fail.
+func (f *initFlags) findRecipients() (newKey string, err error) {
+	if f.newIdentity == "" {
+		if f.identity != "" && len(f.recipients) == 0 {
+			f.recipients, _ = encryption.PublicKeys(f.identity) // it may lie on another machine: then they are left to fill in
+		}
+		return "", nil
+	}
+	if f.identity != "" {
+		return "", diag.Diagnostic{Severity: diag.Error, Summary: "-identity and -new-identity can't be used together",
+			Detail: "A repository has one identity file. Nothing was done.", Remedy: "remove one of them"}
+	}
+	if _, err := os.Lstat(f.newIdentity); err == nil {
+		return "", diag.Diagnostic{Severity: diag.Error, Summary: "The file of -new-identity exists",
+			Detail: fmt.Sprintf("%s may be the key to your backups, so requeen does not overwrite it. Nothing was done.", f.newIdentity),
+			Remedy: "to use that key: -identity " + f.newIdentity}
+	}
+	text, recipient, err := newIdentityFile()
+	f.identity, f.recipients = f.newIdentity, append(f.recipients, recipient)
+	return text, err
+}
+
+// newIdentityFile returns the text of a new identity file, and its public key.
+func newIdentityFile() (text, recipient string, err error) {
+	identity, recipient, err := encryption.NewIdentity()
+	return fmt.Sprintf("# public key: %s\n%s\n", recipient, identity), recipient, err
+}

@@ -1,0 +1,88 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/schema"
+)
+
+// nightFlags are the flags of init for backups that nobody watches.
+type nightFlags struct{ schedule, scheduleOn, notify, heartbeat string }
+
+func (f *nightFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.schedule, "schedule", "", "make a backup by itself at `TIME`, such as 03:10 or \"Sun 03:10\", or every so often, such as 6h")
+	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "", "`NODE` that runs the schedule (default: the manager of -from)")
+	cmd.Flags().StringVar(&f.notify, "notify", "", "report failures to the URL in the environment variable `NAME`")
+	cmd.Flags().StringVar(&f.heartbeat, "heartbeat", "", "after each good backup, request the URL in the environment variable `NAME`")
+}
+
+// plannedSchedule returns the schedule that the flags ask for, or nil.
+func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error) {
+	if f.schedule == "" {
+		if f.scheduleOn != "" {
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule-on needs -schedule", Detail: "Nothing was done.", Remedy: "add -schedule 03:10"}
+		}
+		return nil, nil
+	}
+	s := &schema.Schedule{On: f.scheduleOn, Environment: credentialVariables(repository)}
+	days := f.schedule[:strings.LastIndex(f.schedule, " ")+1]
+	if at, err := time.Parse("15:04", f.schedule[len(days):]); err == nil {
+		s.At = days + at.Format("15:04")
+		return s, nil
+	}
+	if every, err := schema.ParseDuration(f.schedule); err == nil && every >= schema.MinEvery {
+		s.Every = every
+		return s, nil
+	}
+	return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule is not a time",
+		Detail: fmt.Sprintf("%q is no time of day, and no duration of a minute or more. Nothing was done.", f.schedule),
+		Remedy: `use -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
+}
+
+// credentialVariables returns the variables that are set here and that a schedule needs for a repository.
+func credentialVariables(repository string) []string {
+	var names []string
+	switch scheme, _, _ := strings.Cut(repository, ":"); {
+	case scheme == "s3" && os.Getenv("AWS_SESSION_TOKEN") == "": // with a token they expire, some night after the rehearsal
+		names = []string{"AWS_ACCESS_KEY_ID", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_SECRET_ACCESS_KEY"}
+	case scheme == "azblob":
+		names = []string{"AZURE_STORAGE_ACCOUNT", "AZURE_STORAGE_CONNECTION_STRING", "AZURE_STORAGE_DOMAIN", "AZURE_STORAGE_KEY", "AZURE_STORAGE_SAS_TOKEN"}
+	}
+	if names = slices.DeleteFunc(names, func(name string) bool { return os.Getenv(name) == "" }); len(names) == 0 {
+		return nil
+	}
+	return names
+}
+
+var isVariableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`).MatchString
+
+// checkVariables refuses a URL in the place of a variable's name, without showing it.
+func (f nightFlags) checkVariables() error {
+	for _, given := range []struct{ flag, value, example string }{{"-notify", f.notify, "ALERT_URL"}, {"-heartbeat", f.heartbeat, "HEARTBEAT_URL"}} {
+		if given.value != "" && !isVariableName(given.value) {
+			return diag.Diagnostic{Severity: diag.Error, Summary: given.flag + " takes the name of an environment variable",
+				Detail: "The URL is a secret, so it is not written into the configuration. Nothing was done.",
+				Remedy: fmt.Sprintf("export %[1]s='the URL', then use %[2]s %[1]s, without a $", given.example, given.flag)}
+		}
+	}
+	return nil
+}
+
+// complete adds the flags to what the survey has found.
+func (f nightFlags) complete(in *adopt.Input, schedule *schema.Schedule) error {
+	if in.ForRecovery && f != (nightFlags{}) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The swarm needs a recovery before it can have a schedule or notifications",
+			Detail: "No swarm answers on the manager of -from. Nothing was written.", Remedy: "run requeen init without -schedule, -notify and -heartbeat"}
+	}
+	in.Schedule, in.HasNotifyURL, in.HasHeartbeat = schedule, f.notify != "", f.heartbeat != ""
+	return nil
+}
