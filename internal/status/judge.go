@@ -47,6 +47,7 @@ func Judge(in Input) (*Report, error) {
 	j.applications()
 	j.schedules()
 	j.keys()
+	j.recipients()
 	j.goals()
 	j.restores()
 	j.runs()
