@@ -66,7 +66,9 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return r.end(ctx, r.inTheWay(r.run(ctx)))
+	result, err := r.end(ctx, r.inTheWay(r.run(ctx)))
+	result.LacksData = r.foundDataLacking()
+	return result, err
 }
 
 // run is the way of a run: look, compare, lock, settle what was cut, make
@@ -364,6 +366,8 @@ type Result struct {
 	Skipped []int    // the steps that had nothing left to do
 	Resumed bool     // an earlier try's journal was continued
 	Journal string   // its directory
+	// LacksData reports that the wait for the services has found data that are not back.
+	LacksData bool
 }
 
 var (

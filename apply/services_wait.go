@@ -248,6 +248,18 @@ func (r *runner) serviceTally() string {
 	return ""
 }
 
+// foundDataLacking reports whether the wait for the services has complained of more than services that don't run.
+func (r *runner) foundDataLacking() bool {
+	for _, s := range r.plan.Steps {
+		for _, c := range r.journal.Complaints[s.ID] {
+			if s.Kind == plan.AwaitServices && !strings.Contains(c.Text, notRunning) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // servicesNotBack is the error of a recovery after which not all applications are back.
 func (r *runner) servicesNotBack() error {
 	var texts []string

@@ -47,6 +47,8 @@ type Input struct {
 	// First plans the first backups after a recovery (Plan.FirstBackups): they stop no manager, and no
 	// backup is removed.
 	First bool
+	// Schedules plans these schedules, which follow a recovery (Plan.LaterSchedules), and nothing else.
+	Schedules []LaterSchedule
 	// HelperSystems are the systems ("linux/amd64") for which a helper is at
 	// hand; nil says that there is one for any.
 	HelperSystems []string
@@ -140,6 +142,10 @@ func (p *planner) decide() []*cluster.Need {
 	}
 	if p.cluster.Identity.Problem != nil {
 		p.unmet(*p.cluster.Identity.Problem)
+		return nil
+	}
+	if len(p.in.Schedules) > 0 {
+		p.laterSchedules()
 		return nil
 	}
 	if p.in.Prune {

@@ -27,16 +27,17 @@ type golden struct {
 	about   string
 	config  string
 	state   *state.State
-	backup  bool     // plan -backup
-	noLock  bool     // plan -lock=false
-	prune   bool     // backup prune
-	helpers []string // Input.HelperSystems
-	restore string   // plan -restore
-	onto    string   // plan -onto
-	only    []string // plan -only
-	exclude []string // plan -exclude
-	codes   []string // that the plan must show, as hazards or unmet goals
-	steps   string   // the kinds and nodes in order
+	backup  bool                 // plan -backup
+	noLock  bool                 // plan -lock=false
+	prune   bool                 // backup prune
+	helpers []string             // Input.HelperSystems
+	restore string               // plan -restore
+	onto    string               // plan -onto
+	only    []string             // plan -only
+	exclude []string             // plan -exclude
+	later   []plan.LaterSchedule // Input.Schedules
+	codes   []string             // that the plan must show, as hazards or unmet goals
+	steps   string               // the kinds and nodes in order
 }
 
 func (g golden) input(t testing.TB) plan.Input {
@@ -57,7 +58,7 @@ func (g golden) input(t testing.TB) plan.Input {
 		t.Fatal(err)
 	}
 	return plan.Input{Config: cfg, State: st, Now: st.ObservedAt, ToolVersion: "0.1.0", Backup: g.backup, HelperSystems: g.helpers, Restore: g.restore, Onto: g.onto, NoLock: g.noLock, Prune: g.prune,
-		Only: g.only, Exclude: g.exclude}
+		Only: g.only, Exclude: g.exclude, Schedules: g.later}
 }
 
 func TestGolden(t *testing.T) {

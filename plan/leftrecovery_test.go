@@ -66,6 +66,7 @@ func TestAnIdleRecoveryKeepsNothingBack(t *testing.T) {
 // that the plan does not reach.
 func TestWhatARecoveryKeepsBackIsTold(t *testing.T) {
 	cfg, st := upkeep()
+	cfg.Backups[0].Schedule.On = "m2"
 	cut(st, "m2", state.RecoveryFenced)
 	st.Host("m2").Service.Unit = "" // so that nothing can be done there
 	p := build(t, cfg, st)

@@ -48,6 +48,7 @@ type (
 	ServiceWait       = document.ServiceWait
 	VolumeAt          = document.VolumeAt
 	ServiceForecast   = document.ServiceForecast
+	LaterSchedule     = document.LaterSchedule
 	DataCommand       = document.DataCommand
 	DataRestore       = document.DataRestore
 	ObjectsBack       = document.ObjectsBack

@@ -53,12 +53,19 @@ func (p *planner) scheduleOf(b schema.Backup) Schedule {
 
 // schedules puts the timers where they are declared and takes them away where they are
 // not. A partial plan leaves them as they are: so does the run of a schedule, which
-// would else replace itself. So does one that brings the swarm back: the next plan, of
-// what is there then, looks at them again.
+// would else replace itself. One that brings the swarm or data back only announces them.
 func (p *planner) schedules() {
-	if p.partial() || p.in.NoLock || p.in.Prune || p.plan.Recovery != nil || p.in.Restore != "" {
-		return
+	switch {
+	case p.partial() || p.in.Prune:
+	case p.defersSchedules():
+		p.announceSchedules()
+	case !p.in.NoLock && p.in.Restore == "":
+		p.declaredSchedules()
 	}
+}
+
+// declaredSchedules plans the steps that make the hosts' schedules what is declared.
+func (p *planner) declaredSchedules() {
 	for _, n := range p.cluster.Nodes {
 		for _, have := range n.Host.Schedules {
 			if have.Cluster == p.cluster.Declared.Cluster.Name && n.Doubt == nil && n.Host.Looked == state.Present {
@@ -73,23 +80,13 @@ func (p *planner) schedules() {
 	}
 }
 
-// scheduleWaits tells that a schedule stays as it is until a recovery is at its end. A
-// plan that goes on with the recovery says nothing of schedules.
-func (p *planner) scheduleWaits(goal cluster.Goal, node string) bool {
-	id, name := p.cluster.Unlifted()
-	if id == "" {
-		return false
-	}
-	p.unmet(Unmet{Code: diag.ScheduleWaits, About: goal, Node: node, Remedy: diag.Remedy(diag.ScheduleWaits),
-		Reason: fmt.Sprintf("Recovery %s is not finished on %s. No schedule is changed until it is.", id, name)})
-	return true
-}
-
 // unschedule takes a schedule away that is not declared on this node.
 func (p *planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 	b := p.cluster.Declared.Backup(have.Backup)
 	why := ""
 	switch {
+	case !p.wantsSchedule(have.Backup):
+		return
 	case b == nil:
 		why = fmt.Sprintf("Backup %q is no longer declared", have.Backup)
 	case b.Schedule == nil:
@@ -99,7 +96,7 @@ func (p *planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 	default:
 		return
 	}
-	if p.scheduleWaits(cluster.Goal{Value: fmt.Sprintf("remove the schedule of backup %q from %s", have.Backup, n.Declared.Name)}, n.Declared.Name) {
+	if p.scheduleWaits(cluster.Goal{Value: fmt.Sprintf("remove the schedule of backup %q from %s", have.Backup, n.Declared.Name)}, have.Backup, n) {
 		return
 	}
 	s := Step{Kind: TakeSchedule, Schedule: &Schedule{Backup: have.Backup}, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
@@ -129,7 +126,7 @@ func (p *planner) schedule(b schema.Backup) {
 	}
 	want := p.scheduleOf(b)
 	why := p.scheduleDiffers(n, want)
-	if why == "" || p.scheduleWaits(goal, n.Declared.Name) {
+	if why == "" || p.scheduleWaits(goal, b.Name, n) {
 		return
 	}
 	if slices.Contains(n.Host.LacksZones, want.TimeZone) {

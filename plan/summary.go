@@ -34,6 +34,9 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if len(p.plan.FirstBackups) > 0 && p.plan.Recovery != nil {
 		parts = append(parts, "then the first backup")
 	}
+	if len(p.plan.LaterSchedules) > 0 && p.plan.Recovery.MakesCluster() && !p.in.NoLock {
+		parts = append(parts, "then the "+words.Plural(len(p.plan.LaterSchedules), "schedule", "schedules"))
+	}
 	if text := p.objectsSummary(); text != "" {
 		parts = append(parts, text)
 	}

@@ -167,13 +167,21 @@ func (n *Node) FencedBy() string {
 // One that is idle there has none to come to.
 func (c *Cluster) Unlifted() (id, name string) {
 	for _, n := range c.Nodes {
-		for _, r := range n.Host.Recoveries {
-			if r.Phase != state.RecoveryLifted && !r.Idle() {
-				return r.ID, n.Declared.Name
-			}
+		if id := n.Unlifted(); id != "" {
+			return id, n.Declared.Name
 		}
 	}
 	return "", ""
+}
+
+// Unlifted is a recovery that is not at its end on the node's host, "" where there is none.
+func (n *Node) Unlifted() string {
+	for _, r := range n.Host.Recoveries {
+		if r.Phase != state.RecoveryLifted && !r.Idle() {
+			return r.ID
+		}
+	}
+	return ""
 }
 
 // HeldWorker tells whether a cut recovery holds a worker that is not in the swarm.

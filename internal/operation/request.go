@@ -27,7 +27,9 @@ type Request struct {
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
 	first bool // the first backups after a recovery
-	prune bool // the removal of backups that no rule keeps, and nothing else
+	// schedules are those that follow a recovery: nothing else is planned.
+	schedules []plan.LaterSchedule
+	prune     bool // the removal of backups that no rule keeps, and nothing else
 }
 
 // IsSet reports whether anything is asked for.

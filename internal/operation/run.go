@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
@@ -23,22 +24,27 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// runPlan runs a plan and shows what happens.
+// runPlan runs a plan and shows what happens. The first backups and the schedules that it announces follow.
 func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
-	if err := s.runSteps(ctx, opts, p, digest, raw, typed); err != nil || len(p.FirstBackups) == 0 || s.NoLock {
+	result, err := s.runSteps(ctx, opts, p, digest, raw, typed)
+	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
+	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
+		err = s.firstBackups(ctx, opts, p)
+	}
+	if !schedulesFollow || errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return s.firstBackups(ctx, opts, p)
+	return s.laterSchedules(ctx, p, s.schedulesDue(p, result), err)
 }
 
-func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (apply.Result, error) {
 	interrupt, stop := s.interrupts(p)
 	defer stop()
 	began := s.Now()
 	result, err := apply.Start(ctx, s.ports(p), s.request(opts, p, digest, raw, typed, interrupt))
 	s.hooks(p, result, began, err)
 	s.made = result.Backups
-	return err
+	return result, err
 }
 
 // abandon closes a run that can't be finished any more.

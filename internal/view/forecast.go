@@ -51,6 +51,15 @@ func forecastOf(p *plan.Plan) (f forecast) {
 	return f
 }
 
+// afterSteps says what the same apply does after the steps, "" for nothing.
+func afterSteps(p *plan.Plan) string {
+	text := firstBackups(p)
+	for _, l := range p.LaterSchedules {
+		text += " " + plain(l.Text)
+	}
+	return strings.TrimSpace(text)
+}
+
 // firstBackups says which backups follow the steps, "" for none.
 func firstBackups(p *plan.Plan) string {
 	if len(p.FirstBackups) == 0 {

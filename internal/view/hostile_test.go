@@ -49,6 +49,7 @@ func poisoned(text string) *plan.Plan {
 	p.Hazards = append(p.Hazards, plan.Hazard{Code: text, Step: 1, Node: text, Text: text, Remedy: text})
 	p.Unmet = []plan.Unmet{{Code: text, Goal: text, Node: text, Reason: text, Remedy: text}}
 	p.Services = []plan.ServiceForecast{{Name: text, Problems: []string{text}}, {Name: text, Ran: true, Image: text, Data: []string{text}, Nodes: []string{text}}}
+	p.LaterSchedules = []plan.LaterSchedule{{Backup: text, Node: text, Text: text}}
 	p.FirstBackups, p.NotChecked = []string{text}, []string{text}
 	p.Steps[0].Kind, p.Steps[0].Data = plan.ArchiveData, &plan.DataWork{Sources: []plan.DataSource{{Kind: text, Name: text, Node: text, Found: true, Services: []string{text}, Containers: []string{text}}}}
 	p.Fingerprint.Hosts = []plan.HostPrint{{Name: text, MachineID: text, HostKey: text}}

@@ -63,7 +63,7 @@ type page struct {
 	Unmet                                             []pageUnmet
 	Goals                                             int // that are not reached: a row may be about several
 	Steps                                             []pageStep
-	FirstBackups                                      string
+	AfterSteps                                        string
 	Forecast                                          forecast
 	Evidence                                          bool
 	Survivors                                         []plan.Survivor
@@ -89,7 +89,7 @@ func (r Review) page() *page {
 	for _, fact := range r.facts() {
 		d.Facts = append(d.Facts, [2]string{plain(fact[0]), plain(fact[1])})
 	}
-	d.Goals, d.FirstBackups, d.Forecast = len(p.Unmet), firstBackups(p), forecastOf(p)
+	d.Goals, d.AfterSteps, d.Forecast = len(p.Unmet), afterSteps(p), forecastOf(p)
 	d.evidence(p.Recovery)
 	d.Overview = overview(p)
 	d.steps(p)

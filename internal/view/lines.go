@@ -117,6 +117,8 @@ type PlanSummaryLine struct {
 	Services []plan.ServiceForecast `json:"services,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows the steps.
 	FirstBackups []string `json:"first_backups,omitempty"`
+	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
+	LaterSchedules []plan.LaterSchedule `json:"later_schedules,omitempty"`
 }
 
 // DiagnosticLine is an error that ended the command; people read the same on
@@ -158,7 +160,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups})
+		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -32,8 +32,8 @@ func (r Review) Markdown() string {
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
 	m.steps(p)
-	if text := firstBackups(p); text != "" {
-		m.add("\n" + prose(text, 1000) + "\n")
+	if text := afterSteps(p); text != "" {
+		m.add("\n" + prose(text, 4000) + "\n")
 	}
 	m.hazards(r)
 	m.unmet(p)

@@ -208,7 +208,7 @@ func (m *markup) stepList(d *page) {
 		m.put("\n<tr><td class=\"number\"><a href=\"#step-%s\">%s</a></td><td>%s <code>%s</code></td><td><span class=\"risk %s\">%s</span></td><td>%s</td><td class=\"wide\">%s</td></tr>", id, id, s.Kind, s.Nodes, s.Risk, s.Risk, s.Margin, s.Short)
 	}
 	m.put("\n</tbody>\n</table>\n</div>")
-	m.some("\n<p>%s</p>", d.FirstBackups)
+	m.some("\n<p>%s</p>", d.AfterSteps)
 	m.put("\n</section>")
 }
 

@@ -73,7 +73,7 @@ func (s Screen) steps(p *plan.Plan) {
 		s.foundSources(step)
 		s.pruned(step.Prune)
 	}
-	if text := firstBackups(p); text != "" {
+	if text := afterSteps(p); text != "" {
 		s.paragraph("  ", text)
 	}
 	s.printf("\n")

@@ -45,6 +45,8 @@ type Plan struct {
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows once its services
 	// run. requeen apply plans it then, since only then can it find their data.
 	FirstBackups []string `json:"first_backups,omitempty"`
+	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
+	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Expires is when a plan without a recovery that replaces data may not be begun any

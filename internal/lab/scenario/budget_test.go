@@ -33,20 +33,21 @@ var budgets = map[string]time.Duration{
 
 // onlyTortured are tests that make torture alone runs: they cost make test nothing.
 var onlyTortured = map[string]time.Duration{
-	"TestApplicationsOn29":    8 * time.Minute,
-	"TestAutolockedOn20":      4 * time.Minute,
-	"TestDatabaseKinds":       15 * time.Minute,
-	"TestEngineFailures":      12 * time.Minute,
-	"TestRecoveryOn20":        10 * time.Minute,
-	"TestRecoveryOn29":        18 * time.Minute,
-	"TestRecoveryRefusedOn28": 10 * time.Minute,
-	"TestRescue":              10 * time.Minute,
-	"TestShapePorts":          13 * time.Minute,
-	"TestClosedPort":          8 * time.Minute,
-	"TestStalledSwarm":        12 * time.Minute,
-	"TestPackage":             5 * time.Minute,
-	"TestOneMoment":           10 * time.Minute,
-	"TestIncrementalUpkeep":   4 * time.Minute,
+	"TestApplicationsOn29":      8 * time.Minute,
+	"TestAutolockedOn20":        4 * time.Minute,
+	"TestDatabaseKinds":         15 * time.Minute,
+	"TestEngineFailures":        12 * time.Minute,
+	"TestRecoveryOn20":          10 * time.Minute,
+	"TestRecoveryOn29":          18 * time.Minute,
+	"TestRecoveryRefusedOn28":   10 * time.Minute,
+	"TestScheduleAfterRecovery": 10 * time.Minute,
+	"TestRescue":                10 * time.Minute,
+	"TestShapePorts":            13 * time.Minute,
+	"TestClosedPort":            8 * time.Minute,
+	"TestStalledSwarm":          12 * time.Minute,
+	"TestPackage":               5 * time.Minute,
+	"TestOneMoment":             10 * time.Minute,
+	"TestIncrementalUpkeep":     4 * time.Minute,
 }
 
 // The recoveries and the others run side by side, each in one lab after the other.

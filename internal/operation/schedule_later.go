@@ -1,0 +1,152 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/planfile"
+)
+
+// isBack reports whether a run has done the steps that bring the swarm and its data back. It may have failed
+// after them: in a backup, or because a service does not run or a host did not return.
+func isBack(p *plan.Plan, err error) bool {
+	var failure *apply.RunError
+	if !errors.As(err, &failure) || failure.Step == 0 {
+		return err == nil
+	}
+	return !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.ID >= failure.Step && (s.OfRecovery() || s.RestoresData()) })
+}
+
+// schedulesDue returns the schedules that a plan has announced. Those whose data are not all back are marked,
+// unless a backup of the data was made all the same: a scheduled one can do no more harm then.
+func (s *Session) schedulesDue(p *plan.Plan, result apply.Result) []plan.LaterSchedule {
+	list := slices.Clone(p.LaterSchedules)
+	for i := range list {
+		b := s.cfg.Backup(list[i].Backup)
+		hasData := b != nil && (b.Applications != nil || len(b.Data) > 0)
+		list[i].LacksData = hasData && (list[i].LacksData || result.LacksData)
+		for _, made := range slices.Concat(result.Backups, s.made) {
+			if made.Backup == list[i].Backup && len(made.Data) > 0 {
+				list[i].LacksData = false
+			}
+		}
+	}
+	return list
+}
+
+// laterSchedules installs the schedules with which a recovery or the replacement of a host ends. earlier is what
+// has failed since the swarm was back. It is returned, followed by what is said of a schedule that is missing.
+func (s *Session) laterSchedules(ctx context.Context, recovery *plan.Plan, due []plan.LaterSchedule, earlier error) error {
+	made := s.made
+	defer func() { s.made = made }()
+	missing, err := s.putSchedules(ctx, due)
+	switch {
+	case err == nil:
+		return earlier
+	case errors.Is(err, apply.ErrInterrupted), errors.Is(err, context.Canceled):
+		return errors.Join(earlier, &apply.InterruptedError{Done: "the swarm is back, but its schedule may be missing", Next: "to install it: requeen apply"})
+	}
+	said := unscheduled(recovery, missing, err, earlier)
+	return errors.Join(append(terminal.Explain(earlier), said), earlier)
+}
+
+// putSchedules makes a plan of only these schedules and runs it. With an error it returns the blocks that have none.
+func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (missing []string, err error) {
+	p, err := s.toRun(ctx, Request{schedules: due}, s.JSON)
+	for _, l := range due {
+		if !s.isScheduled(l) {
+			missing = append(missing, l.Backup)
+		}
+	}
+	if err != nil {
+		return missing, err
+	}
+	if len(p.Steps) > 0 {
+		if err := s.runSchedules(ctx, p); err != nil {
+			return missing, err
+		}
+	}
+	for _, step := range p.Steps {
+		if step.Kind == plan.PutSchedule {
+			missing = slices.DeleteFunc(missing, func(name string) bool { return name == step.Schedule.Backup })
+		}
+	}
+	var causes diag.Diagnostics
+	for _, u := range p.Unmet {
+		causes = append(causes, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Detail: u.Reason, Remedy: u.Remedy})
+	}
+	if len(causes) > 0 {
+		return missing, causes
+	}
+	return nil, nil
+}
+
+// isScheduled reports whether the last observation has found a schedule at work on its host.
+func (s *Session) isScheduled(l plan.LaterSchedule) bool {
+	if s.seen == nil || s.seen.Host(l.Node) == nil {
+		return false
+	}
+	have := s.seen.Host(l.Node).Schedule(s.cfg.Cluster.Name, l.Backup)
+	return have != nil && have.Sound()
+}
+
+// runSchedules runs a plan without a review: the recovery's plan has announced it.
+func (s *Session) runSchedules(ctx context.Context, p *plan.Plan) error {
+	for _, step := range p.Steps {
+		if !step.Schedules() {
+			return fmt.Errorf("the step %s %s needs a review", step.Kind, step.Where())
+		}
+	}
+	raw, digest, err := planfile.Encode(p)
+	if err != nil {
+		return err
+	}
+	s.tell("\nThe schedule follows.\n")
+	return s.turn().wait(ctx, func() error {
+		_, err := s.runSteps(ctx, ApplyOptions{}, p, digest, raw, false)
+		return err
+	})
+}
+
+// unscheduled is the last message of a recovery whose schedules are not in place: what is back, which
+// backups are not made, why, and what to type.
+func unscheduled(recovery *plan.Plan, missing []string, cause, earlier error) diag.Diagnostic {
+	back, lack := "The swarm is back", "a schedule could not be renewed"
+	var failure *apply.RunError
+	servicesFail := errors.As(earlier, &failure) && failure.Diag.Code == diag.ServicesDown
+	if !servicesFail && slices.ContainsFunc(recovery.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices }) {
+		back = "The applications are back"
+	}
+	if len(missing) > 0 {
+		lack = "no scheduled backup runs for " + words.List(words.Quoted(missing))
+	}
+	var details, remedies []string
+	causes := terminal.Explain(cause)
+	for _, d := range causes {
+		if d.Summary != "" {
+			details = append(details, words.Sentence(d.Summary))
+		}
+		details = append(details, d.Detail)
+		if d.Remedy != "" {
+			remedies = append(remedies, words.Sentence(words.Capital(strings.TrimSuffix(d.Remedy, " Then plan again."))))
+		}
+	}
+	remedy := strings.Join(slices.Compact(remedies), " ")
+	if !strings.HasSuffix(remedy, "requeen apply.") {
+		remedy += " Then install the schedule: requeen apply"
+	}
+	code := causes[0].Code
+	if code == "" || inTheWay(cause) { // whoever waited for the lock would begin with the recovery again
+		code = diag.ScheduleUnplaced
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: code, Summary: back + ", but " + lack,
+		Detail: strings.TrimSpace(strings.Join(slices.Compact(details), " ")), Remedy: strings.Trim(remedy, " .")}
+}
