@@ -31,6 +31,9 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ(), WarnMissing: true})
+			if cfg != nil {
+				ds = append(ds, operation.CheckNotify(cfg, diag.Error)...)
+			}
 			var found []operation.RepositoryCheck
 			if look && !ds.HasErrors() {
 				ctx, stop := terminal.Interruptible(cmd.Context())

@@ -56,6 +56,7 @@ var walls = map[string]struct {
 	"internal/repository/archive":    {[]string{"internal/repository/repoerr"}, "tar and zstd; it knows no repository"},
 	"internal/repository/encryption": {[]string{"internal/diag", "internal/recipients", "internal/repository/repoerr", "internal/savedtext", "internal/state"}, "keys, encryption and signatures; it knows no storage"},
 	"internal/repository":            {[]string{"internal/repository/restic", "internal/diag", "internal/recipients", "internal/repository/archive", "internal/repository/encryption", "internal/repository/layout", "internal/repository/lock", "internal/repository/repoerr", "internal/repository/store", "internal/repository/store/azure", "internal/repository/store/file", "internal/repository/store/gcs", "internal/repository/store/s3", "internal/repository/store/sftp", "internal/repository/wait", "internal/repourl", "internal/state"}, "backups and their manifests; only its table of storages knows their kinds"},
+	"internal/notify":                {nil, "the only door to shoutrrr; it knows no backup"},
 	"internal/observe": {[]string{"internal/repourl", "internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/host/ssh", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects", "internal/privatedir", "internal/repository/archive", "internal/repository/repoerr", "internal/repository/layout", "internal/repository/lock"},
 		"reads the world; knows no plan"},
 	"apply":          {[]string{"apply/journal", "apply/ports", "apply/progress", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
@@ -78,7 +79,7 @@ var walls = map[string]struct {
 	"internal/lab":             {[]string{"internal/diag"}, "the test bed must not stand on what it tests"},
 
 	"internal/terminal": {[]string{"internal/diag", "internal/view"}, "the standard streams of a command; it knows no cluster"},
-	"internal/operation": {[]string{"apply", "apply/asked", "internal/atomicfile", "internal/cluster", "internal/cluster/lineage", "internal/diag", "internal/effects", "internal/engine", "internal/host", "internal/host/ssh", "internal/host/systemd", "internal/observe", "internal/privatedir", "internal/raftdir", "internal/repository", "internal/repository/archive", "internal/repository/encryption", "internal/repository/repoerr", "internal/repository/tarball", "internal/repourl", "internal/savedtext", "internal/specdiff", "internal/state", "internal/state/statefile", "internal/status", "internal/terminal", "internal/view", "internal/words", "plan", "plan/planfile", "schema", "internal/repository/layout", "internal/repository/lock"},
+	"internal/operation": {[]string{"apply", "apply/asked", "internal/atomicfile", "internal/cluster", "internal/cluster/lineage", "internal/diag", "internal/effects", "internal/engine", "internal/host", "internal/host/ssh", "internal/host/systemd", "internal/notify", "internal/observe", "internal/privatedir", "internal/raftdir", "internal/repository", "internal/repository/archive", "internal/repository/encryption", "internal/repository/repoerr", "internal/repository/tarball", "internal/repourl", "internal/savedtext", "internal/specdiff", "internal/state", "internal/state/statefile", "internal/status", "internal/terminal", "internal/view", "internal/words", "plan", "plan/planfile", "schema", "internal/repository/layout", "internal/repository/lock"},
 		"what the commands do; it knows no command line"},
 
 	"internal/state/statefile": {[]string{"internal/state", "internal/diag", "internal/atomicfile", "internal/savedtext"}, "bytes of an observation, nothing else"},
@@ -125,6 +126,7 @@ var doors = map[string]string{
 	"github.com/mikelolasagasti":    "internal/repository/tarball",
 	"github.com/hashicorp/hcl":      "schema",
 	"github.com/zclconf/go-cty":     "schema",
+	"github.com/nicholas-fedor":     "internal/notify",
 	"github.com/spf13":              "internal/cli",
 
 	"github.com/itchyny/gojq": "internal/forgetest",

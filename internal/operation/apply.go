@@ -27,6 +27,7 @@ type ApplyOptions struct {
 
 // ApplyFile runs a plan file as it is.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) error {
+	defer s.notify()
 	if opts.IsSet() || s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
 			Detail: "apply runs a plan file exactly as it was reviewed, without asking.", Remedy: "remove those flags, or the file"}
@@ -75,6 +76,7 @@ func (s *Session) fits(p *plan.Plan) error {
 
 // Apply finishes what was cut, plans, asks and runs.
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) error {
+	defer s.notify()
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
 			Detail: "apply would have to ask a question in the middle of the JSON lines.", Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}

@@ -27,6 +27,7 @@ func (s *Session) afterRun(ctx context.Context, opts BackupRunOptions) error {
 		s.failureHook(opts.Name, began, diag.Diagnostic{Severity: diag.Error, Summary: "The scheduled run was killed", Node: opts.On,
 			Detail: "Its process ended before the backup was made, perhaps because the host ran out of memory. requeen now scales up the services that it had scaled to 0.",
 			Remedy: "look for the cause with journalctl, then run: requeen backup run " + opts.Name})
+		s.notify()
 		s.leaveMetrics(ctx, opts)
 	}
 	told := ""

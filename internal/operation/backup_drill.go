@@ -46,6 +46,7 @@ func (s *Session) DrillBackup(ctx context.Context, id, on string) error {
 		return err
 	}
 	unrecorded := open.recordDrill(ctx, repo, b, drill)
+	defer s.notifyDrill(ctx, repo, b, drill)
 	if s.JSON {
 		err = terminal.WriteLines(s.Out, struct {
 			ID string `json:"id"`

@@ -51,6 +51,9 @@ const (
 func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	began := s.Now()
 	if err := s.openGiven(opts); err != nil {
+		if opts.After != "exited" { // else the run itself has notified of the same
+			s.notifyRun(opts.Name, began, err)
+		}
 		return errors.Join(err, opts.leave(began, s.Now(), false))
 	}
 	s.AutoApprove = true
@@ -75,6 +78,7 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	}
 	err := s.backupRun(ctx, opts, began)
 	err = errors.Join(err, opts.leave(began, s.Now(), err == nil))
+	s.notifyRun(opts.Name, began, err)
 	s.leaveMetrics(ctx, opts)
 	return err
 }
@@ -159,8 +163,12 @@ func (s *Session) rest(ctx context.Context, pause time.Duration) error {
 // interrupts a run knows that himself. Nobody does of a schedule's run, which systemd ends
 // when its time is over, or its host goes down.
 func (s *Session) untold(name string, err error) bool {
-	knows := (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.scheduledOn == ""
-	return !knows && !s.hooked[name] && !s.hasMade(name)
+	return !s.isOwnInterrupt(err) && !s.hooked[name] && !s.hasMade(name)
+}
+
+// isOwnInterrupt reports whether a run by hand ended because it was interrupted.
+func (s *Session) isOwnInterrupt(err error) bool {
+	return (errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)) && s.scheduledOn == ""
 }
 
 // waitError is a reason that passes by itself.

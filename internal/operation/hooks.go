@@ -46,6 +46,12 @@ type hookEvent struct {
 	Code    string          `json:"code,omitempty"` // an RQ code
 	Error   string          `json:"error,omitempty"`
 	Remedy  string          `json:"remedy,omitempty"`
+
+	// The rest is for messages.
+	made    *state.Backup   // the good backup that the run made
+	unread  []apply.LeftOut // of Missing, what could not be read
+	where   string          // the node on which it failed
+	drilled string          // the backup that failed a drill by hand
 }
 
 const (
@@ -56,6 +62,7 @@ const (
 // hooks tells the hooks of a plan's backups how its run ended. An interrupt is nobody's
 // failure, and a run that met another made none.
 func (s *Session) hooks(p *plan.Plan, result apply.Result, began time.Time, err error) {
+	s.plannedHealthy = p.Condition.Name == plan.Healthy
 	told, lacks := map[string]bool{}, uncopied(p, result, err)
 	for i := range result.Backups {
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
@@ -143,6 +150,8 @@ func (s *Session) successHook(b *state.Backup, left []apply.LeftOut, began time.
 		d := b.Checked.Drill.Public()
 		e.Drill = &d
 	}
+	e.made, e.unread = b, left
+	s.remember(e)
 	s.runHook("on_success", block.OnSuccess, e)
 }
 
@@ -155,13 +164,19 @@ func (s *Session) failureHook(backup string, began time.Time, err error, missing
 		s.hooked = map[string]bool{}
 	}
 	s.hooked[backup] = true
-	e := s.hookEvent(eventFailed, backup, began)
+	e := s.failureEvent(backup, began, err)
 	e.Missing = missing
+	s.remember(e)
+	s.runHook("on_failure", block.OnFailure, e)
+}
+
+func (s *Session) failureEvent(backup string, began time.Time, err error) hookEvent {
+	e := s.hookEvent(eventFailed, backup, began)
 	if ds := terminal.Explain(err); len(ds) > 0 {
-		e.Code, e.Remedy = ds[0].Code, ds[0].Remedy
+		e.Code, e.Remedy, e.where = ds[0].Code, ds[0].Remedy, ds[0].Node
 		e.Error = strings.TrimSpace(ds[0].Summary + ". " + ds[0].Detail)
 	}
-	s.runHook("on_failure", block.OnFailure, e)
+	return e
 }
 
 // hasMade tells whether the last plan that was run made a backup of the block: what failed

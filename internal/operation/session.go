@@ -63,6 +63,10 @@ type Session struct {
 	// step has stopped says nothing.
 	roots map[string]string
 
+	events map[string]hookEvent // the last one of each backup block, until it is notified
+	// plannedHealthy is set if the last plan that was run found all managers up: one that is down since was stopped by it.
+	plannedHealthy bool
+
 	made []state.Backup // by the last plan that was run
 	seen *state.State   // by the last look
 	slow sync.Map       // the names of the hosts that are said to be slow
@@ -83,7 +87,7 @@ func (s *Session) load(environ ...string) error {
 	if err := s.patient(cfg); err != nil {
 		return err
 	}
-	s.Screen(s.Err).Diagnostics(ds)
+	s.Screen(s.Err).Diagnostics(append(ds, CheckNotify(cfg, diag.Warning)...))
 	s.cfg, s.journal = cfg, s.journalRoot()
 	return nil
 }

@@ -1,0 +1,76 @@
+// Package notify sends messages to the URLs of shoutrrr, and requests heartbeats. The URLs
+// are secrets: no error of this package contains a part of one, except a known scheme.
+package notify
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// Deadline is how long all deliveries of one run may take together.
+const Deadline = 15 * time.Second
+
+// Delivery is one request to one service.
+type Delivery func(context.Context) error
+
+// To returns the delivery of a message to a service's URL.
+func To(url string, m Message) Delivery {
+	return func(ctx context.Context) error {
+		if err := Check(url); err != nil {
+			return err
+		}
+		send, err := locate(url)
+		if err == nil {
+			title, body := m.format(Scheme(url))
+			err = send(ctx, title, body)
+		}
+		return cause(err)
+	}
+}
+
+// Heartbeat returns the request of a dead man's switch.
+func Heartbeat(url string) Delivery {
+	return func(ctx context.Context) error {
+		if err := CheckHeartbeat(url); err != nil {
+			return err
+		}
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
+		if err == nil {
+			err = do(request)
+		}
+		return cause(err)
+	}
+}
+
+// Deliver makes all deliveries side by side, and returns the error of each. It does not
+// wait for those that are unfinished when the context ends.
+func Deliver(ctx context.Context, deliveries []Delivery) []error {
+	errs := make([]error, len(deliveries))
+	var all sync.WaitGroup
+	for i, deliver := range deliveries {
+		done := make(chan error, 1)
+		go func() { done <- guarded(func() error { return deliver(ctx) }) }()
+		all.Go(func() {
+			select {
+			case errs[i] = <-done:
+			case <-ctx.Done():
+				errs[i] = errSlow
+			}
+		})
+	}
+	all.Wait()
+	return errs
+}
+
+// guarded turns a panic into an error. Its value is left out, since it may quote a URL.
+func guarded(f func() error) (err error) {
+	defer func() {
+		if recover() != nil {
+			err = errors.New("the code for this service crashed")
+		}
+	}()
+	return f()
+}

@@ -1,0 +1,107 @@
+package notify
+
+import (
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/discord"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/googlechat"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/lark"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/mattermost"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/rocketchat"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/teams"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/zulip"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/pagerduty"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/bark"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/gotify"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ifttt"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/join"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/mqtt"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/ntfy"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/pushbullet"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/pushover"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/signalgrid"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/sms/twilio"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/specialized/notifiarr"
+	"github.com/nicholas-fedor/shoutrrr/pkg/types"
+)
+
+// sender sends a message that is formatted for its service.
+type sender func(ctx context.Context, title, body string) error
+
+// services read the URLs of their schemes.
+//
+// This table stands in for shoutrrr's router, which links the library's senders for generic and
+// smtp. Those two can execute a text/template, so the linker would keep every exported method of
+// the whole program: about 10 MB. We use the library's parsers for them, and send ourselves.
+var services = map[string]func(*url.URL) (sender, error){
+	"generic":    newWebhook,
+	"smtp":       newMail,
+	"bark":       library[bark.Service],
+	"discord":    library[discord.Service],
+	"gotify":     library[gotify.Service],
+	"googlechat": library[googlechat.Service],
+	"hangouts":   library[googlechat.Service],
+	"ifttt":      library[ifttt.Service],
+	"lark":       library[lark.Service],
+	"join":       library[join.Service],
+	"matrix":     library[matrix.Service],
+	"mattermost": library[mattermost.Service],
+	"mqtt":       library[mqtt.Service],
+	"mqtts":      library[mqtt.Service],
+	"notifiarr":  library[notifiarr.Service],
+	"ntfy":       library[ntfy.Service],
+	"opsgenie":   library[opsgenie.Service],
+	"pagerduty":  library[pagerduty.Service],
+	"pushbullet": library[pushbullet.Service],
+	"pushover":   library[pushover.Service],
+	"rocketchat": library[rocketchat.Service],
+	"signal":     library[signal.Service],
+	"signalgrid": library[signalgrid.Service],
+	"slack":      library[slack.Service],
+	"teams":      library[teams.Service],
+	"telegram":   library[telegram.Service],
+	"twilio":     library[twilio.Service],
+	"wecom":      library[wecom.Service],
+	"zulip":      library[zulip.Service],
+}
+
+// markupOptions make a service read a message as HTML, Markdown or JSON.
+var markupOptions = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
+
+// library prepares a service of shoutrrr, without its option for markup.
+func library[S any, P interface {
+	*S
+	types.Service
+}](u *url.URL) (sender, error) {
+	if option := markupOptions[u.Scheme]; option != "" {
+		u.RawQuery = withoutOption(u.RawQuery, option)
+	}
+	service := P(new(S))
+	if err := service.Initialize(u, nil); err != nil {
+		return nil, err
+	}
+	return func(_ context.Context, title, body string) error {
+		params := types.Params{}
+		if title != "" {
+			params.SetTitle(title)
+		}
+		return service.Send(body, &params)
+	}, nil
+}
+
+// withoutOption leaves the other options as they are written: services differ in how they decode them.
+func withoutOption(query, option string) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return strings.EqualFold(name, option)
+	}), "&")
+}

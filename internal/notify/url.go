@@ -1,0 +1,95 @@
+package notify
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// URLError says what is wrong with a URL, without quoting it.
+type URLError struct{ Problem, Remedy string }
+
+func (e *URLError) Error() string { return e.Problem }
+
+// forms show how the URLs of common services are written.
+var forms = map[string]string{
+	"discord":  "discord://TOKEN@WEBHOOK_ID",
+	"generic":  "generic+https://HOST/PATH",
+	"gotify":   "gotify://HOST/TOKEN",
+	"ntfy":     "ntfy://HOST/TOPIC",
+	"slack":    "slack://hook:T…-B…-TOKEN@webhook",
+	"smtp":     "smtp://USER:PASSWORD@HOST:587/?from=ADDRESS&to=ADDRESS",
+	"telegram": "telegram://TOKEN@telegram?chats=CHAT_ID",
+}
+
+// Scheme returns the service that a URL names, or "" if there is no such service.
+func Scheme(raw string) string {
+	scheme, _, found := strings.Cut(strings.ToLower(raw), "://")
+	if scheme == "generic+https" || scheme == "generic+http" {
+		scheme = "generic"
+	}
+	if !found || services[scheme] == nil {
+		return ""
+	}
+	return scheme
+}
+
+// Check returns a *URLError if no message can be sent to a URL. It contacts nothing.
+func Check(raw string) error {
+	u, err := parse(raw)
+	scheme := Scheme(raw)
+	switch {
+	case err != nil:
+		return err
+	case isWeb(u):
+		return &URLError{"it is a plain web address, and names no service",
+			"For a webhook, write generic+" + u.Scheme + "://… For a service, use its own scheme, such as ntfy://… or slack://…"}
+	case scheme == "":
+		return &URLError{"it does not begin with a known service", "Begin it with one of these and ://: " + strings.Join(slices.Sorted(maps.Keys(services)), ", ") + "."}
+	case scheme == "matrix": // it logs in when its URL is read
+		return nil
+	}
+	if guarded(func() error { _, err := locate(raw); return err }) == nil {
+		return nil
+	}
+	remedy := "Compare it with shoutrrr's documentation of " + scheme + "."
+	if form := forms[scheme]; form != "" {
+		remedy = "Write it as " + form
+	}
+	return &URLError{fmt.Sprintf("a part of it is missing, or is not one that %s takes", scheme), remedy}
+}
+
+// CheckHeartbeat returns a *URLError if a URL can't be requested. It contacts nothing.
+func CheckHeartbeat(raw string) error {
+	u, err := parse(raw)
+	if err == nil && (!isWeb(u) || u.Host == "") {
+		return &URLError{"it is not a web address", "Write it as https://HOST/PATH"}
+	}
+	return err
+}
+
+func isWeb(u *url.URL) bool { return u.Scheme == "https" || u.Scheme == "http" }
+
+func parse(raw string) (*url.URL, error) {
+	if strings.ContainsFunc(raw, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }) {
+		return nil, &URLError{"it contains a blank, a line break or an invisible character",
+			"Give one URL, on one line. Write a blank that belongs to it as %20."}
+	}
+	u, err := url.Parse(raw)
+	if err != nil {
+		return nil, &URLError{"it is not a URL", "Remove quotes around it. In a password, write / as %2F, # as %23, ? as %3F and % as %25."}
+	}
+	return u, nil
+}
+
+// locate prepares the service of a URL with a known scheme.
+func locate(raw string) (sender, error) {
+	u, err := parse(raw)
+	if err != nil {
+		return nil, err
+	}
+	return services[Scheme(raw)](u)
+}

@@ -1,0 +1,222 @@
+package operation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/notify"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// notifyTime is how long the messages and heartbeats of one command may take together.
+var notifyTime = notify.Deadline
+
+// remember keeps the last event of each backup block, so that a command sends one message for it, at its end.
+func (s *Session) remember(e hookEvent) {
+	if s.events == nil {
+		s.events = map[string]hookEvent{}
+	}
+	s.events[e.Backup] = e
+}
+
+// notifyRun notifies of how backup run ended. Its error decides, whatever the plans on the way reported.
+func (s *Session) notifyRun(backup string, began time.Time, err error) {
+	if s.cfg == nil || s.cfg.Backup(backup) == nil {
+		return
+	}
+	last := s.events[backup]
+	switch {
+	case err == nil && last.Event != eventSucceeded: // there is a fresh one
+		s.remember(s.hookEvent(eventSucceeded, backup, began))
+	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
+		e := s.failureEvent(backup, began, err)
+		e.made = last.made
+		s.remember(e)
+	}
+	s.notify()
+}
+
+// notify sends the messages and heartbeats for the events so far. What goes wrong is a warning.
+func (s *Session) notify() {
+	events := s.events
+	s.events = nil
+	var all []delivery
+	histories := map[string]notifyHistory{}
+	for name, e := range events {
+		n := s.cfg.Backup(name).Notify
+		if n == nil {
+			continue
+		}
+		r := s.runReport(e, s.readHistory(name))
+		if r.isNews() || n.OnSuccess() {
+			all = append(all, messages(name, n, r.message(s.Now()))...)
+		}
+		if e.Event == eventSucceeded && n.Heartbeat.Set() {
+			all = append(all, heartbeat(name, n))
+		}
+		histories[name] = r.history()
+	}
+	deliver(all)
+	for _, d := range all {
+		if d.err != nil {
+			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
+		}
+	}
+	for name, h := range histories {
+		if h.Trouble == "" && noneArrived(all, name) { // the next good run says so
+			h.Trouble = s.readHistory(name).Trouble
+		}
+		s.writeHistory(name, h)
+	}
+}
+
+// delivery is a message to one URL, or a heartbeat.
+type delivery struct {
+	backup string
+	name   string // without a secret: "URL 1 (ntfy)"
+	send   notify.Delivery
+	err    error
+}
+
+const heartbeatName = "the heartbeat"
+
+var errNoValue = errors.New("it has no value on this machine")
+
+func urlName(i int, url schema.Secret) string {
+	if scheme := notify.Scheme(url.Reveal()); scheme != "" {
+		return fmt.Sprintf("URL %d (%s)", i+1, scheme)
+	}
+	return fmt.Sprintf("URL %d", i+1)
+}
+
+// ifKnown returns a delivery that fails where its URL has no value.
+func ifKnown(url schema.Secret, send notify.Delivery) notify.Delivery {
+	if !url.Known() {
+		return func(context.Context) error { return errNoValue }
+	}
+	return send
+}
+
+func messages(backup string, n *schema.Notify, m notify.Message) (list []delivery) {
+	for i, url := range n.URLs {
+		list = append(list, delivery{backup: backup, name: urlName(i, url), send: ifKnown(url, notify.To(url.Reveal(), m))})
+	}
+	return list
+}
+
+func heartbeat(backup string, n *schema.Notify) delivery {
+	return delivery{backup: backup, name: heartbeatName, send: ifKnown(n.Heartbeat, notify.Heartbeat(n.Heartbeat.Reveal()))}
+}
+
+// deliver makes the deliveries and sets their errors. An interrupt of the run does not end them.
+func deliver(all []delivery) {
+	ctx, cancel := context.WithTimeout(context.Background(), notifyTime)
+	defer cancel()
+	var sends []notify.Delivery
+	for _, d := range all {
+		sends = append(sends, d.send)
+	}
+	for i, err := range notify.Deliver(ctx, sends) {
+		all[i].err = err
+	}
+}
+
+// noneArrived reports whether a block's message was sent, and reached nobody.
+func noneArrived(all []delivery, backup string) bool {
+	own := slices.DeleteFunc(slices.Clone(all), func(d delivery) bool { return d.backup != backup || d.name == heartbeatName })
+	return len(own) > 0 && !slices.ContainsFunc(own, func(d delivery) bool { return d.err == nil })
+}
+
+func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
+	out := diag.Diagnostic{Severity: severity, Summary: fmt.Sprintf("Nothing reached %s of backup %s", d.name, d.backup),
+		Detail: words.Sentence(d.err.Error()), Remedy: "check the URL and the service, then: requeen notify test " + d.backup}
+	var wrong *notify.URLError
+	switch {
+	case errors.As(d.err, &wrong):
+		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %s is wrong", d.name, d.backup)), wrong.Remedy
+	case errors.Is(d.err, errNoValue):
+		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
+	}
+	return out
+}
+
+// CheckNotify reports the wrong URLs of notify blocks, as far as they have values here. It contacts nothing.
+func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostics) {
+	check := func(backup, name string, url schema.Secret, f func(string) error) {
+		if !url.Known() {
+			return
+		}
+		if err := f(url.Reveal()); err != nil {
+			ds = append(ds, delivery{backup: backup, name: name, err: err}.diagnostic(severity))
+		}
+	}
+	for _, b := range cfg.Backups {
+		if b.Notify == nil {
+			continue
+		}
+		for i, url := range b.Notify.URLs {
+			check(b.Name, urlName(i, url), url, notify.Check)
+		}
+		check(b.Name, heartbeatName, b.Notify.Heartbeat, notify.CheckHeartbeat)
+	}
+	return ds
+}
+
+// notifyHistory is what the runs of a block on this machine leave for the next one, beside the journals.
+type notifyHistory struct {
+	Trouble  string    `json:"trouble,omitempty"`  // of the last run: troubleFailed, troubleAttention or none
+	LastGood time.Time `json:"last_good,omitzero"` // for a run that can't read the repository
+}
+
+const (
+	troubleFailed    = "failed"
+	troubleAttention = "attention"
+)
+
+func (s *Session) historyFile(backup string) string {
+	return filepath.Join(s.journal, "notified:"+s.cfg.Cluster.Name+":"+backup+".json") // no label has a colon
+}
+
+// readHistory returns an empty history where none can be read.
+func (s *Session) readHistory(backup string) (h notifyHistory) {
+	if text, err := os.ReadFile(s.historyFile(backup)); err == nil {
+		_ = json.Unmarshal(text, &h)
+	}
+	return h
+}
+
+func (s *Session) writeHistory(backup string, h notifyHistory) {
+	text, err := json.Marshal(h)
+	if err = errors.Join(err, os.MkdirAll(s.journal, 0o700)); err == nil {
+		err = atomicfile.Write(s.historyFile(backup), append(text, '\n'))
+	}
+	if err != nil {
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + backup + " could not be noted for the next message",
+			Detail: words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
+	}
+}
+
+// notifyDrill notifies of a drill by hand that has made a backup suspect.
+func (s *Session) notifyDrill(ctx context.Context, repo *repository.Repository, b state.Backup, d state.Drill) {
+	if block := s.cfg.Backup(b.Backup); d.Problem == "" || block == nil || block.Notify == nil {
+		return
+	}
+	e := s.failureEvent(b.Backup, d.At, drillFailed(s.cfg, b, d.Public()))
+	e.where, e.drilled = d.Node, b.ID
+	others, _ := repo.List(ctx) // without them the message knows no good backup
+	e.made = newestGood(others, b.Backup, b.ID)
+	s.remember(e)
+	s.notify()
+}
