@@ -8,6 +8,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/requeen/requeen/internal/notify/notifytest"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
 )
 
@@ -20,10 +21,12 @@ func TestScripts(t *testing.T) {
 	}
 	bucket, credentials := unlockable(t)
 	swarms := makeSwarms(t)
+	receiver := notifytest.HTTP(t)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("BUCKET", bucket)
+			env.Setenv("RECEIVER", receiver.Address)
 			env.Setenv("SWARMS", swarms)
 			for name, value := range credentials {
 				env.Setenv(name, value)

@@ -102,6 +102,7 @@ func library[S any, P interface {
 func withoutOption(query, option string) string {
 	return strings.Join(slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")
+		name, _ = url.QueryUnescape(name)
 		return strings.EqualFold(name, option)
 	}), "&")
 }

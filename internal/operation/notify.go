@@ -62,6 +62,8 @@ func (s *Session) notify() {
 		r := s.runReport(e, s.readHistory(name))
 		if r.isNews() || n.OnSuccess() {
 			all = append(all, messages(name, n, r.message(s.Now()))...)
+		} else {
+			all = append(all, withoutValue(name, n)...)
 		}
 		if e.Event == eventSucceeded && n.Heartbeat.Set() {
 			all = append(all, heartbeat(name, n))
@@ -116,6 +118,16 @@ func messages(backup string, n *schema.Notify, m notify.Message) (list []deliver
 	return list
 }
 
+// withoutValue returns the deliveries that would fail for want of a value. A run warns of them before a message is due.
+func withoutValue(backup string, n *schema.Notify) (list []delivery) {
+	for i, d := range messages(backup, n, notify.Message{}) {
+		if !n.URLs[i].Known() {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
 func heartbeat(backup string, n *schema.Notify) delivery {
 	return delivery{backup: backup, name: heartbeatName, send: ifKnown(n.Heartbeat, notify.Heartbeat(n.Heartbeat.Reveal()))}
 }
@@ -147,6 +159,7 @@ func (d delivery) diagnostic(severity diag.Severity) diag.Diagnostic {
 	case errors.As(d.err, &wrong):
 		out.Summary, out.Remedy = words.Capital(fmt.Sprintf("%s of backup %s is wrong", d.name, d.backup)), wrong.Remedy
 	case errors.Is(d.err, errNoValue):
+		out.Summary, out.Detail = words.Capital(fmt.Sprintf("%s of backup %s has no value", d.name, d.backup)), "Nothing can be sent there from this machine."
 		out.Remedy = "set the variable that the notify block names. For a schedule, set it and run: requeen apply"
 	}
 	return out

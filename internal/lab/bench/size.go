@@ -25,5 +25,6 @@ func (s *swarm) size(ctx context.Context) (Section, error) {
 	return s.section(sectionSize, s.engine, nil, []Row{
 		{What: "size of the program", Ours: ours, Other: Series{"docker (the client)", "bytes", []float64{client}}},
 		{What: "size of the program", Ours: ours, Other: Series{"dockerd", "bytes", []float64{daemon}}},
+		{What: "size of the program", Ours: ours, Other: Series{"what it may take", "bytes", []float64{50e6}}, Bound: &Bound{Max: 1}},
 	}), nil
 }

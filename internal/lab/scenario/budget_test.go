@@ -46,6 +46,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestClosedPort":            8 * time.Minute,
 	"TestStalledSwarm":          12 * time.Minute,
 	"TestPackage":               5 * time.Minute,
+	"TestNotifications":         8 * time.Minute,
 	"TestOneMoment":             10 * time.Minute,
 	"TestIncrementalUpkeep":     4 * time.Minute,
 }

@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
+
+func newNotifyCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "notify",
+		Short: "Test the notifications of backups",
+		Long: `A notify block in a backup says where messages go when the backup fails. The commands
+here try that out.`,
+	}
+	cmd.AddCommand(newNotifyTestCommand(a))
+	return cmd
+}
+
+func newNotifyTestCommand(a *app) *cobra.Command {
+	var opts operation.BackupRunOptions
+	cmd := &cobra.Command{
+		Use:   "test [BACKUP]",
+		Short: "Send a test message to each URL of a notify block",
+		Long: `Sends one message to each URL in the notify block of BACKUP, or of all backups. If the
+backup's schedule is installed, its host sends one too, as a scheduled run would and
+with the values that apply has put there. The URLs then need not be set here.
+
+It makes no backup. It checks the form of the heartbeat and does not request it, since
+that would report a backup that was not made.
+
+It runs itself on the schedule's host; -on, -given, -export and -journal are for that.
+
+Exit status: 0 if every service accepted its message; 1 otherwise.`,
+		Example: "  requeen notify test\n  requeen notify test state",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				opts.Name = args[0]
+			}
+			return a.TestNotify(cmd.Context(), opts)
+		},
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
+	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var from `DIR`")
+	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
+	return cmd
+}

@@ -1,0 +1,121 @@
+// Package notifytest has receivers of notifications on loopback, for tests.
+package notifytest
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/textproto"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// Received is one request, or one mail.
+type Received struct {
+	Target string // method and path with query, or the lines of SMTP before the data
+	Header http.Header
+	Body   string
+}
+
+// Receiver keeps what arrives.
+type Receiver struct {
+	Address string // host:port
+
+	mu  sync.Mutex
+	got []Received
+}
+
+// Take returns what has arrived since the last call.
+func (r *Receiver) Take() []Received {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	got := r.got
+	r.got = nil
+	return got
+}
+
+func (r *Receiver) add(got Received) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.got = append(r.got, got)
+}
+
+// HTTP starts a web server. A path with "refuse" gets status 403 and its own URL as the
+// answer, and one with "hang" gets none.
+func HTTP(t *testing.T) *Receiver { return HTTPAt(t, "127.0.0.1") }
+
+// HTTPAt starts it on another address of this machine, such as a lab's gateway.
+func HTTPAt(t *testing.T, ip string) *Receiver {
+	r, listener := listen(t, ip)
+	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		body, _ := io.ReadAll(q.Body)
+		switch {
+		case strings.Contains(q.URL.Path, "hang"):
+			<-t.Context().Done()
+		case strings.Contains(q.URL.Path, "refuse"):
+			http.Error(w, q.URL.String(), http.StatusForbidden)
+		default:
+			r.add(Received{q.Method + " " + q.URL.RequestURI(), q.Header, string(body)})
+			_, _ = io.WriteString(w, "{}")
+		}
+	})}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	return r
+}
+
+func listen(t *testing.T, ip string) (*Receiver, net.Listener) {
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", net.JoinHostPort(ip, "0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = listener.Close() })
+	return &Receiver{Address: listener.Addr().String()}, listener
+}
+
+// SMTP starts a mail server that takes any login, and refuses recipients with "refuse".
+func SMTP(t *testing.T) *Receiver {
+	r, listener := listen(t, "127.0.0.1")
+	go func() {
+		for {
+			conn, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go r.session(textproto.NewConn(conn))
+		}
+	}()
+	return r
+}
+
+func (r *Receiver) session(c *textproto.Conn) {
+	defer func() { _ = c.Close() }()
+	said := ""
+	for answer := "220 ready"; c.PrintfLine("%s", answer) == nil; {
+		line, err := c.ReadLine()
+		if err != nil {
+			return
+		}
+		said += line + "\n"
+		switch verb, _, _ := strings.Cut(line, " "); {
+		case verb == "EHLO":
+			answer = "250-hello\r\n250 AUTH PLAIN"
+		case verb == "AUTH":
+			answer = "235 welcome"
+		case verb == "QUIT":
+			answer = "221 bye"
+		case strings.Contains(line, "refuse"):
+			answer = "550 not " + line
+		case verb == "DATA":
+			_ = c.PrintfLine("354 go on")
+			header, _ := c.ReadMIMEHeader()
+			body, _ := c.ReadDotBytes()
+			r.add(Received{said, http.Header(header), string(body)})
+			answer = "250 taken"
+		default:
+			answer = "250 ok"
+		}
+	}
+}

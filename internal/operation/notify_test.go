@@ -1,0 +1,162 @@
+package operation
+
+import (
+	"bytes"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/notify/notifytest"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// notified is a session whose backup "state" notifies a receiver on loopback.
+type notified struct {
+	*Session
+	t        *testing.T
+	receiver *notifytest.Receiver
+	said     *bytes.Buffer
+	block    *schema.Notify
+}
+
+func newNotified(t *testing.T) notified {
+	s, _, said := hooked(t)
+	n := notified{Session: s, t: t, receiver: notifytest.HTTP(t), said: said}
+	n.block = &schema.Notify{URLs: []schema.Secret{n.url("topic")}, Heartbeat: schema.NewSecret("http://" + n.receiver.Address + "/beat")}
+	s.cfg.Backups[0].Notify, s.journal = n.block, t.TempDir()
+	return n
+}
+
+func (n notified) url(topic string) schema.Secret {
+	return schema.NewSecret("ntfy://" + n.receiver.Address + "/" + topic + "?scheme=http")
+}
+
+func (n notified) backup() state.Backup {
+	return state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", Verified: "objects", TakenAt: n.Now().Add(-20 * time.Second)}
+}
+
+// run ends a run that has made these backups.
+func (n notified) run(err error, made ...state.Backup) {
+	n.hooks(backupPlan(), apply.Result{Backups: made}, n.Now(), err)
+	n.notifyRun("state", n.Now(), err)
+}
+
+// expect compares what has arrived: one message that begins so, or none, and the heartbeat.
+func (n notified) expect(message string, heartbeat bool) {
+	n.t.Helper()
+	var texts []string
+	beats := 0
+	for _, got := range n.receiver.Take() {
+		if got.Target == "GET /beat" {
+			beats++
+		} else {
+			texts = append(texts, got.Header.Get("Title")+"\n"+got.Body)
+		}
+	}
+	text := strings.Join(texts, "\n")
+	if len(texts) != min(len(message), 1) || !strings.HasPrefix(text, message) || beats > 1 || (beats == 1) != heartbeat {
+		n.t.Errorf("%d heartbeats, and %d messages:\n%s\nwant:\n%s", beats, len(texts), text, message)
+	}
+}
+
+func TestNotifyFailureAndItsEnd(t *testing.T) {
+	n := newNotified(t)
+	n.run(nil, n.backup())
+	n.expect("", true)
+	n.run(diag.Diagnostic{Severity: diag.Error, Node: "w1", Summary: "The disk is full", Remedy: "make room, then: requeen apply"})
+	n.expect("prod: backup state failed\nOn w1: The disk is full.\nLast good backup: 20 s ago.\nNext: make room, then: requeen apply", false)
+	n.notifyRun("state", n.Now(), nil) // it finds a fresh one
+	n.expect("prod: backup state works again", true)
+	n.run(nil, n.backup())
+	n.expect("", true)
+	n.run(errors.New("old backups could not be deleted"), n.backup())
+	n.expect("prod: backup state was made, but its run failed", false)
+	if n.said.Len() > 0 {
+		t.Error(n.said)
+	}
+}
+
+func TestNotifyOnSuccessIncludesFailures(t *testing.T) {
+	n := newNotified(t)
+	n.block.On = []string{schema.NotifySuccess}
+	n.run(nil, n.backup())
+	n.expect("prod: backup state is good", true)
+	n.run(errors.New("broken"))
+	n.expect("prod: backup state failed", false)
+}
+
+func TestNotifyInterrupt(t *testing.T) {
+	n := newNotified(t)
+	n.run(apply.ErrInterrupted)
+	n.expect("", false)
+	n.scheduledOn = "m1"
+	n.run(apply.ErrInterrupted)
+	n.expect("prod: backup state failed", false)
+}
+
+func TestNotifySuspects(t *testing.T) {
+	n := newNotified(t)
+	b := n.backup()
+	b.Data = []state.BackupData{{Kind: "volume", Name: "shop_db", Node: "w1", ShrunkFrom: 1 << 30, Bytes: 1 << 10}}
+	n.run(nil, b)
+	n.expect("prod: backup state needs attention\nData have lost most of their size (RQ191): volume.shop_db on w1", true)
+	n.run(nil, n.backup())
+	n.expect("prod: backup state needs no more attention", true)
+	b = n.backup()
+	b.Suspect = []string{(&state.Drill{Node: "w1", Problem: "a secret is missing"}).Doubt()}
+	n.hooks(backupPlan(), apply.Result{Backups: []state.Backup{b}}, n.Now(), nil)
+	n.notify()
+	n.expect("prod: backup state failed\n"+diag.SuspectBackup+" Backup "+b.ID+" was made, but is suspect. in a drill on w1", false)
+}
+
+func TestNotifyMargin(t *testing.T) {
+	for _, c := range []struct {
+		managers, down int
+		want           string
+	}{{1, 0, ""}, {2, 0, ""}, {3, 0, ""}, {5, 1, ""}, {3, 1, "Manager a is down"}, {4, 1, "Manager a is down"}, {5, 2, "Managers a and b are down"}} {
+		n := newNotified(t)
+		n.seen = &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{Hostname: "worker", Status: "down"}}}}
+		for i := range c.managers {
+			node := state.SwarmNode{Hostname: string(rune('a' + i)), Reachability: "reachable"}
+			if i < c.down {
+				node.Reachability = "unreachable"
+			}
+			n.seen.Swarm.Nodes = append(n.seen.Swarm.Nodes, node)
+		}
+		n.run(nil, n.backup())
+		if c.want != "" {
+			c.want = "prod: backup state needs attention\n" + c.want
+		}
+		n.expect(c.want, true)
+
+		n.journal = t.TempDir()
+		healthy := backupPlan() // so the run itself has stopped that manager
+		healthy.Condition.Name = plan.Healthy
+		n.hooks(healthy, apply.Result{Backups: []state.Backup{n.backup()}}, n.Now(), nil)
+		n.notify()
+		n.expect("", true)
+	}
+}
+
+func TestNotifyWarnsAndRepeatsTheGoodNews(t *testing.T) {
+	n := newNotified(t)
+	n.block.URLs = []schema.Secret{schema.UnknownSecret()}
+	n.run(nil, n.backup())
+	n.expect("", true)
+	n.block.URLs = []schema.Secret{n.url("refuse-hunter2")}
+	n.run(errors.New("broken"))
+	n.run(nil, n.backup())
+	n.expect("", true)
+	said := n.said.String()
+	if !strings.Contains(said, "URL 1 of backup state has no value") || !strings.Contains(said, "Nothing reached URL 1 (ntfy)") || strings.Contains(said, "hunter2") {
+		t.Error(said)
+	}
+	n.block.URLs = []schema.Secret{n.url("topic")}
+	n.run(nil, n.backup())
+	n.expect("prod: backup state works again", true)
+}
