@@ -262,7 +262,7 @@ func (t *task) schedules(ctx context.Context, what string, act func(Scheduler, c
 // scheduleAt is what a port is told of the step.
 func (t *task) scheduleAt() ScheduleAt {
 	d := t.step.Schedule
-	return ScheduleAt{Cluster: t.plan.Cluster, Backup: d.Backup, Repository: t.step.Repository, Node: t.step.Node, At: d.At, TimeZone: d.TimeZone,
+	return ScheduleAt{Cluster: t.plan.Cluster, Backup: d.Backup, Repository: t.step.Repository, Node: t.step.Node, At: d.At, TimeZone: d.TimeZone, Helpers: d.Helpers,
 		EverySeconds: d.EverySeconds, FreshSeconds: d.FreshSeconds, Exported: d.Exported, Textfile: d.Textfile, Declared: d.Declared,
 		Version: t.req.ToolVersion, Token: t.highestLock(), Host: t.host(t.step.Node)}
 }

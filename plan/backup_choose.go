@@ -318,10 +318,8 @@ func noSwarmMode(_ *planner, v *cluster.Voter) cluster.Obstacle {
 // noHelper asks for a helper of the host's system where one is needed: for the
 // API of a host that is reached with become, and to hand over the unlock key.
 func noHelper(p *planner, v *cluster.Voter) cluster.Obstacle {
-	have := p.in.HelperSystems
-	if have == nil || v.Node.Declared.Connection.Become == "" && !p.cluster.Autolocked(v.Node) || slices.Contains(have, v.Node.Host.System) {
+	if !p.lacksHelper(v.Node) || v.Node.Declared.Connection.Become == "" && !p.cluster.Autolocked(v.Node) {
 		return cluster.Obstacle{}
 	}
-	return cluster.Obstacle{Code: diag.HelperMissing, Text: fmt.Sprintf("needs the requeen helper for %s, and only that for %s is available",
-		cmp.Or(v.Node.Host.System, "its system, which is not known"), cmp.Or(words.List(have), "nothing"))}
+	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.helperNeed(v.Node)}
 }

@@ -52,6 +52,8 @@ type Input struct {
 	// HelperSystems are the systems ("linux/amd64") for which a helper is at
 	// hand; nil says that there is one for any.
 	HelperSystems []string
+	// HelperLacks say why there is none for other systems, by system.
+	HelperLacks map[string]HelperLack
 	// Here is what is at hand where the plan is made.
 	Here Here
 }
@@ -112,7 +114,7 @@ func Build(in Input) (*Plan, error) {
 	}
 	before, drawn := simulation.Begin(c), simulation.Begin(c)
 	p.was = before.Margin()
-	needs := p.decide()
+	needs := p.decideWithHelpers()
 	if p.err != nil {
 		return nil, fmt.Errorf("plan: %w", p.err)
 	}

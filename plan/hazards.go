@@ -31,6 +31,8 @@ func (p *planner) hazards(needs []*cluster.Need) {
 	p.cloneHazard()
 	for _, s := range p.plan.Steps {
 		p.stepHazards(s)
+		p.helperHazards(s)
+		p.scheduledResticHazards(s)
 	}
 	for _, r := range p.cluster.UsedRepositories() {
 		p.repositoryHazards(r)

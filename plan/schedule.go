@@ -125,6 +125,7 @@ func (p *planner) schedule(b schema.Backup) {
 		return
 	}
 	want := p.scheduleOf(b)
+	want.Helpers = p.carriedHelpers(n, b.Name)
 	why := p.scheduleDiffers(n, want)
 	if why == "" || p.scheduleWaits(goal, b.Name, n) {
 		return
@@ -135,8 +136,8 @@ func (p *planner) schedule(b schema.Backup) {
 			Remedy: "Write the zone as region and city, such as \"America/New_York\". Or install the missing names on that host: Debian and Ubuntu have them in the package tzdata-legacy."})
 		return
 	}
-	if have := p.in.HelperSystems; have != nil && !slices.Contains(have, n.Host.System) {
-		unplaced(diag.HelperMissing, fmt.Sprintf("%s needs the requeen program for %s, and only that for %s is available", n.Declared.Name, cmp.Or(n.Host.System, "its system, which is not known"), cmp.Or(words.List(have), "nothing")))
+	if p.lacksHelper(n) {
+		p.unmet(p.helperUnmet(goal, n))
 		return
 	}
 	if lack := p.cluster.Observed.Restic.LackOn(&n.Host); b.Incremental && !n.Host.Restic.IsUsable() && lack.Exists() {
@@ -171,6 +172,8 @@ func (p *planner) scheduleDiffers(n *cluster.Node, want Schedule) string {
 		return fmt.Sprintf("the requeen that is installed there is %s", cmp.Or(have.Version, "of an unknown version"))
 	case have.Declared != want.Declared:
 		return "the configuration has changed since it was installed"
+	case len(uncarried(have, want)) > 0:
+		return "its runs need the requeen program for " + words.List(uncarried(have, want))
 	case len(have.Stale) > 0:
 		return "these values have changed since it was installed: " + words.List(have.Stale)
 	}

@@ -31,6 +31,7 @@ type ScheduleAt struct {
 	EverySeconds int64
 	FreshSeconds int64    // how old a backup may be for a run to make no other
 	Exported     []string // names of values that a run gives to what it calls
+	Helpers      []string // the other systems whose programs go along, such as linux/arm64
 	Textfile     string   // where runs leave their metrics; "" for nowhere
 	Declared     string   // the digest of what is declared
 	Version      string   // of the requeen that puts it there

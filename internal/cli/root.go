@@ -27,6 +27,7 @@ import (
 // Main runs the process's command line and exits. linkedVersion is the version that the linker set, if any.
 func Main(linkedVersion string) {
 	version = cmp.Or(strings.TrimPrefix(linkedVersion, "v"), version)
+	host.LinkedVersion = linkedVersion
 	privatedir.RunJanitorIfAsked()
 	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
 		os.Exit(effects.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))

@@ -40,6 +40,9 @@ func (w *World) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
 	if err != nil {
 		return err
 	}
+	if _, err := h.CarryHelpers(ctx, s.Helpers); err != nil {
+		return err
+	}
 	if _, err = h.EnsureHelper(ctx); err == nil && with.Incremental {
 		_, err = h.Restic(ctx)
 	}
@@ -60,6 +63,9 @@ func (w *World) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
 		return err
 	}
 	schedule := w.scheduled(s, with)
+	if schedule.Helpers, err = h.CarryHelpers(ctx, s.Helpers); err != nil {
+		return err
+	}
 	if with.Incremental {
 		if schedule.Units.Restic, err = h.Restic(ctx); err != nil {
 			return err

@@ -53,7 +53,7 @@ func (w *World) putStream(ctx context.Context, in *repository.Incremental, s str
 	moved := func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }
 	snapshot, read, err := w.streamOnHost(ctx, in, s, moved)
 	if unfit := new(host.HelperError); errors.As(err, &unfit) {
-		out.Fallbacks = []string{fmt.Sprintf("all of %s travels to this machine, since requeen can't run on %s: set RQ_HELPER to a requeen for that host", d.ID(), d.Node)}
+		out.Fallbacks = []string{fmt.Sprintf("all of %s travels to this machine, since requeen can't run on %s: %s", d.ID(), d.Node, unfit.Reason())}
 		snapshot, read, err = w.streamHere(ctx, in, s, moved)
 	}
 	if err != nil {

@@ -34,8 +34,9 @@ var (
 type HelperError struct {
 	Node   string
 	Helper string // the binary's path
-	Have   string // what the binary is for: "linux/amd64"
-	Want   string // what the host is: "Linux aarch64"
+	Have   string // what this program is for, where none was found: "linux/amd64"
+	Want   string // the system for which none was found: "linux/arm64"
+	Named  bool   // RQ_HELPER names the binary
 	Linked bool   // the binary needs a C library that is as new as where it was built
 	Err    error
 }
@@ -51,19 +52,36 @@ func (e *HelperError) Unwrap() []error {
 	return []error{e.diagnostic(), e.Err}
 }
 
+// Reason returns what is wrong with the binary, as a clause.
+func (e *HelperError) Reason() string {
+	if e.Err == nil {
+		return e.Helper + " is not there"
+	}
+	return fmt.Sprintf("%s can't be used: %v", e.Helper, e.Err)
+}
+
+// Remedy returns what to do about it.
+func (e *HelperError) Remedy() string {
+	switch {
+	case e.Linked:
+		return "Install a released requeen here. Or build one that needs no library of the host: CGO_ENABLED=0 go install github.com/requeen/requeen/cmd/requeen@latest"
+	case e.Named:
+		return "Correct RQ_HELPER, or: unset RQ_HELPER"
+	case e.Want != "":
+		return fmt.Sprintf("Install requeen from a package or a whole archive, which have it for amd64 and arm64. Or put the same version of requeen for %s at %s", e.Want, e.Helper)
+	}
+	return diag.Remedy(diag.HelperMissing)
+}
+
 func (e *HelperError) diagnostic() diag.Diagnostic {
 	row, _ := diag.Lookup(diag.HelperMissing)
-	detail := fmt.Sprintf("%s is for %s, the host is %s", e.Helper, e.Have, e.Want)
-	if e.Err != nil {
-		detail = fmt.Sprintf("%s: %v", e.Helper, e.Err)
-	}
-	remedy := row.Remedy
-	if e.Linked {
-		remedy = "Install a released requeen here. Or build one that needs no library of the host: CGO_ENABLED=0 go install github.com/requeen/requeen/cmd/requeen@latest"
+	detail := e.Reason()
+	if e.Want != "" {
+		detail = fmt.Sprintf("The host needs the requeen program for %s, and %s", e.Want, detail)
 	}
 	return diag.Diagnostic{
 		Severity: diag.Error, Code: diag.HelperMissing, Node: e.Node,
-		Summary: row.Title, Detail: detail, Remedy: remedy,
+		Summary: row.Title, Detail: detail, Remedy: e.Remedy(),
 	}
 }
 

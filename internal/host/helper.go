@@ -2,6 +2,7 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
@@ -12,7 +13,6 @@ import (
 	"io"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -31,38 +31,32 @@ var (
 
 // helperFile is a binary that is put on hosts; its digest is taken once.
 type helperFile struct {
-	once    sync.Once
-	path    string
-	sum     string
-	machine string // uname -m's word for what it runs on
-	have    string // for people: "linux/amd64"
-	linked  bool   // it loads the host's C library, as what go install makes beside a C compiler
-	err     error
-	packed  func() ([]byte, error) // once, for all hosts
+	once   sync.Once
+	path   string
+	sum    string
+	have   string // what it runs on: "linux/amd64"
+	linked bool   // it loads the host's C library, as what go install makes beside a C compiler
+	err    error
+	packed func() ([]byte, error) // once, for all hosts
 }
 
 func (f *helperFile) load() error {
 	f.once.Do(func() {
 		f.packed = sync.OnceValues(f.pack)
-		if f.path == "" {
-			if f.path, f.err = os.Executable(); f.err != nil {
-				return
-			}
-		}
 		f.err = f.read()
 	})
 	return f.err
 }
 
-// machines are uname -m's words for the architectures that Go builds for.
-var machines = map[elf.Machine][2]string{
-	elf.EM_X86_64:  {"x86_64", "linux/amd64"},
-	elf.EM_AARCH64: {"aarch64", "linux/arm64"},
-	elf.EM_386:     {"i686", "linux/386"},
-	elf.EM_ARM:     {"armv7l", "linux/arm"},
-	elf.EM_S390:    {"s390x", "linux/s390x"},
-	elf.EM_PPC64:   {"ppc64le", "linux/ppc64le"},
-	elf.EM_RISCV:   {"riscv64", "linux/riscv64"},
+// architectures are Go's names for the machines of ELF.
+var architectures = map[elf.Machine]string{
+	elf.EM_X86_64: "amd64", elf.EM_AARCH64: "arm64", elf.EM_386: "386", elf.EM_ARM: "arm",
+	elf.EM_S390: "s390x", elf.EM_PPC64: "ppc64le", elf.EM_RISCV: "riscv64",
+}
+
+// elfSystem returns the system that a binary runs on.
+func elfSystem(binary *elf.File) string {
+	return "linux/" + cmp.Or(architectures[binary.Machine], binary.Machine.String())
 }
 
 func (f *helperFile) read() error {
@@ -81,11 +75,7 @@ func (f *helperFile) read() error {
 		f.have = "another system than Linux"
 		return nil
 	}
-	words, ok := machines[binary.Machine]
-	if !ok {
-		words = [2]string{"", "linux/" + binary.Machine.String()}
-	}
-	f.machine, f.have = words[0], words[1]
+	f.have = elfSystem(binary)
 	f.linked = slices.ContainsFunc(binary.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
 	return nil
 }
@@ -108,25 +98,6 @@ func (f *helperFile) pack() ([]byte, error) {
 	return packed.Bytes(), nil
 }
 
-// runsOn tells whether the helper is for a host with this `uname -sm`.
-func (f *helperFile) runsOn(uname string) bool {
-	system, machine, _ := strings.Cut(strings.TrimSpace(uname), " ")
-	if system != "Linux" || f.machine == "" {
-		return false
-	}
-	switch machine {
-	case "amd64":
-		machine = "x86_64"
-	case "arm64":
-		machine = "aarch64"
-	case "i386", "i486", "i586":
-		machine = "i686"
-	case "armv6l", "armv8l":
-		machine = "armv7l"
-	}
-	return machine == f.machine
-}
-
 // The exit statuses of the scripts that put the helper in place.
 const (
 	statusHelperWanted = 114
@@ -134,7 +105,6 @@ const (
 )
 
 const helperLook = `dir=$1 sum=$2 name=$3
-uname -sm
 f=$dir/$name-$(printf %.12s "$sum")
 [ -x "$f" ] && [ "$(sha256sum <"$f")" = "$sum  -" ] || exit 114
 touch "$f"`
@@ -161,9 +131,9 @@ for old in "$dir/$name"-????????????; do
 	rm -f "$old"
 done`
 
-// EnsureHelper puts the helper binary on the host, as root, unless it is there,
-// and gives its path. It fails with *HelperError when the binary is for another
-// system, before anything is sent.
+// EnsureHelper puts the helper binary for the host's system there, as root, unless
+// it is there, and returns its path. It fails with *HelperError when there is none
+// for that system, before anything is sent.
 func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 	release, err := ssh.Acquire(ctx, h.putting)
 	if err != nil {
@@ -171,9 +141,22 @@ func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 	}
 	defer release()
 	if h.helper == "" {
-		h.helper, err = h.ensureProgram(ctx, h.pool.helper, helperProgram)
+		h.helper, err = h.ensureHelper(ctx)
 	}
 	return h.helper, err
+}
+
+func (h *Host) ensureHelper(ctx context.Context) (string, error) {
+	uname, err := h.Output(ctx, ssh.Command{Script: "uname -sm"})
+	if err != nil {
+		return "", err
+	}
+	f, lack := h.pool.helpers.find(goSystem(words.LastLine(uname))) // after what a login shell may have printed
+	if lack != nil {
+		lack.Node = h.Target().Name
+		return "", lack
+	}
+	return h.ensureProgram(ctx, f, helperProgram)
 }
 
 // ensureProgram puts a binary on the host unless it is there, and returns its path.
@@ -182,15 +165,11 @@ func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKin
 		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	dir := h.pool.stateDir()
-	uname, err := h.Output(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
+	err := h.Run(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
 	var exit *ssh.ExitError
 	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
 	if err != nil && !missing {
 		return "", err
-	}
-	uname = words.LastLine(uname) // after what a login shell may have printed
-	if !f.runsOn(uname) {
-		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Have: f.have, Want: uname}
 	}
 	if missing {
 		if err := h.putProgram(ctx, dir, f, kind); err != nil {

@@ -14,7 +14,7 @@ import (
 // Options are what all hosts of a Pool share.
 type Options struct {
 	SSHConfig string // ssh -F; empty: ssh's own
-	Helper    string // a requeen binary for the hosts; empty: this executable
+	Helper    string // requeen binaries for the hosts, or their directories, listed as in PATH; see Helpers
 	Restic    string // the restic of this machine; empty: the one in PATH
 	// Zstd reads what a host has packed by zstd, in half of the time of gzip; nil: none does.
 	Zstd func(io.Reader) (io.ReadCloser, error)
@@ -26,10 +26,10 @@ type Options struct {
 // Pool holds one Host for each target, connected at its first use.
 type Pool struct {
 	*ssh.Pool
-	o      Options
-	hosts  map[string]*Host
-	helper *helperFile
-	restic func() localRestic
+	o       Options
+	hosts   map[string]*Host
+	helpers *Helpers
+	restic  func() localRestic
 }
 
 // Host is one machine. Its methods may be called at once from many goroutines.
@@ -51,7 +51,7 @@ func NewPool(targets []ssh.Target, o Options) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{Pool: connections, o: o, hosts: map[string]*Host{}, helper: &helperFile{path: o.Helper}}
+	p := &Pool{Pool: connections, o: o, hosts: map[string]*Host{}, helpers: NewHelpers(o.Helper)}
 	p.restic = sync.OnceValue(func() localRestic { return findRestic(o.Restic) })
 	for _, t := range targets {
 		connection, _ := connections.Host(t.Name)

@@ -37,6 +37,7 @@ type Schedule struct {
 	Values          map[string][]byte // by the name of the variable or flag
 	Keep            []string          // names of values that stay as they are there
 	SignKeys        map[string][]byte // by the repository's label
+	Helpers         []byte            // as CarryHelpers returns them
 	Units           systemd.ScheduleUnits
 }
 
@@ -95,6 +96,9 @@ func SignKeyValue(repository string) string { return "sign_key." + repository }
 func (s Schedule) archive(dir string) ([]byte, error) {
 	files := s.Units.Files(systemd.Job{Cluster: s.Cluster, Backup: s.Backup, Dir: dir})
 	files["meta"] = fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile)
+	if len(s.Helpers) > 0 {
+		files["helpers"] = s.Helpers
+	}
 	for name, text := range s.Config {
 		files["config/"+name] = text
 	}
@@ -209,6 +213,8 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Timer = value
 		case "service":
 			s.Running = value == "activating" || value == "active" || value == "deactivating"
+		case "helper":
+			s.Helpers = append(s.Helpers, "linux/"+value)
 		case "seen":
 			s.Seen = append(s.Seen, value)
 		case "last":

@@ -134,7 +134,7 @@ func TestHelperForAnotherSystem(t *testing.T) {
 	h := f.host(t, ssh.Target{}, Options{})
 	_, err := h.EnsureHelper(context.Background())
 	var e *HelperError
-	if !errors.As(err, &e) || e.Want != "Linux sparc64" || !strings.HasPrefix(e.Have, "linux/") {
+	if !errors.As(err, &e) || e.Want != "linux/sparc64" || !strings.HasPrefix(e.Have, "linux/") {
 		t.Fatalf("got %v", err)
 	}
 	if exists(f.Path("state")) {

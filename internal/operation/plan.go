@@ -3,8 +3,6 @@ package operation
 import (
 	"context"
 	"fmt"
-	"os"
-	"runtime"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -247,17 +245,9 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 // planned is the plan of a state. It is the same for the same state and time,
 // whether the state was just looked at or comes from a file.
 func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
+	helpers, lacks := helpersFor(st)
 	return plan.Build(plan.Input{
 		Config: s.cfg, State: st, Now: now.UTC(), ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
-		Targets: w.Targets, HelperSystems: helperSystems(), NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
+		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
 	})
-}
-
-// helperSystems are the systems for which a helper is at hand: this program's
-// own, or, where RQ_HELPER names another binary, any.
-func helperSystems() []string {
-	if os.Getenv("RQ_HELPER") != "" {
-		return nil
-	}
-	return []string{runtime.GOOS + "/" + runtime.GOARCH}
 }

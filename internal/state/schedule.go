@@ -24,6 +24,8 @@ type HostSchedule struct {
 	Stale []string `json:"stale,omitempty"`
 	// Seen are the directories in which its runs found or made a file:// repository.
 	Seen []string `json:"seen,omitempty"`
+	// Helpers are the other systems whose programs it has, such as linux/arm64.
+	Helpers []string `json:"helpers,omitempty"`
 	// Last is the newest run; absent where there was none.
 	Last *ScheduledRun `json:"last,omitempty"`
 	// Prints tell the values apart, by name: a random salt and the value's HMAC under it.

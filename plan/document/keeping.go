@@ -74,4 +74,6 @@ type Schedule struct {
 	Textfile string   `json:"textfile,omitempty"` // where runs leave their metrics
 	// Declared is the digest of all that, of the configuration, and of the version.
 	Declared string `json:"declared,omitempty"`
+	// Helpers are the systems of other nodes whose programs go along, such as linux/arm64.
+	Helpers []string `json:"helpers,omitempty"`
 }

@@ -36,6 +36,9 @@ for value; do
 	done <"$base/files/prints"
 done
 ln "$helper" "$base/new/requeen" 2>/dev/null || cp "$helper" "$base/new/requeen" || refuse 104 "the program can't be put into $base"
+[ ! -f "$base/new/helpers" ] || while read -r file from; do # for hosts of other architectures
+	ln "$from" "$base/new/$file" 2>/dev/null || cp "$from" "$base/new/$file" || refuse 104 "$file can't be put into $base"
+done <"$base/new/helpers"
 stat -L -c %s "$base/new/requeen" >"$base/new/size"
 (
 	cd "$base/new" || exit 1

@@ -54,6 +54,9 @@ list_schedules() {
 			head -c 4096 "$r/last" | tr -d '\n'
 			echo
 		fi
+		for f in "$r"/files/requeen-linux-*; do
+			[ ! -f "$f" ] || printf 'schedule.helper=%s\n' "${f##*-}"
+		done
 		for seen in "$r"/journal/.repositories/*; do
 			[ -f "$seen" ] || continue
 			line=$(head -c 4096 "$seen")
