@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/state"
@@ -23,6 +24,9 @@ var _ ports.Hosts = (*World)(nil)
 func (w *World) Ready(ctx context.Context, run ports.Run) error {
 	if err := repository.CanSign(w.o.Repositories[run.Repository]); err != nil {
 		return err
+	}
+	if err := privatedir.CheckSystem(); err != nil && run.ID != "" {
+		return err // before a manager is stopped for a copy that can't be checked
 	}
 	if !run.Autolocked {
 		return nil

@@ -299,3 +299,6 @@ func removeAbandoned(dir string) (bool, error) {
 	}
 	return true, nil
 }
+
+// CheckSystem returns nil: Linux has such directories.
+func CheckSystem() error { return nil }

@@ -21,11 +21,14 @@ var errNotLinux = errors.New("memory-backed directories are supported on Linux o
 func RunJanitorIfAsked() {}
 
 // New is an error here.
-func New(context.Context, string) (*Directory, error) {
-	return nil, &repoerr.Error{
+func New(context.Context, string) (*Directory, error) { return nil, CheckSystem() }
+
+// CheckSystem returns why this system has no such directories.
+func CheckSystem() error {
+	return &repoerr.Error{
 		Kind: repoerr.ErrNoPrivate, What: "no private directory in memory can be made", Cause: errNotLinux,
 		Why:    "Decrypted state must not reach a disk",
-		Remedy: "run the restore on a Linux machine",
+		Remedy: "run requeen on Linux, or in its container image",
 	}
 }
 
