@@ -12,16 +12,24 @@ GCFLAGS := $(patsubst %,-gcflags=%=-l,github.com/aws/... github.com/Azure/... gi
   github.com/zmap/... github.com/moby/swarmkit/v2/api go.etcd.io/etcd/api/...)
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
+# The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
+HOSTS   ?= amd64 arm64
+OTHERS   = $(filter-out $(shell $(GO) env GOOS)-$(shell $(GO) env GOARCH),$(HOSTS:%=linux-%))
 # Where shells look for completion. Debian's zsh has a directory of its own below /usr. Below /usr/local fish
 # looks only if XDG_DATA_DIRS names that; the administrator's directory is always read.
 BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version restic
 
+BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
-	CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)' -o $(BIN) ./cmd/requeen
+	$(BUILD) -o $(BIN) ./cmd/requeen
+
+# The programs for hosts of other systems than this machine's, beside its own.
+helpers: go-version
+	for other in $(OTHERS); do GOOS=linux GOARCH=$${other#*-} $(BUILD) -o $(BIN)-$$other ./cmd/requeen || exit; done
 
 # What people install, in dist/: see internal/packaging/build.sh.
 package: go-version
@@ -32,8 +40,10 @@ man: build
 
 # The program, its man pages, and the completion of bash, zsh and fish. Everybody may read them, whatever root's umask.
 READABLE := umask 022;
-install: build
+install: build helpers
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/requeen
+	rm -f $(DESTDIR)$(PREFIX)/lib/requeen/requeen-linux-*
+	for other in $(OTHERS); do install -D -m 755 $(BIN)-$$other $(DESTDIR)$(PREFIX)/lib/requeen/requeen-$$other || exit; done
 	$(READABLE) $(BIN) man -out $(DESTDIR)$(PREFIX)/share/man/man1
 	@$(READABLE) mkdir -p $(dir $(DESTDIR)$(BASH_COMPLETION) $(DESTDIR)$(ZSH_COMPLETION))
 	$(READABLE) $(BIN) completion bash > $(DESTDIR)$(BASH_COMPLETION)

@@ -41,8 +41,9 @@ func TestInstallPutsCompletionWhereShellsLook(t *testing.T) {
 func TestInstalledFilesCanBeRead(t *testing.T) {
 	dir := t.TempDir()
 	for name, script := range map[string]string{
-		"go":      "[ \"$1\" != env ] || echo go99.0",
-		"requeen": "[ \"$1\" != man ] || { mkdir -p \"$3\" && echo page >\"$3/requeen.1\"; }",
+		"go":                  `case $* in "env GOOS") echo linux ;; "env GOARCH") echo amd64 ;; env*) echo go99.0 ;; esac`,
+		"requeen-linux-arm64": "",
+		"requeen":             "[ \"$1\" != man ] || { mkdir -p \"$3\" && echo page >\"$3/requeen.1\"; }",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755); err != nil {
 			t.Fatal(err)
@@ -52,6 +53,9 @@ func TestInstalledFilesCanBeRead(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "sh", "-c", `umask 077; exec make -C "$0" install GO="$1/go" BIN="$1/requeen" DESTDIR="$1/staged"`, repositoryRoot, dir).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	if others, _ := filepath.Glob(staged + "/usr/local/lib/requeen/*"); len(others) != 1 || filepath.Base(others[0]) != "requeen-linux-arm64" {
+		t.Errorf("the programs for other hosts are %q", others)
 	}
 	files := 0
 	err = filepath.WalkDir(filepath.Join(staged, "usr"), func(path string, d os.DirEntry, err error) error {

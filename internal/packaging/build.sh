@@ -16,7 +16,10 @@ mkdir -p "$share/man1" "$work/tools"
 GOBIN=$PWD/$work/tools GOFLAGS= go install "$nfpm"
 GOBIN=$PWD/$work/tools GOFLAGS= go install "$cyclonedx"
 
+hosts="amd64 arm64" # every package and archive has a program for these
+
 build() { # SYSTEM ARCHITECTURE
+	[ ! -e "$work/$1-$2/requeen" ] || return 0
 	GOOS=$1 GOARCH=$2 go build -trimpath -buildvcs=true -tags "$tags" "${gcflags[@]}" -ldflags "$ldflags" -o "$work/$1-$2/requeen" ./cmd/requeen
 }
 
@@ -40,6 +43,11 @@ pack() { # SYSTEM ARCHITECTURE
 for target in ${TARGETS:-linux/amd64 linux/arm64 darwin/amd64 darwin/arm64}; do
 	system=${target%/*} arch=${target#*/}
 	build "$system" "$arch"
+	for other in $hosts; do
+		[ "linux/$other" != "$target" ] || continue
+		build linux "$other"
+		cp "$work/linux-$other/requeen" "$work/$system-$arch/requeen-linux-$other"
+	done
 	"$work/tools/cyclonedx-gomod" bin -json -noserial -output "dist/requeen_${VERSION}_${system}_$arch.cdx.json" "$work/$system-$arch/requeen"
 	sed -i 's/^    "timestamp": "[^"]*"/    "timestamp": "'"$(date -u -d "@$SOURCE_DATE_EPOCH" +%FT%TZ)"'"/' "dist/requeen_${VERSION}_${system}_$arch.cdx.json"
 	if [ "$system" = linux ]; then

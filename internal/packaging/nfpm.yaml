@@ -26,6 +26,13 @@ contents:
     dst: /usr/bin/requeen
     file_info: { mode: 0755 }
     expand: true
+  - dst: /usr/lib/requeen
+    type: dir
+    file_info: { mode: 0755 }
+  - src: dist/build/linux-${ARCH}/requeen-linux-* # for hosts of the other architecture
+    dst: /usr/lib/requeen/
+    file_info: { mode: 0755 }
+    expand: true
   - src: dist/build/share/man1/*.1.gz
     dst: /usr/share/man/man1/
   - src: dist/build/share/requeen.bash

@@ -35,6 +35,14 @@ func TestPackage(t *testing.T) {
 			t.Errorf("the package has no %s:\n%s", file, out)
 		}
 	}
+	other := map[string]string{"amd64": "arm64", "arm64": "amd64"}[runtime.GOARCH]
+	if out := s.on("m1", "find /usr/lib/requeen -type f -perm 755"); out != "/usr/lib/requeen/requeen-linux-"+other {
+		t.Errorf("the package's programs for other hosts are %q", out)
+	}
+	if out, err := exec.Command("sh", "-c", `tar -tzf "$0"/dist/*.tar.gz | grep -E '/requeen(-linux-.*)?$'`, clone).Output(); err != nil ||
+		len(strings.Fields(string(out))) != 2 || !strings.Contains(string(out), "/requeen-linux-"+other) {
+		t.Errorf("the archive's programs are %q: %v", out, err)
+	}
 	if out := s.on("m1", "dpkg-query -W -f '${Recommends}' requeen"); !strings.Contains(out, "ca-certificates") {
 		t.Errorf("the package recommends %q: no repository on the internet is trusted without certificates", out)
 	}
