@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
+	filestore "github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/terminal"
 )
 
@@ -56,6 +57,10 @@ Signing backups needs another key: requeen backup keygen`,
 
 // writeNewKey writes a private key where no file is yet: an older one may be what every backup needs.
 func writeNewKey(path, text string) error {
+	if filestore.IsLostWithContainer(path) {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "The private key would be lost with the container",
+			Detail: path + " is not in a directory that is mounted from outside.", Remedy: `use a file in /work, and mount that: docker run -v "$PWD:/work"`}
+	}
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write the private key",

@@ -33,7 +33,7 @@ func noRoom(dir string, want, have int64, where string) error {
 		Kind: repoerr.ErrNoRoom,
 		What: fmt.Sprintf("%s has room for %s in %s, and %s are needed", dir, size(have), where, size(want)),
 		Why:  "Opening and verifying a backup needs its plaintext in memory, never on a disk",
-		Remedy: "mount -o remount,size=" + strings.ReplaceAll(size(2*want), " ", "") + " on that tmpfs, free memory, " +
+		Remedy: "mount -o remount,size=" + strings.ReplaceAll(size(2*want), " ", "") + " on that tmpfs (in a container: --shm-size), free memory, " +
 			"or run it on a machine with more",
 	}
 }

@@ -26,6 +26,10 @@ import (
 // look tells whether the directory is a repository that was used before. Where it can't
 // be the one that it was it gives an error: nothing is listed, locked or stored there.
 func (s *fileStore) look() (used bool, err error) {
+	if IsLostWithContainer(s.root) {
+		return false, s.elsewhere("its directory is not mounted from outside, and would be lost with the container",
+			"Add to docker run: -v "+words.Argument(s.root+":"+s.root), "")
+	}
 	marker, err := os.Stat(s.markerPath()) // which also mounts what is mounted when it is needed
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
