@@ -47,6 +47,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestStalledSwarm":          12 * time.Minute,
 	"TestArchitectures":         10 * time.Minute,
 	"TestPackage":               10 * time.Minute,
+	"TestContainer":             15 * time.Minute,
 	"TestNotifications":         8 * time.Minute,
 	"TestOneMoment":             10 * time.Minute,
 	"TestIncrementalUpkeep":     4 * time.Minute,
