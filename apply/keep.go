@@ -196,13 +196,11 @@ func (t *task) removeBackup(ctx context.Context, id string) error {
 }
 
 // scheduleKind puts a schedule on its host. What is to be seen afterwards is that it is
-// there, whole, and that its timer runs.
+// there, whole and rehearsed, and that its timer runs.
 var scheduleKind = kind{
 	probe: isScheduled,
 	guard: guardSchedule,
-	act: func(ctx context.Context, t *task) error {
-		return t.schedules(ctx, "The schedule of "+t.step.Schedule.Backup+" could not be put on "+t.step.Node, Scheduler.PutSchedule)
-	},
+	act:   putSchedule,
 	wait: func(ctx context.Context, t *task) (string, error) {
 		return t.awaitSchedule(ctx, "the timer of "+t.step.Schedule.Backup+" runs on "+t.step.Node, isScheduled)
 	},
@@ -227,8 +225,9 @@ func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.scheduleThere(ctx)
-	done := err == nil && s != nil && s.Declared == t.step.Schedule.Declared && s.Sound() && len(s.Stale) == 0
-	return done, "the timer of " + t.step.Schedule.Backup + " runs on " + t.step.Node, err
+	isCurrent := s != nil && s.Declared == t.step.Schedule.Declared && len(s.Stale) == 0
+	done := isCurrent && s.Sound() && s.Rehearsal == ""
+	return done, "the timer of " + t.step.Schedule.Backup + " runs on " + t.step.Node + t.rehearsed, err
 }
 
 // guardSchedule refuses another machine than was planned for: keys are put there.

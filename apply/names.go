@@ -78,6 +78,7 @@ type (
 
 	// Schedules.
 	Scheduler  = ports.Scheduler
+	Rehearser  = ports.Rehearser
 	ScheduleAt = ports.ScheduleAt
 )
 

@@ -141,6 +141,8 @@ type task struct {
 	// retained are the backups that it could not remove yet.
 	retained int
 	copying  string // the ID of the backup that a copy step copies
+
+	rehearsed string // what a schedule's rehearsal adds to the step's outcome
 }
 
 func (r *runner) task(s plan.Step) *task {

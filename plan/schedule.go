@@ -21,7 +21,7 @@ const scheduleTimeout = 300 * time.Second
 
 // scheduleFormat is raised when what is put on a host for the same declaration is
 // another one than before.
-const scheduleFormat = 6
+const scheduleFormat = 7
 
 // freshAt is how old a backup may be for a run at a time of day to make no other.
 const freshAt = time.Hour
@@ -155,7 +155,7 @@ func (p *planner) schedule(b schema.Backup) {
 		}
 	}
 	p.add(n, Step{Kind: PutSchedule, Schedule: &want, Repository: b.Repository, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
-		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only",
+		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only. Then tries there what its runs need",
 			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.in.ToolVersion, goesAlong(want)))})
 }
 
@@ -176,8 +176,9 @@ func (p *planner) scheduleDiffers(n *cluster.Node, want Schedule) string {
 		return "its runs need the requeen program for " + words.List(uncarried(have, want))
 	case len(have.Stale) > 0:
 		return "these values have changed since it was installed: " + words.List(have.Stale)
+	default:
+		return have.Unrehearsed()
 	}
-	return ""
 }
 
 // goesAlong names the secrets that are put on the host.

@@ -19,6 +19,14 @@ type Scheduler interface {
 	TakeSchedule(ctx context.Context, s ScheduleAt) error
 }
 
+// Rehearser is a Scheduler that can try a schedule on its host.
+type Rehearser interface {
+	// PutRehearsed is PutSchedule, and then tries there what the runs need. It returns the nodes that it
+	// could not try. If the rehearsal fails, the error is a list of diagnostics, one for each finding.
+	// The schedule then stays on the host, marked as not rehearsed.
+	PutRehearsed(ctx context.Context, s ScheduleAt) (untried []string, err error)
+}
+
 // ScheduleAt is a schedule of a backup on a node, as a port is told of it. It holds no
 // secret: the port finds the values itself.
 type ScheduleAt struct {

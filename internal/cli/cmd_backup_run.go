@@ -19,8 +19,8 @@ destroys anything. An interrupted run is finished first, unless it needs your ap
 If another run is active, this one waits for it. With -fresh, it makes no backup if
 there is already one that is recent enough.
 
-Schedules run this command on their hosts; -on, -given, -export, -last and -after are
-for them.
+Schedules run this command on their hosts; -on, -given, -export, -last, -after and
+-rehearse are for them.
 
 Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup
 is suspect, or if copying it or deleting old ones failed.`,
@@ -45,5 +45,6 @@ is suspect, or if copying it or deleting old ones failed.`,
 	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
 	flags.StringVar(&opts.Last, "last", "", "for schedules: write the result of the run to `FILE`")
 	flags.StringVar(&opts.After, "after", "", "for schedules: clean up after a run whose process `ENDED` (exited, killed or dumped), and make no backup")
+	flags.BoolVar(&opts.Rehearse, "rehearse", false, "for schedules: try the repositories and logins that a run needs, and make no backup")
 	return cmd
 }

@@ -28,6 +28,9 @@ type Schedule struct {
 	Commands     bool          // whether commands of the backup run on the host
 	DataTime     time.Duration // that its data and copies may take
 	Incremental  bool          // its runs need restic
+
+	Logins    []string // nodes that its runs log in to
+	Unreached []string // further such nodes, which this machine can't reach now
 }
 
 // ReadySchedule finds what a schedule takes along, and puts the programs on the host.
@@ -49,8 +52,12 @@ func (w *World) ReadySchedule(ctx context.Context, s ports.ScheduleAt) error {
 	return err
 }
 
-// PutSchedule puts a schedule with all that it needs on the host.
+// PutSchedule puts a schedule with all that it needs on the host, without a rehearsal.
 func (w *World) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
+	return w.putSchedule(ctx, s, nil)
+}
+
+func (w *World) putSchedule(ctx context.Context, s ports.ScheduleAt, rehearsal *host.Rehearsal) error {
 	h, err := w.host(s.Node)
 	if err != nil {
 		return err
@@ -66,6 +73,7 @@ func (w *World) PutSchedule(ctx context.Context, s ports.ScheduleAt) error {
 	if schedule.Helpers, err = h.CarryHelpers(ctx, s.Helpers); err != nil {
 		return err
 	}
+	schedule.Rehearsal = rehearsal
 	if with.Incremental {
 		if schedule.Units.Restic, err = h.Restic(ctx); err != nil {
 			return err

@@ -39,6 +39,7 @@ type Schedule struct {
 	SignKeys        map[string][]byte // by the repository's label
 	Helpers         []byte            // as CarryHelpers returns them
 	Units           systemd.ScheduleUnits
+	Rehearsal       *Rehearsal // that it has to pass; nil for none
 }
 
 var scheduleLabel = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
@@ -123,6 +124,9 @@ func (s Schedule) archive(dir string) ([]byte, error) {
 	paths := slices.Sorted(maps.Keys(files))
 	files["prints"] = []byte(prints.String())
 	files["paths"] = []byte(strings.Join(paths, "\n") + "\n")
+	if s.Rehearsal != nil {
+		files[markName] = s.Rehearsal.mark()
+	}
 	var b bytes.Buffer
 	t := tar.NewWriter(&b)
 	for _, d := range directories(paths) {
@@ -215,6 +219,8 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Running = value == "activating" || value == "active" || value == "deactivating"
 		case "helper":
 			s.Helpers = append(s.Helpers, "linux/"+value)
+		case "rehearsal":
+			s.Rehearsal = value
 		case "seen":
 			s.Seen = append(s.Seen, value)
 		case "last":

@@ -35,6 +35,8 @@ type BackupRunOptions struct {
 	Export []string // the values that go into the environment
 	Last   string   // the file for the result of the run
 	After  string   // how the process of a failed run ended: clean up after it, and make no backup
+
+	Rehearse bool // try what a run needs, and make no backup
 }
 
 // unattended are the options of the runs that nobody watches.
@@ -49,6 +51,9 @@ const (
 
 // RunBackup makes a backup without a question, and reports the result to hooks, metrics and the schedule's host.
 func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
+	if opts.Rehearse {
+		return s.rehearse(ctx, opts)
+	}
 	began := s.Now()
 	if err := s.openGiven(opts); err != nil {
 		if opts.After != "exited" { // else the run itself has notified of the same
@@ -77,7 +82,11 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		return s.afterRun(ctx, opts)
 	}
 	err := s.backupRun(ctx, opts, began)
-	err = errors.Join(err, opts.leave(began, s.Now(), err == nil))
+	run := endedRun(began, s.Now(), err == nil)
+	if err == nil {
+		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name)
+	}
+	err = errors.Join(err, opts.record(run))
 	s.notifyRun(opts.Name, began, err)
 	s.leaveMetrics(ctx, opts)
 	return err
@@ -111,10 +120,28 @@ func longestWait(cfg *schema.Config, name string) time.Duration {
 
 // leave notes on the host how the run ended, for later looks.
 func (opts BackupRunOptions) leave(began, ended time.Time, ok bool) error {
+	return opts.record(endedRun(began, ended, ok))
+}
+
+func endedRun(began, ended time.Time, ok bool) state.ScheduledRun {
+	return state.ScheduledRun{EndedAt: ended.UTC().Truncate(time.Second), OK: ok, Took: ended.Sub(began).Round(time.Millisecond)}
+}
+
+// backupOfRun returns the backup of a block that the run has made, or else the one that it found fresh.
+func (s *Session) backupOfRun(name string) (id string, at time.Time) {
+	for _, b := range s.made {
+		if b.Backup == name && b.Kind == state.KindRegular {
+			return b.ID, b.TakenAt
+		}
+	}
+	return s.fresh.ID, s.fresh.TakenAt
+}
+
+func (opts BackupRunOptions) record(run state.ScheduledRun) error {
 	if opts.Last == "" {
 		return nil
 	}
-	text, err := json.Marshal(state.ScheduledRun{EndedAt: ended.UTC().Truncate(time.Second), OK: ok, Took: ended.Sub(began).Round(time.Millisecond)})
+	text, err := json.Marshal(run)
 	if err != nil {
 		return err
 	}
@@ -178,6 +205,9 @@ func (e waitError) Unwrap() error { return e.error }
 
 // tryBackup makes the backup unless it need not be made.
 func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
+	if err := s.checkPlace(ctx, opts); err != nil {
+		return err
+	}
 	if err := s.resume(ctx, unattended); err != nil {
 		return waits(err)
 	}
@@ -190,8 +220,9 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 	if err != nil {
 		return err
 	}
-	if age, is := s.newestAge(p, opts.Name); is && age < opts.Fresh {
-		w.Backup = false
+	newest := newestBackup(p, opts.Name)
+	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh {
+		w.Backup, s.fresh = false, newest
 		if p, err = s.toRun(ctx, w, false); err != nil {
 			return err
 		}
@@ -299,14 +330,14 @@ func waits(err error) error {
 	return err
 }
 
-// newestAge is how old the newest backup of a block is that counts.
-func (s *Session) newestAge(p *plan.Plan, name string) (time.Duration, bool) {
+// newestBackup returns the ID and time of the newest backup of a block that counts. Without one the ID is empty.
+func newestBackup(p *plan.Plan, name string) state.Backup {
 	for _, b := range p.Fingerprint.NewestBackups {
 		if b.Backup == name && b.ID != "" {
-			return s.Now().Sub(b.TakenAt), true
+			return state.Backup{ID: b.ID, TakenAt: b.TakenAt}
 		}
 	}
-	return 0, false
+	return state.Backup{}
 }
 
 // backupOnly refuses a plan that does more than a backup: no partial plan does.

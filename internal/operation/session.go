@@ -67,10 +67,11 @@ type Session struct {
 	// plannedHealthy is set if the last plan that was run found all managers up: one that is down since was stopped by it.
 	plannedHealthy bool
 
-	made []state.Backup // by the last plan that was run
-	seen *state.State   // by the last look
-	slow sync.Map       // the names of the hosts that are said to be slow
-	deaf sync.Map       // and of those whose engines were waited for in vain
+	made  []state.Backup // by the last plan that was run
+	fresh state.Backup   // for which a run made no other
+	seen  *state.State   // by the last look
+	slow  sync.Map       // the names of the hosts that are said to be slow
+	deaf  sync.Map       // and of those whose engines were waited for in vain
 
 	interrupted bool // while a plan was run, see mayBegin
 }

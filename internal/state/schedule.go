@@ -17,6 +17,9 @@ type HostSchedule struct {
 	Damage string `json:"damage,omitempty"`
 	// Timer is systemd's word for the timer: "active" where it is enabled and runs.
 	Timer string `json:"timer,omitempty"`
+	// Rehearsal is why it does not count as rehearsed: "pending", "failed" or "elsewhere".
+	// It is empty once the rehearsal has passed.
+	Rehearsal string `json:"rehearsal,omitempty"`
 	// Running tells that a run is under way.
 	Running bool `json:"running,omitempty"`
 	// Stale are the names of the values that are at hand here and are not those that
@@ -33,6 +36,26 @@ type HostSchedule struct {
 	Prints map[string]string `json:"-"`
 }
 
+// The values of HostSchedule.Rehearsal.
+const (
+	RehearsalPending   = "pending"   // it is under way, or was interrupted
+	RehearsalFailed    = "failed"    // runs are tried all the same
+	RehearsalElsewhere = "elsewhere" // the host sees another repository, and runs store nothing
+)
+
+// Unrehearsed returns why the schedule has not passed its rehearsal, or "" if it has.
+func (s *HostSchedule) Unrehearsed() string {
+	switch s.Rehearsal {
+	case "":
+		return ""
+	case RehearsalPending:
+		return "its rehearsal has not finished"
+	case RehearsalElsewhere:
+		return "its rehearsal found another repository on that host"
+	}
+	return "its rehearsal failed"
+}
+
 // Schedule is the host's schedule of a cluster's backup block, nil where it has none.
 func (h *Host) Schedule(cluster, backup string) *HostSchedule {
 	return lists.Pointer(h.Schedules, func(s *HostSchedule) bool { return s.Cluster == cluster && s.Backup == backup })
@@ -47,4 +70,8 @@ type ScheduledRun struct {
 	OK      bool      `json:"ok"`       // whether it made its backup, or found a fresh one
 	// Took is how long it took, in nanoseconds.
 	Took time.Duration `json:"took_ns,omitempty"`
+	// BackupID is the backup that a successful run made, or found fresh.
+	BackupID string `json:"backup_id,omitempty"`
+	// BackupAt is when that backup was taken.
+	BackupAt time.Time `json:"backup_at,omitzero"`
 }

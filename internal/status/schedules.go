@@ -3,10 +3,13 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -53,6 +56,13 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	if !s.Sound() {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The schedule of backup %q on %s is broken: %s.", s.Backup, node, cmp.Or(s.Damage, "its timer is "+cmp.Or(s.Timer, "not known"))), "To repair it: requeen apply")
 	}
+	if why := s.Unrehearsed(); why != "" {
+		j.find(NeedsHand, diag.ScheduleUnrehearsed, node, fmt.Sprintf("The schedule of backup %q on %s may not work: %s.", s.Backup, node, why), "To see what to fix: requeen apply")
+	}
+	if lacking := j.lacksLast(node, s); len(lacking) > 0 {
+		j.find(NeedsHand, "", node, fmt.Sprintf("The last scheduled run of backup %q on %s succeeded, but its backup %s is not in repository %s.", s.Backup, node, s.Last.BackupID, words.List(lacking)),
+			fmt.Sprintf("Unless you removed that backup, %[1]s may store in another place. Check that both machines have the same repository. To rehearse the schedule again, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))
+	}
 	if l := s.Last; l != nil {
 		r.LastEndedAt, r.LastOK, r.LastSeconds = l.EndedAt, l.OK, l.Took.Seconds()
 		if !l.OK {
@@ -60,4 +70,22 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 		}
 	}
 	j.r.Schedules = append(j.r.Schedules, r)
+}
+
+// lacksLast returns the repositories that hold neither the backup of a schedule's last run nor a newer one,
+// after which it may have been removed.
+func (j *judge) lacksLast(node string, s state.HostSchedule) []string {
+	last, block := s.Last, j.in.Config.Backup(s.Backup)
+	if last == nil || last.BackupID == "" || block == nil {
+		return nil
+	}
+	if last.EndedAt.Add(-j.in.State.Host(node).ClockSkew).After(j.in.State.ObservedAt) {
+		return nil // the repositories may have been listed before the backup was stored
+	}
+	return lists.Filter(block.Places(), func(label string) bool {
+		r := j.in.State.Repository(label)
+		return r != nil && r.Looked == state.Present && !slices.ContainsFunc(r.Backups, func(b state.Backup) bool {
+			return b.ID == last.BackupID || b.Backup == s.Backup && b.Taken().After(last.BackupAt)
+		})
+	})
 }

@@ -1,10 +1,13 @@
 package status_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
 )
 
@@ -19,5 +22,31 @@ func TestStraySchedule(t *testing.T) {
 	}
 	if len(told) != 1 || told[0].Severity != status.NeedsHand || told[0].Node != "m9" || !strings.Contains(told[0].Remedy, "systemctl disable --now requeen-schedule-") {
 		t.Errorf("found %+v", r.Findings)
+	}
+}
+
+// A successful run is a problem if the repository has neither its backup nor a newer one.
+func TestLastRunNotInRepository(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(*state.ScheduledRun, *state.Repository)
+		isAlarm bool
+	}{
+		"stored elsewhere":         {func(*state.ScheduledRun, *state.Repository) {}, true},
+		"there":                    {func(l *state.ScheduledRun, r *state.Repository) { l.BackupID = r.Backups[0].ID }, false},
+		"removed for a newer one":  {func(l *state.ScheduledRun, r *state.Repository) { l.BackupAt = r.Backups[0].TakenAt.Add(-time.Hour) }, false},
+		"unreadable repository":    {func(_ *state.ScheduledRun, r *state.Repository) { r.Looked, r.Backups = state.Absent, nil }, false},
+		"ended after the listing":  {func(l *state.ScheduledRun, _ *state.Repository) { l.EndedAt = l.EndedAt.Add(2 * time.Minute) }, false},
+		"record of an old release": {func(l *state.ScheduledRun, _ *state.Repository) { l.BackupID = "" }, false},
+	} {
+		r := judged(t, "schedule-moved", func(in *status.Input) {
+			at := in.State.ObservedAt.Add(-time.Minute)
+			last := &state.ScheduledRun{OK: true, EndedAt: at, BackupID: "20260101T000000Z-abcdef", BackupAt: at}
+			in.State.Hosts[0].Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: "state", Timer: "active", Last: last}}
+			c.change(last, &in.State.Repositories[0])
+		})
+		isAlarm := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return strings.Contains(f.Text, "is not in repository") })
+		if isAlarm != c.isAlarm {
+			t.Errorf("%s: found %+v", name, r.Findings)
+		}
 	}
 }

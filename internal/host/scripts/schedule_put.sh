@@ -47,6 +47,9 @@ stat -L -c %s "$base/new/requeen" >"$base/new/size"
 	done <paths >sums
 ) || refuse 104 "the schedule's files can't be written"
 sync "$base/new/sums" "$base/new/paths"
+# The mark comes first, so that no new file is ever taken for rehearsed.
+[ ! -f "$base/new/rehearsal" ] || { sync "$base/new/rehearsal" && mv -f "$base/new/rehearsal" "$base/rehearsal"; } ||
+	refuse 104 "$base/rehearsal can't be written"
 old=$(textfile_of "$base")
 rm -rf "$base/old"
 [ ! -d "$base/files" ] || mv -T "$base/files" "$base/old"

@@ -57,6 +57,10 @@ list_schedules() {
 		for f in "$r"/files/requeen-linux-*; do
 			[ ! -f "$f" ] || printf 'schedule.helper=%s\n' "${f##*-}"
 		done
+		if [ -f "$r/rehearsal" ]; then
+			IFS= read -r line <"$r/rehearsal"
+			printf 'schedule.rehearsal=%s\n' "$line"
+		fi
 		for seen in "$r"/journal/.repositories/*; do
 			[ -f "$seen" ] || continue
 			line=$(head -c 4096 "$seen")

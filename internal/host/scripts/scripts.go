@@ -70,6 +70,7 @@ var (
 	// Schedules.
 	SchedulePut  = Guard + Join("textfile", "schedule_put")
 	ScheduleTake = Guard + Join("textfile", "schedule_take")
+	ScheduleMark = Guard + Join("schedule_mark")
 	ScheduleTwin = Guard + Join("schedule_twin")
 
 	// along.sh writes the script of its unit itself, wherever it stands.

@@ -50,6 +50,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestContainer":             15 * time.Minute,
 	"TestNotifications":         8 * time.Minute,
 	"TestOneMoment":             10 * time.Minute,
+	"TestScheduleRehearsal":     6 * time.Minute,
 	"TestIncrementalUpkeep":     4 * time.Minute,
 }
 

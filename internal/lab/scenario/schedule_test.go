@@ -41,6 +41,9 @@ func TestSchedule(t *testing.T) {
 		s.scheduledRunIsKilled("m1")
 	}
 	s.on("w1", readOnlyUnits)
+	s.reachesOthers("w1")
+	must(t, os.Rename(s.lab.Disk("m1", "repository"), s.lab.Disk("w1", "repository")))
+	s.shareRepository("w1")
 	s.edit(scheduleBlock("m1"), scheduleBlock("w1"))
 	s.does("apply", "-auto-approve")
 	s.noSchedule("m1")
@@ -82,13 +85,21 @@ func (s *swarm) zoneIsMissing(node string) {
 // sharedRepository lets a node and this machine see one repository at one path, which it gives.
 func (s *swarm) sharedRepository(node string) string {
 	s.t.Helper()
+	shared := s.shareRepository(node)
+	s.edit("file://"+s.repository(), "file://"+shared)
+	return shared
+}
+
+// shareRepository makes that path lead to a node's disk, and leaves the configuration as it is.
+func (s *swarm) shareRepository(node string) string {
+	s.t.Helper()
 	disk, shared := s.lab.Disk(node, "repository"), "/var/lib/requeen-lab-"+s.lab.Name()
 	must(s.t, os.MkdirAll(disk, 0o700))
 	_ = os.Remove(shared)
 	must(s.t, os.Symlink(disk, shared))
 	s.t.Cleanup(func() { _ = os.Remove(shared) })
 	s.on(node, "ln -sfn /var/lib/docker/repository "+shared)
-	s.edit("file://"+s.repository(), "file://"+shared)
+	_ = os.Remove(s.repository())
 	must(s.t, os.Symlink(disk, s.repository()))
 	return shared
 }

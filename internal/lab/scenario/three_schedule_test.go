@@ -43,6 +43,7 @@ const stateSchedule = `  schedule {
 func (k *kept) schedules() {
 	k.lead("m1")
 	k.reachesOthers("m2")
+	k.reachesOthers("m3")
 	zone, err := time.LoadLocation(scheduleZone)
 	must(k.t, err)
 	k.edit("backup \"state\" {\n", "backup \"state\" {\n"+stateSchedule)
@@ -76,13 +77,13 @@ func (k *kept) unit(backup string) string {
 }
 
 // reachesOthers gives root of a node the key by which the operator reaches the others.
-func (k *kept) reachesOthers(node string) {
-	k.t.Helper()
-	k.on(node, "mkdir -p -m 700 /root/.ssh")
+func (s *swarm) reachesOthers(node string) {
+	s.t.Helper()
+	s.on(node, "mkdir -p -m 700 /root/.ssh")
 	for name, mode := range map[string]string{"id_ed25519": "600", "known_hosts": "644"} {
-		text, err := os.ReadFile(filepath.Join(k.lab.Dir(), "ssh", name))
-		must(k.t, err)
-		k.on(node, "echo "+base64.StdEncoding.EncodeToString(text)+" | base64 -d >/root/.ssh/"+name+" && chmod "+mode+" /root/.ssh/"+name)
+		text, err := os.ReadFile(filepath.Join(s.lab.Dir(), "ssh", name))
+		must(s.t, err)
+		s.on(node, "echo "+base64.StdEncoding.EncodeToString(text)+" | base64 -d >/root/.ssh/"+name+" && chmod "+mode+" /root/.ssh/"+name)
 	}
 }
 

@@ -1,0 +1,266 @@
+package operation
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// loginsAtOnce is how many nodes a rehearsal tries side by side.
+const loginsAtOnce = 32
+
+// errElsewhere is a repository without the probe that the applying machine has written.
+var errElsewhere = errors.New("another repository")
+
+// scheduleLogins returns the nodes that the runs of a schedule log in to: those that this machine has
+// reached in its last observation, and the others.
+func (s *Session) scheduleLogins(b *schema.Backup) (reached, unreached []string) {
+	for _, name := range neededNodes(s.cfg, b) {
+		if s.seen != nil && s.seen.Host(name) != nil && s.seen.Host(name).Looked == state.Present {
+			reached = append(reached, name)
+		} else {
+			unreached = append(unreached, name)
+		}
+	}
+	return reached, unreached
+}
+
+// neededNodes are the nodes besides its own that the runs of a schedule work on.
+func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
+	holdsData := func(node string) bool { // a dump is made wherever its service runs
+		return b.Applications != nil || slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Node == node || d.Node == "" })
+	}
+	for _, n := range cfg.Nodes {
+		isNeeded := holdsData(n.Name) || n.Role == schema.RoleManager && b.From != b.Schedule.On
+		if isNeeded && n.Name != b.Schedule.On && !n.Connection.None {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
+// runs no hook, and leaves no record.
+func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
+	verdict, asked, err := host.ReadRehearsal(opts.Given)
+	if err != nil {
+		return err
+	}
+	if verdict != state.RehearsalPending {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "No rehearsal is due here", Detail: "-rehearse is for the step that installs a schedule.", Remedy: "run requeen apply"}
+	}
+	if err := s.openGiven(opts); err != nil {
+		return err
+	}
+	b := s.cfg.Backup(opts.Name)
+	if b == nil || b.Schedule == nil {
+		return fmt.Errorf("the configuration has no schedule of a backup %q", opts.Name)
+	}
+	ctx, cancel := context.WithTimeout(ctx, host.RehearsalTime)
+	defer cancel()
+	var result host.RehearsalResult
+	var logins diag.Diagnostics
+	var wg sync.WaitGroup
+	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
+	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
+	wg.Wait()
+	for i, err := range failures {
+		if err != nil {
+			result.Elsewhere = result.Elsewhere || errors.Is(err, errElsewhere)
+			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], err))
+		}
+	}
+	result.Findings = slices.Concat(result.Findings, logins, tryRestic(ctx, b), s.missingValues(b, opts.Given))
+	return json.NewEncoder(s.Out).Encode(result)
+}
+
+// tryEach calls try for all names side by side, and returns the errors in their order.
+func tryEach(names []string, try func(name string) error) []error {
+	failures, slots := make([]error, len(names)), make(chan struct{}, loginsAtOnce)
+	var wg sync.WaitGroup
+	for i, name := range names {
+		slots <- struct{}{}
+		wg.Go(func() {
+			failures[i] = try(name)
+			<-slots
+		})
+	}
+	wg.Wait()
+	return failures
+}
+
+// findProbe returns errElsewhere if a repository lacks the probe. It leaves no note that the repository was seen.
+func (s *Session) findProbe(ctx context.Context, backup, label, probe string) error {
+	declared := s.cfg.Repository(label)
+	if declared == nil {
+		return errElsewhere // an interrupt came before the configuration was replaced
+	}
+	r, err := repository.Open(ctx, repositoryOptions(s.cfg, *declared, ""))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	found, err := r.HasProbe(ctx, backup, probe)
+	if err == nil && !found {
+		return errElsewhere
+	}
+	return err
+}
+
+// tryRepository writes only where it has found the probe, so that it never begins a second repository.
+func (s *Session) tryRepository(ctx context.Context, b *schema.Backup, label, probe string) error {
+	if err := s.findProbe(ctx, b.Name, label, probe); err != nil {
+		return err
+	}
+	r, err := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(label), s.journal))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	return r.TryStore(ctx)
+}
+
+// finding is something that a schedule lacks. The remedy is a sentence or more.
+func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
+		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
+}
+
+// cause is an error without its remedy, which is meant for somebody who sits at this machine.
+func cause(err error) string {
+	d := diag.From(err)[0]
+	return strings.TrimSpace(words.Sentence(words.Capital(d.Summary)) + " " + words.Capital(d.Detail))
+}
+
+func (s *Session) repositoryFinding(b *schema.Backup, label string, err error) diag.Diagnostic {
+	on, url := b.Schedule.On, ""
+	if r := s.cfg.Repository(label); r != nil {
+		url = r.URL
+	}
+	scheme, path, _ := strings.Cut(url, "://")
+	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
+	if errors.Is(err, errElsewhere) {
+		summary = "does not see the same repository " + label
+		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place, so scheduled runs store nothing until this is fixed.", on)
+	}
+	switch scheme {
+	case "file":
+		return finding(b, summary, detail, fmt.Sprintf("Mount the same share at %s on %s, writable for root. Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
+	case "sftp":
+		return finding(b, summary, detail, fmt.Sprintf("Root on %s needs its own login to that server. There, as root: make a key without a passphrase (ssh-keygen -t ed25519), "+
+			"put its public half on the server, define the URL's alias in /root/.ssh/config if it has one, and connect once with sftp.", on))
+	}
+	return finding(b, summary, detail, fmt.Sprintf("Name the variables with the bucket's credentials and endpoint in the schedule block, such as "+
+		"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. Or give root on %s credentials that can read and write there.", on))
+}
+
+// tryLogins becomes root on each node. Nodes that fail alike share a finding.
+func (s *Session) tryLogins(ctx context.Context, b *schema.Backup, nodes []string) (findings diag.Diagnostics) {
+	type failure struct {
+		node string
+		err  error
+	}
+	var failed []failure
+	for i, err := range tryEach(nodes, func(node string) error { return s.tryLogin(ctx, node) }) {
+		if err != nil {
+			failed = append(failed, failure{nodes[i], err})
+		}
+	}
+	for _, group := range words.Alike(failed, func(f failure) string { return loginRemedy(b, f.err) }) {
+		names := lists.Map(group, func(f failure) string { return f.node })
+		causes := words.Once(lists.Map(group, func(f failure) words.OfNode {
+			return words.OfNode{Node: f.node, Text: f.node + ": " + words.Sentence(cause(f.err))}
+		}))
+		findings = append(findings, finding(b, "can't log in to "+words.Some(names), strings.Join(causes, " "), loginRemedy(b, group[0].err)))
+	}
+	return findings
+}
+
+// errLocalNode is a node that only the applying machine can reach, since it is that machine.
+var errLocalNode = errors.New("its connection is local, so only the machine that applies can reach it")
+
+func (s *Session) tryLogin(ctx context.Context, node string) error {
+	h, ok := s.pool.Host(node)
+	if !ok {
+		return errLocalNode
+	}
+	return h.Run(ctx, ssh.Command{Script: "true", Root: true})
+}
+
+func loginRemedy(b *schema.Backup, err error) string {
+	on := b.Schedule.On
+	switch {
+	case errors.Is(err, errLocalNode):
+		return "Give that node an ssh connection in its node block, or move the schedule to it."
+	case errors.Is(err, ssh.ErrSudo):
+		return "Let that user run sudo there without a password."
+	case b.Schedule.Authorize:
+		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login.", on)
+	}
+	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
+}
+
+// tryRestic runs the restic that the service names.
+func tryRestic(ctx context.Context, b *schema.Backup) diag.Diagnostics {
+	if !b.Incremental {
+		return nil
+	}
+	program := os.Getenv("RQ_RESTIC")
+	out, err := exec.CommandContext(ctx, program, "version").CombinedOutput()
+	if err == nil {
+		return nil
+	}
+	return diag.Diagnostics{finding(b, "can't run restic", words.Sentence(strings.TrimSpace(fmt.Sprintf("%s: %v %s", program, err, words.LastLine(string(out))))),
+		words.Sentence(state.InstallRestic(b.Schedule.On)))}
+}
+
+// missingValues finds the secrets that the runs need and the host lacks. Without any other value the
+// configuration does not load.
+func (s *Session) missingValues(b *schema.Backup, given string) diag.Diagnostics {
+	isMissing := func(v schema.Secret) bool { return v.Set() && !v.Known() }
+	if b.Notify == nil || !slices.ContainsFunc(b.Notify.URLs, isMissing) && !isMissing(b.Notify.Heartbeat) {
+		return nil
+	}
+	unset := lists.Filter(s.cfg.Outside.Environment, func(name string) bool {
+		_, err := os.Stat(filepath.Join(given, "values", name))
+		return err != nil
+	})
+	return diag.Diagnostics{finding(b, "lacks a URL of its notify block", "Nobody would hear of a failed backup. These variables have no value there: "+words.List(unset)+".",
+		"Set the URL's variable where you run requeen, which copies it to the host.")}
+}
+
+// checkPlace refuses a scheduled run that would store in another repository than the one that was applied. Without
+// a verdict the run looks for the probes itself. It waits if one is missing, because a verdict may just have come.
+func (s *Session) checkPlace(ctx context.Context, opts BackupRunOptions) error {
+	if opts.Given == "" {
+		return nil
+	}
+	verdict, asked, err := host.ReadRehearsal(opts.Given)
+	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Node: opts.On, Summary: "The schedule's host does not see the same repository",
+		Detail: "The backup would go to another place than the one that requeen apply uses. Nothing was stored.", Remedy: "to see what to fix, run where the configuration is: requeen apply"}
+	if verdict == state.RehearsalElsewhere {
+		return refusal
+	}
+	for _, label := range asked.Repositories {
+		if errors.Is(s.findProbe(ctx, opts.Name, label, asked.Probe), errElsewhere) {
+			return &waitError{refusal}
+		}
+	}
+	return err
+}
