@@ -53,6 +53,8 @@ func init() {
 		plan.CopyBackup:   copyKind,
 		plan.PutSchedule:  scheduleKind,
 		plan.TakeSchedule: unscheduleKind,
+		plan.Authorize:    authorizeKind,
+		plan.Revoke:       revokeKind,
 
 		plan.Quiesce:     quiesceKind,
 		plan.ArchiveData: archiveDataKind,

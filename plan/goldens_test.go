@@ -15,7 +15,7 @@ const (
 func goldens() []golden {
 	var list []golden
 	for _, part := range [][]golden{dueCases(), lockCases(), quorumCases(), choiceCases(), hostCases(), identityCases(), conditionCases(), leftoverCases(), moreLeftovers(), shapeCases(),
-		ladderCases(), forceCases(), cutCases(), heldCases(), restoreCases(), runningCases(), growCases(), lossCases(), finishCases(), strayCases(), noLockCases(), elsewhereCases(), reshapeCases(), retentionCases(), awayCases(), copiesCases(), scheduleCases(), laterScheduleCases(), dataCases(), atWorkCases(), dataRestoreCases(), sourcesCases(), partsCases(), storageCases(), dataRootCases(), damageCases(), begunCases(), newManagerCases(), liveCases(), incrementalCases()} {
+		ladderCases(), forceCases(), cutCases(), heldCases(), restoreCases(), runningCases(), growCases(), lossCases(), finishCases(), strayCases(), noLockCases(), elsewhereCases(), reshapeCases(), retentionCases(), awayCases(), copiesCases(), scheduleCases(), accessCases(), laterScheduleCases(), dataCases(), atWorkCases(), dataRestoreCases(), sourcesCases(), partsCases(), storageCases(), dataRootCases(), damageCases(), begunCases(), newManagerCases(), liveCases(), incrementalCases()} {
 		list = append(list, part...)
 	}
 	return list

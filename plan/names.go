@@ -63,6 +63,7 @@ type (
 	Judged            = document.Judged
 	Copying           = document.Copying
 	Schedule          = document.Schedule
+	Access            = document.Access
 )
 
 // What a recovery brings back, and on which evidence.
@@ -125,6 +126,8 @@ const (
 	CopyBackup       = document.CopyBackup
 	PutSchedule      = document.PutSchedule
 	TakeSchedule     = document.TakeSchedule
+	Authorize        = document.Authorize
+	Revoke           = document.Revoke
 )
 
 // The purposes of steps.

@@ -73,6 +73,9 @@ func (p *planner) declaredSchedules() {
 			}
 		}
 	}
+	for _, n := range p.cluster.Nodes { // once no run of a schedule that goes is at work
+		p.revoke(n)
+	}
 	for _, b := range cluster.SortedBackups(p.cluster.Declared) {
 		if b.Schedule != nil {
 			p.schedule(b)
@@ -127,7 +130,11 @@ func (p *planner) schedule(b schema.Backup) {
 	want := p.scheduleOf(b)
 	want.Helpers = p.carriedHelpers(n, b.Name)
 	why := p.scheduleDiffers(n, want)
-	if why == "" || p.scheduleWaits(goal, b.Name, n) {
+	if why == "" {
+		p.authorize(b, n)
+		return
+	}
+	if p.scheduleWaits(goal, b.Name, n) {
 		return
 	}
 	if slices.Contains(n.Host.LacksZones, want.TimeZone) {
@@ -154,6 +161,7 @@ func (p *planner) schedule(b schema.Backup) {
 			return
 		}
 	}
+	p.authorize(b, n)
 	p.add(n, Step{Kind: PutSchedule, Schedule: &want, Repository: b.Repository, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
 		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only. Then tries there what its runs need",
 			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.in.ToolVersion, goesAlong(want)))})

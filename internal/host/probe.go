@@ -207,7 +207,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
 	f.Host.DataRestores = parseDataRestores(dataRestores)
 	f.Host.Recoveries = parseRecoveries(recoveries)
-	f.Host.Schedules = parseSchedules(schedules)
+	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseAccess(text)
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)
 	runs, err := ParseRuns(text)
 	if err != nil {

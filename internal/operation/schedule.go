@@ -286,5 +286,5 @@ func (opts BackupRunOptions) adapt(cfg *schema.Config) error {
 			r.SignKeyFile, r.SignKey = key, schema.Secret{}
 		}
 	}
-	return nil
+	return opts.useOwnKey(cfg)
 }

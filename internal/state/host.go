@@ -73,6 +73,8 @@ type Host struct {
 	// Schedules are those that requeen has put on the host, of any cluster, sorted by
 	// cluster and backup.
 	Schedules []HostSchedule `json:"schedules,omitempty"`
+	// Access is what the host has for the ssh logins of schedules.
+	Access Access `json:"access,omitzero"`
 	// LacksZones are time zones of the schedules that are declared on the host, and that it
 	// does not know.
 	LacksZones []string `json:"lacks_zones,omitempty"`

@@ -72,6 +72,8 @@ type Schedule struct {
 	Files    []string `json:"files,omitempty"`
 	SignKey  bool     `json:"sign_key,omitempty"` // the sign_key of its repositories goes along
 	Textfile string   `json:"textfile,omitempty"` // where runs leave their metrics
+	// Access is the login of an authorize or revoke step.
+	Access *Access `json:"access,omitempty"`
 	// Declared is the digest of all that, of the configuration, and of the version.
 	Declared string `json:"declared,omitempty"`
 	// Helpers are the systems of other nodes whose programs go along, such as linux/arm64.

@@ -70,6 +70,8 @@ const (
 	// Of schedules, on hosts; nothing of the swarm changes.
 	PutSchedule  Kind = "schedule"   // a timer that makes a backup is put on a host, or what it needs is
 	TakeSchedule Kind = "unschedule" // such a timer is taken away with all that it needs
+	Authorize    Kind = "authorize"  // a schedule gets its ssh key, or a node accepts that key
+	Revoke       Kind = "revoke"     // that key is removed from a node
 )
 
 // Purpose is what a step is for: the part of the planner that wrote it, and the part of
@@ -175,6 +177,8 @@ var kinds = map[Kind]kindRow{
 	CopyBackup:   {word: "copy to", purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
 	PutSchedule:  {word: "schedule", purposes: forSchedule, writes: true, unseen: true},
 	TakeSchedule: {word: "unschedule", purposes: forSchedule, writes: true, unseen: true},
+	Authorize:    {word: "authorize", purposes: forSchedule, writes: true, unseen: true},
+	Revoke:       {word: "revoke", purposes: forSchedule, writes: true, unseen: true},
 }
 
 // Kinds are all kinds of steps, sorted by name.

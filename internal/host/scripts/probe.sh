@@ -388,6 +388,7 @@ fi
 list_runs
 list_recoveries
 list_schedules
+list_access
 list_data_asides
 say_restic
 say clock_end "$(date +%s.%N)"

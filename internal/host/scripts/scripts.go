@@ -17,7 +17,7 @@ var (
 	Surgery = Guard + Join("mounts") + surgery
 
 	// Observation.
-	Probe     = Join("first_line", "mounts", "list", "schedules", "host_keys", "last_words", "failure", "restic_version", "probe")
+	Probe     = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure", "restic_version", "probe")
 	Paths     = Join("paths")
 	Beside    = Guard + Join("beside")
 	Databases = Guard + Join("databases")
@@ -72,6 +72,10 @@ var (
 	ScheduleTake = Guard + Join("textfile", "schedule_take")
 	ScheduleMark = Guard + Join("schedule_mark")
 	ScheduleTwin = Guard + Join("schedule_twin")
+
+	// The ssh logins of schedules.
+	OwnKey = Guard + Join("own_key")
+	Grant  = Guard + Join("logins", "grant")
 
 	// along.sh writes the script of its unit itself, wherever it stands.
 	along   = Join("along") + "start_along() { printf '%s' " + Quote(Join("start_along")) + "; }\n"

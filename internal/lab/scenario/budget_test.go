@@ -42,6 +42,7 @@ var onlyTortured = map[string]time.Duration{
 	"TestRecoveryRefusedOn28":   10 * time.Minute,
 	"TestScheduleAfterRecovery": 10 * time.Minute,
 	"TestRescue":                10 * time.Minute,
+	"TestScheduleAuthorize":     10 * time.Minute,
 	"TestShapePorts":            13 * time.Minute,
 	"TestClosedPort":            8 * time.Minute,
 	"TestStalledSwarm":          12 * time.Minute,

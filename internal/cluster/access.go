@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// NeedsLogin reports whether the schedule of a backup, which may be nil, is to have its key accepted by a node.
+func NeedsLogin(b *schema.Backup, n schema.Node) bool {
+	if b == nil || b.Schedule == nil || !b.Schedule.Authorize {
+		return false
+	}
+	if n.Name == b.Schedule.On || n.Connection.None {
+		return false
+	}
+	mayBeThere := func(d schema.Data) bool { return d.Node == n.Name || d.Node == "" } // a dump is made wherever its service runs
+	return n.Role == schema.RoleManager || b.Applications != nil || slices.ContainsFunc(b.Data, mayBeThere)
+}
+
+// LoginLack returns why the runs of a schedule on the host on can't log in to node, or "" if they can.
+// Both hosts were observed.
+func LoginLack(cluster, backup string, on, node *state.Host) string {
+	key, grant := on.Access.Key(cluster, backup), node.Access.Grant(cluster, backup)
+	route := key.Route(node.Name)
+	switch {
+	case grant == nil:
+		return "the key is not there yet"
+	case grant.Line == "":
+		return "the key was deleted from authorized_keys"
+	case key == nil || grant.Line != state.AuthorizedLine(cluster, backup, on.Address, key.Public):
+		return "authorized_keys has another key or address"
+	case route == nil || route.User != grant.User:
+		return "no login with the key has worked yet"
+	case route.Address != node.Address:
+		return "the node has a new address"
+	case !slices.Equal(route.HostKeys, node.HostKeys):
+		return "the node has new host keys"
+	}
+	return ""
+}

@@ -1,0 +1,42 @@
+# Keeps the ssh key of a schedule on its host, and the routes to nodes. Each operation may be begun again.
+# Arguments: DIR NAME CLUSTER TOKEN MACHINE, and one of
+#   make CONFIG                   makes the key unless it is there, and prints its public half
+#   route NODE ALIAS CONF KNOWN   keeps the route to a node, if a login by it works
+#   forget NODE                   removes that route
+#   remove                        removes the key and all routes
+dir=$1 name=$2 cluster=$3 token=$4 machine=$5 operation=$6
+shift 6
+own=$dir/schedules/$name/ssh
+
+put() { # FILE TEXT
+	printf %s "$2" >"$1.new" && sync "$1.new" && mv -f "$1.new" "$1" || refuse 104 "$1 can't be written"
+}
+
+guard_machine "$machine"
+lock_host
+guard_token "$cluster" "$token"
+case $operation in
+make)
+	need ssh ssh-keygen sync
+	if ! public=$(ssh-keygen -y -P '' -f "$own/key" 2>/dev/null); then
+		rm -rf "$own"
+		mkdir -p "$own" && ssh-keygen -q -t ed25519 -N '' -C "requeen@$name" -f "$own/key" >&2 && sync "$own/key" &&
+			public=$(ssh-keygen -y -f "$own/key") || refuse 104 "no key can be made in $own"
+	fi
+	put "$own/key.pub" "$public
+"
+	put "$own/config" "$1"
+	printf '%s\n' "$public"
+	;;
+route)
+	at=$own/nodes/$1
+	mkdir -p "$own/nodes" && rm -f "$at.conf" || refuse 104 "$own/nodes can't be written"
+	put "$at.known_hosts" "$4"
+	put "$at.trial" "$3"
+	said=$(timeout 50 ssh -n -F "$at.trial" -o BatchMode=yes -o ConnectTimeout=20 -o LogLevel=ERROR -- "$2" true 2>&1) ||
+		refuse 101 "the schedule's key does not get from here to $1: $(reason "${said:-no answer}" | tr -d '\r')"
+	mv -f "$at.trial" "$at.conf" || refuse 104 "$at.conf can't be written"
+	;;
+forget) rm -f "$own/nodes/$1.conf" "$own/nodes/$1.trial" "$own/nodes/$1.known_hosts" || refuse 104 "$own/nodes can't be written" ;;
+remove) rm -rf "$own" || refuse 104 "$own can't be removed" ;;
+esac

@@ -1,0 +1,28 @@
+package status
+
+import (
+	"fmt"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// logins reports the nodes that a schedule with authorize needs and can't log in to.
+func (j *judge) logins() {
+	cfg := j.in.Config
+	isObserved := func(h *state.Host) bool { return h != nil && h.Looked == state.Present }
+	for _, b := range cfg.Backups {
+		for _, n := range cfg.Nodes {
+			if !cluster.NeedsLogin(&b, n) {
+				continue
+			}
+			on, node := j.in.State.Host(b.Schedule.On), j.in.State.Host(n.Name)
+			if !isObserved(on) || !isObserved(node) || on.Schedule(cfg.Cluster.Name, b.Name) == nil {
+				continue // which has a finding of its own
+			}
+			if why := cluster.LoginLack(cfg.Cluster.Name, b.Name, on, node); why != "" {
+				j.find(NeedsHand, "", n.Name, fmt.Sprintf("The schedule of backup %q can't log in to %s: %s.", b.Name, n.Name, why), "To authorize it: requeen apply")
+			}
+		}
+	}
+}
