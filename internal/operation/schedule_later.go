@@ -140,7 +140,7 @@ func unscheduled(recovery *plan.Plan, missing []string, cause, earlier error) di
 		}
 	}
 	remedy := strings.Join(slices.Compact(remedies), " ")
-	if !strings.HasSuffix(remedy, "requeen apply.") {
+	if !strings.Contains(remedy, "requeen apply") {
 		remedy += " Then install the schedule: requeen apply"
 	}
 	code := causes[0].Code
