@@ -4,8 +4,8 @@ package scenario
 
 import (
 	"fmt"
-	"os"
-	"strings"
+	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -15,28 +15,42 @@ import (
 // timer makes backups again.
 func TestScheduleAfterRecovery(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "again", Suite: "sid", Managers: 1}), manager: "m1"}
-	s.schedulesIntoBucket()
+	shared := s.sharedRepository("m1")
+	s.declaresSchedule()
 	s.does("apply", "-auto-approve")
 
-	s.losesManager()
+	s.losesManager(shared)
 	s.prints(s.does("plan"), `Then the same apply schedules backup "state" on m1`)
 	s.prints(s.applies(0), "the timer of state runs on m1")
 	s.timerStores()
 	s.nothingToDo()
 
-	s.losesManager()
+	s.losesManager(shared)
 	s.env = s.env[:len(s.env)-1]
 	s.prints(s.applies(1), `The applications are back, but no scheduled backup runs for "state"`, "SITE is not set", "requeen apply")
+	s.env = append(s.env, "SITE=lab")
+	s.does("apply", "-auto-approve")
+
+	s.losesManager(shared)
+	s.finishesWithoutServices()
 }
 
-// schedulesIntoBucket declares a repository that outlives the hosts, the applications, and a schedule that
-// needs SITE, the last variable of the environment.
-func (s *shop) schedulesIntoBucket() {
+// finishesWithoutServices kills a recovery that leaves the services' image out. The apply that finishes it fails
+// for the services, and installs the schedule all the same.
+func (s *shop) finishesWithoutServices() {
 	s.t.Helper()
-	address := s.address("m1")
-	url, dir := s.bucketAt(address[:strings.LastIndex(address, ".")] + ".1") // this machine, as the nodes see it
-	s.edit("file://"+s.repository(), url)
-	must(s.t, os.Symlink(dir, s.repository()))
+	s.edit("recovery {", "recovery {\n  service_timeout = \"15s\"")
+	s.prints(s.runWith([]string{killVariable + "=12"}, "apply", "-auto-approve", "-approve=RQ125", "-exclude=image.*"), "killed after journal write")
+	r := s.run("apply", "-auto-approve")
+	s.prints(r, "Finishing the run", "RQ451", "the timer of state runs on m1")
+	if r.status != 1 {
+		s.t.Errorf("apply: exit %d, want 1", r.status)
+	}
+}
+
+// declaresSchedule declares the applications, and a schedule that needs SITE, the last variable of the environment.
+func (s *shop) declaresSchedule() {
+	s.t.Helper()
 	s.env = append(s.env, "SITE=lab")
 	s.edit("backup \"state\" {\n", `recovery {
   allow = ["restore"]
@@ -47,17 +61,22 @@ backup "state" {
   schedule {
     every       = "10m"
     on          = "m1"
-    environment = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_EC2_METADATA_DISABLED", "SITE"]
+    environment = ["SITE"]
   }
 `)
 }
 
-// losesManager replaces the only host by an empty one, between two runs of its timer.
-func (s *shop) losesManager() {
+// losesManager replaces the only host by an empty one, between two runs of its timer. The new host has
+// the repository at the shared path again, as if it had mounted it.
+func (s *shop) losesManager(shared string) {
 	s.t.Helper()
 	s.timerRests()
+	disk, kept := s.lab.Disk("m1", "repository"), filepath.Join(s.t.TempDir(), "repository")
+	must(s.t, exec.Command("cp", "-a", disk, kept).Run())
 	must(s.t, s.lab.Break(s.ctx, "m1", lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, "m1"))
+	must(s.t, exec.Command("cp", "-aT", kept, disk).Run())
+	s.on("m1", "ln -sfn /var/lib/docker/repository "+shared)
 }
 
 // timerRests waits until a run of the timer has ended.
@@ -72,5 +91,7 @@ func (s *shop) timerStores() {
 	s.timerRests()
 	s.outdated("m1")
 	s.runEnds("m1")
-	s.oneVerifiedBackup()
+	if list := s.backups(); len(list) != 1 || list[0].Verified == "" || list[0].Problem != nil {
+		s.t.Errorf("the repository holds %+v", list)
+	}
 }
