@@ -48,31 +48,25 @@ var notifySpec = &blockSpec{
 
 func (l *loader) readNotify(c *content) *Notify {
 	n := &Notify{Range: toRange(c.def), On: l.readNotifyOn(c)}
-	urls := l.hiddenValue(c, "urls", cty.List(cty.String))
+	from := len(l.diags)
+	urls := l.value(c, "urls", cty.List(cty.String), scope{})
 	if urls.ok {
 		n.URLs = l.secretURLs(urls.val)
 		l.missingValue(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
 	}
-	beat := l.hiddenValue(c, "heartbeat", cty.String)
+	beat := l.value(c, "heartbeat", cty.String, scope{})
 	if beat.ok {
 		n.Heartbeat = l.secretURL(beat.val)
 		l.missingValue(field[string]{at: beat.at, ok: !n.Heartbeat.Known(), unset: beat.unset}, "heartbeat")
+	}
+	for i := from; i < len(l.diags); i++ {
+		l.diags[i].Snippet = redacted // the line may have a URL
 	}
 	hasURLs := urls.present && (!urls.ok || len(n.URLs) > 0)
 	if !hasURLs && !beat.present {
 		l.err(c.def, "notify without a URL", "It has neither urls nor heartbeat, so nobody would hear anything.", `Write urls = [env("ALERT_URL")], or remove the block.`)
 	}
 	return n
-}
-
-// hiddenValue reads an attribute whose line no diagnostic shows.
-func (l *loader) hiddenValue(c *content, name string, want cty.Type) field[cty.Value] {
-	from := len(l.diags)
-	f := l.value(c, name, want, scope{})
-	for i := from; i < len(l.diags); i++ {
-		l.diags[i].Snippet = redacted
-	}
-	return f
 }
 
 func (l *loader) readNotifyOn(c *content) []string {

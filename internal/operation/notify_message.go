@@ -56,7 +56,7 @@ func (s *Session) seenBackups(repository string) []state.Backup {
 func newestGood(list []state.Backup, block, except string) (newest *state.Backup) {
 	for i := range list {
 		b := &list[i]
-		isGood := b.Backup == block && b.ID != except && canBeRestored(b)
+		isGood := b.Backup == block && b.Kind == state.KindRegular && b.ID != except && canBeRestored(b)
 		if isGood && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = b
 		}

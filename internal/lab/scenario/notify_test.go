@@ -15,7 +15,7 @@ import (
 
 const notifiedSchedule = `
   schedule {
-    at = "Sun 03:10"
+    at = "03:10"
     on = "m1"
   }
   notify {
@@ -38,7 +38,8 @@ func TestNotifications(t *testing.T) {
 	s.receiver = notifytest.HTTPAt(t, gateway)
 	shared := s.sharedRepository("m1")
 	s.edit("backup \"state\" {\n", "backup \"state\" {"+notifiedSchedule)
-	s.edit(`from = "follower"`, "from = \"m1\"")
+	s.edit(`from = "follower"`, "from = \"m1\"\n    consistency = \"live\"")
+	s.edit(`"24h"`, `"26h"`)
 	withoutValues := append(slices.Clone(s.env), "NO_PROXY="+gateway, "no_proxy="+gateway)
 	s.env = append(slices.Clone(withoutValues), "ALERT_URL=ntfy://"+s.receiver.Address+"/hunter2?scheme=http", "BEAT_URL=http://"+s.receiver.Address+"/beat-hunter2")
 
@@ -53,7 +54,7 @@ func TestNotifications(t *testing.T) {
 	said += s.does("notify", "test").both()
 	s.arrives(0, "test of backup state", "from the schedule on m1")
 	s.env = withoutValues
-	t.Log(s.does("notify", "test").both())
+	s.does("notify", "test")
 	s.arrives(0, "from the schedule on m1")
 
 	s.on("m1", "ln -sfn /not-mounted "+shared)
@@ -71,7 +72,7 @@ func TestNotifications(t *testing.T) {
 	s.eventually(2*time.Minute, "the clean-up after the run to end", func() (bool, error) {
 		return s.on("m1", "systemctl list-units --no-legend --state=active 'requeen-after-*'") == "", nil
 	})
-	s.scheduledRun() // it stops m1, which is no loss of margin
+	s.scheduledRun()
 	s.arrives(1, "works again")
 	s.allBack()
 
