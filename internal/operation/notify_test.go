@@ -160,3 +160,15 @@ func TestNotifyWarnsAndRepeatsTheGoodNews(t *testing.T) {
 	n.run(nil, n.backup())
 	n.expect("prod: backup state works again", true)
 }
+
+func TestNotifyDrillByHand(t *testing.T) {
+	n := newNotified(t)
+	b := n.backup()
+	nas, _ := holding(t, "nas", b.ID)
+	n.run(nil, b)
+	n.expect("", true)
+	n.notifyDrill(t.Context(), nas.repo, b, state.Drill{At: n.Now(), Node: "w1"})
+	n.expect("", false)
+	n.notifyDrill(t.Context(), nas.repo, b, state.Drill{At: n.Now(), Node: "w1", Problem: "a secret is missing"})
+	n.expect("prod: backup state failed its drill\nOn w1: Backup "+b.ID+" failed the test restore. a secret is missing.\nLast good backup: none is known.", false)
+}
