@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -95,7 +96,7 @@ func (s *Session) isScheduled(l plan.LaterSchedule) bool {
 		return false
 	}
 	have := s.seen.Host(l.Node).Schedule(s.cfg.Cluster.Name, l.Backup)
-	return have != nil && have.Sound()
+	return have != nil && have.Sound() && have.Rehearsal != state.RehearsalElsewhere
 }
 
 // runSchedules runs a plan without a review: the recovery's plan has announced it.

@@ -62,6 +62,9 @@ func TestArchitectures(t *testing.T) {
 	}
 	s.on("m1", "rm /usr/local/bin/uname /usr/local/bin/chmod")
 
+	must(t, os.CopyFS(s.lab.Disk("m1", "repository"), os.DirFS(s.repository())))
+	must(t, os.RemoveAll(s.repository()))
+	s.sharedRepository("m1")
 	s.edit(`backup "state" {`+"\n", `backup "state" {`+"\n  schedule {\n    at = \"03:10\"\n    on = \"m1\"\n  }\n")
 	s.does("apply", "-auto-approve")
 	s.on("w1", armHost)
