@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -225,9 +226,14 @@ func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
 
 func isScheduled(ctx context.Context, t *task) (bool, string, error) {
 	s, err := t.scheduleThere(ctx)
-	isCurrent := s != nil && s.Declared == t.step.Schedule.Declared && len(s.Stale) == 0
+	isCurrent := s != nil && s.Declared == t.step.Schedule.Declared && len(s.Stale) == 0 && carries(s, t.step.Schedule.Helpers)
 	done := isCurrent && s.Sound() && s.Rehearsal == ""
 	return done, "the timer of " + t.step.Schedule.Backup + " runs on " + t.step.Node + t.rehearsed, err
+}
+
+// carries reports whether a schedule has the programs for all of the systems.
+func carries(s *state.HostSchedule, systems []string) bool {
+	return !slices.ContainsFunc(systems, func(system string) bool { return !slices.Contains(s.Helpers, system) })
 }
 
 // guardSchedule refuses another machine than was planned for: keys are put there.
