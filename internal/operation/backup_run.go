@@ -220,7 +220,7 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 	if err != nil {
 		return err
 	}
-	newest := newestBackup(p, opts.Name)
+	newest := newestCounting(p, opts.Name)
 	if age := s.Now().Sub(newest.TakenAt); newest.ID != "" && age < opts.Fresh {
 		w.Backup, s.fresh = false, newest
 		if p, err = s.toRun(ctx, w, false); err != nil {
@@ -330,8 +330,8 @@ func waits(err error) error {
 	return err
 }
 
-// newestBackup returns the ID and time of the newest backup of a block that counts. Without one the ID is empty.
-func newestBackup(p *plan.Plan, name string) state.Backup {
+// newestCounting returns the ID and time of the newest backup of a block that counts. Without one the ID is empty.
+func newestCounting(p *plan.Plan, name string) state.Backup {
 	for _, b := range p.Fingerprint.NewestBackups {
 		if b.Backup == name && b.ID != "" {
 			return state.Backup{ID: b.ID, TakenAt: b.TakenAt}
