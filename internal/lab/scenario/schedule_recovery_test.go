@@ -14,24 +14,24 @@ import (
 // TestScheduleAfterRecovery destroys all hosts of a swarm with a schedule. After one plan and one apply the
 // timer makes backups again.
 func TestScheduleAfterRecovery(t *testing.T) {
-	s := &shop{swarm: newSwarm(t, lab.Options{Name: "again", Suite: "sid", Managers: 1}), manager: "m1"}
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "again", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1"}
 	shared := s.sharedRepository("m1")
 	s.declaresSchedule()
 	s.does("apply", "-auto-approve")
 
-	s.losesManager(shared)
+	s.losesHosts(shared)
 	s.prints(s.does("plan"), `Then the same apply schedules backup "state" on m1`)
-	s.prints(s.applies(0), "the timer of state runs on m1")
+	s.prints(s.applies(0), "The schedule follows")
 	s.timerStores()
 	s.nothingToDo()
 
-	s.losesManager(shared)
+	s.losesHosts(shared)
 	s.env = s.env[:len(s.env)-1]
 	s.prints(s.applies(1), `The applications are back, but no scheduled backup runs for "state"`, "SITE is not set", "requeen apply")
 	s.env = append(s.env, "SITE=lab")
 	s.does("apply", "-auto-approve")
 
-	s.losesManager(shared)
+	s.losesHosts(shared)
 	s.finishesWithoutServices()
 }
 
@@ -42,7 +42,8 @@ func (s *shop) finishesWithoutServices() {
 	s.edit("recovery {", "recovery {\n  service_timeout = \"15s\"")
 	s.prints(s.runWith([]string{killVariable + "=12"}, "apply", "-auto-approve", "-approve=RQ125", "-exclude=image.*"), "killed after journal write")
 	r := s.run("apply", "-auto-approve")
-	s.prints(r, "Finishing the run", "RQ451", "the timer of state runs on m1")
+	s.prints(r, "Finishing the run", "RQ451", "The schedule follows")
+	s.on("m1", "systemctl is-active "+s.scheduleUnit()+".timer")
 	if r.status != 1 {
 		s.t.Errorf("apply: exit %d, want 1", r.status)
 	}
@@ -61,20 +62,24 @@ backup "state" {
   schedule {
     every       = "10m"
     on          = "m1"
+    authorize   = true
     environment = ["SITE"]
   }
 `)
 }
 
-// losesManager replaces the only host by an empty one, between two runs of its timer. The new host has
+// losesHosts replaces both hosts by empty ones, between two runs of the timer. The new manager has
 // the repository at the shared path again, as if it had mounted it.
-func (s *shop) losesManager(shared string) {
+func (s *shop) losesHosts(shared string) {
 	s.t.Helper()
 	s.timerRests()
 	disk, kept := s.lab.Disk("m1", "repository"), filepath.Join(s.t.TempDir(), "repository")
 	must(s.t, exec.Command("cp", "-a", disk, kept).Run())
-	must(s.t, s.lab.Break(s.ctx, "m1", lab.Destroy, lab.BreakOptions{}))
-	must(s.t, s.lab.Heal(s.ctx, "m1"))
+	hosts := []string{"m1", "w1"}
+	for _, node := range hosts {
+		must(s.t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
+	}
+	s.atOnce(hosts, func(node string) error { return s.lab.Heal(s.ctx, node) })
 	must(s.t, exec.Command("cp", "-aT", kept, disk).Run())
 	s.on("m1", "ln -sfn /var/lib/docker/repository "+shared)
 }
