@@ -1,0 +1,95 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/pages"
+)
+
+// TestFirstHour types the README's commands for the lab's sample, and then lets a good and a bad night pass.
+func TestFirstHour(t *testing.T) {
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "hour", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
+	must(t, s.lab.DeployShop(s.ctx, lab.Shop{}, func(line string) { t.Log(line) }))
+	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
+	here, err := s.lab.Operator()
+	must(t, err)
+	bucket, _ := s.bucketAt(here)
+	phone, messages := phoneAt(t, here)
+
+	s.types(strings.NewReplacer("ntfy://ntfy.sh/YOUR-TOPIC", "'ntfy://"+phone+"/swarm?scheme=http'", "s3://YOUR-BUCKET/swarm", "'"+bucket+"'",
+		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1")))
+	if len(messages) != 2 {
+		t.Fatalf("notify test has sent %d messages, want one from here and one from m1", len(messages))
+	}
+	_, _ = <-messages, <-messages
+
+	const night = "systemctl start requeen-schedule-swarm:state.service"
+	s.does("status")
+	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
+	s.on("m1", night)
+	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
+	s.prints(s.does("backup", "verify", "latest"), "restic")
+	s.does("status")
+	if len(messages) > 0 {
+		t.Errorf("a good night has sent a message:\n%s", <-messages)
+	}
+
+	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID)
+	s.on("w1", "sed -i /requeen-schedule/d /root/.ssh/authorized_keys")
+	s.on("m1", "! "+night)
+	if len(messages) != 1 {
+		t.Fatalf("a night without the worker has sent %d messages", len(messages))
+	}
+	message := <-messages
+	t.Log(message)
+	if !strings.Contains(message, "w1") {
+		t.Error("the message does not name the worker")
+	}
+}
+
+// types runs the README's first commands in one shell. The first installs the package, as TestPackage does.
+func (s *shop) types(placeholders *strings.Replacer) {
+	s.t.Helper()
+	page, err := pages.Read("../../../README.md")
+	must(s.t, err)
+	block, err := page.Marked("first hour")
+	must(s.t, err)
+	commands := strings.Split(strings.TrimSpace(strings.ReplaceAll(block.Text, "\\\n", "")), "\n")
+	if len(commands) > 5 || !strings.HasPrefix(commands[0], "apt install") {
+		s.t.Fatalf("the README needs more than five commands, or does not begin with the package: %q", commands)
+	}
+	script := strings.Replace(placeholders.Replace(strings.Join(commands[1:], "\n")), "requeen apply", "requeen apply -auto-approve", 1)
+	shell := exec.CommandContext(s.ctx, "bash", "-evc", script)
+	shell.Dir, shell.Env = s.dir, slices.Concat(s.env, []string{"HOME=" + s.t.TempDir(), "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")})
+	out, err := shell.CombinedOutput()
+	s.t.Logf("%s", out)
+	must(s.t, err)
+}
+
+// phoneAt starts a receiver at an address of this machine, and returns its port with the messages that arrive.
+func phoneAt(t *testing.T, host string) (address string, messages chan string) {
+	t.Helper()
+	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", host+":0")
+	must(t, err)
+	messages = make(chan string, 16)
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		messages <- r.Header.Get("Title") + "\n" + string(body)
+		_, _ = io.WriteString(w, "{}")
+	})}}
+	server.Start()
+	t.Cleanup(server.Close)
+	return listener.Addr().String(), messages
+}
