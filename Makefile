@@ -178,6 +178,7 @@ torture-others:
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
+	$(TORTURE) -run 'TestSchedule(Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestArchitectures|TestContainer'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
@@ -187,7 +188,7 @@ torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # Needs micromamba: MySQL, MongoDB and Valkey are conda-forge's.
 torture-databases:
-	$(TORTURE) -run 'TestDatabaseKinds$$|TestOneMoment$$'
+	$(TORTURE) -run 'TestDatabaseKinds$$|TestDumps$$|TestOneMoment$$'
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/performance.md

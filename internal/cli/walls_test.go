@@ -69,7 +69,7 @@ var walls = map[string]struct {
 		"joins the four doors into apply's ports; it decides nothing, so it knows no run, plan or schema"},
 	"internal/view":            {[]string{"apply/ports", "plan", "plan/document", "schema", "internal/status", "internal/state", "internal/diag", "internal/specdiff", "internal/words"}, "words on a screen"},
 	"internal/status":          {[]string{"internal/cluster/lineage", "plan", "internal/applications", "internal/cluster", "schema", "internal/state", "internal/diag", "internal/words"}, "a judgement as pure as plan's, which it repeats"},
-	"internal/adopt":           {[]string{"schema", "internal/state", "internal/diag"}, "observation to configuration: pure, and knows no plan"},
+	"internal/adopt":           {[]string{"schema", "internal/state", "internal/diag", "internal/words"}, "observation to configuration: pure, and knows no plan"},
 	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},
 	"internal/seed":            {nil, "the seed of what tests draw"},
 	"internal/released":        {nil, "tests alone: what a release exported stays"},

@@ -19,13 +19,12 @@ var budgets = map[string]time.Duration{
 	"TestApplications":         260 * time.Second,
 	"TestDatabases":            130 * time.Second,
 	"TestDataIncremental":      260 * time.Second,
-	"TestDumps":                200 * time.Second,
+	"TestFirstHour":            150 * time.Second,
 	"TestDemo":                 130 * time.Second,
 	"TestRecoveryOn28":         740 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
 	"TestRecoveryShapes":       100 * time.Second,
 	"TestRecoveryOfLiveCopies": 110 * time.Second,
-	"TestRecoveryWithOthers":   150 * time.Second,
 	"TestSchedule":             80 * time.Second,
 	"TestData":                 210 * time.Second,
 	"TestKeptOn28":             120 * time.Second,
@@ -33,6 +32,8 @@ var budgets = map[string]time.Duration{
 
 // onlyTortured are tests that make torture alone runs: they cost make test nothing.
 var onlyTortured = map[string]time.Duration{
+	"TestDumps":                 5 * time.Minute,
+	"TestRecoveryWithOthers":    15 * time.Minute,
 	"TestApplicationsOn29":      8 * time.Minute,
 	"TestAutolockedOn20":        4 * time.Minute,
 	"TestDatabaseKinds":         15 * time.Minute,

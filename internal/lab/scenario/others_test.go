@@ -1,4 +1,4 @@
-//go:build lab
+//go:build lab && torture
 
 package scenario
 
@@ -91,11 +91,4 @@ func (o *others) withoutW2() {
 	o.eventually(2*time.Minute, "w2 to be seen down", func() (bool, error) {
 		return strings.Contains(o.on("m1", "docker node ls --format '{{.Hostname}} {{.Status}}'"), "w2 Down"), nil
 	})
-}
-
-// keepsAlso adds to what the backup block holds.
-func (s *swarm) keepsAlso(data string) {
-	s.t.Helper()
-	const swarm = "    from = \"follower\"\n  }\n"
-	s.edit(swarm, swarm+data)
 }

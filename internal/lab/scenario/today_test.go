@@ -104,3 +104,10 @@ func (s *swarm) api(method, path string, body []byte) []byte {
 	}
 	return text
 }
+
+// keepsAlso adds to what the backup block holds.
+func (s *swarm) keepsAlso(data string) {
+	s.t.Helper()
+	const swarm = "    from = \"follower\"\n  }\n"
+	s.edit(swarm, swarm+data)
+}
