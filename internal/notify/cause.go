@@ -20,6 +20,7 @@ var causes = []struct {
 	{regexp.MustCompile(`x509:`), errors.New("the server's certificate is not trusted, or is for another name")},
 	{regexp.MustCompile(`http response to https client|look like a tls handshake|unencrypted connection|no starttls`), errors.New("the server does not speak TLS")},
 	{regexp.MustCompile(`unauthorized|forbidden|authenticating|invalid_auth|invalid_token`), errors.New("the service did not accept the token or password")},
+	{regexp.MustCompile(`^status 3\d\d$`), errors.New("the server redirects to another address")},
 	{regexp.MustCompile(`connection reset|: eof`), errors.New("the server closed the connection")},
 }
 

@@ -46,7 +46,7 @@ func (m *mailer) send(ctx context.Context, title, body string) error {
 	if err != nil {
 		return err
 	}
-	if auth := m.auth(); auth != nil {
+	if auth := m.auth(client); auth != nil {
 		if err := client.Auth(auth); err != nil {
 			return fmt.Errorf("authenticating: %w", err)
 		}
@@ -78,14 +78,16 @@ func (m *mailer) greet(conn net.Conn) (*smtp.Client, error) {
 	if offered, _ := client.Extension("STARTTLS"); offered && m.UseStartTLS {
 		return client, client.StartTLS(config)
 	}
-	if m.RequireStartTLS {
+	if m.RequireStartTLS || m.Encryption == smtpurl.EncExplicitTLS || m.Auth == smtpurl.AuthOAuth2 {
 		return nil, errors.New("no STARTTLS")
 	}
 	return client, nil
 }
 
 // auth returns how to log in, nil for not at all.
-func (m *mailer) auth() smtp.Auth {
+func (m *mailer) auth(client *smtp.Client) smtp.Auth {
+	_, offered := client.Extension("AUTH")
+	hasOnlyLogin := strings.Contains(offered, "LOGIN") && !strings.Contains(offered, "PLAIN") // as Microsoft's servers
 	switch {
 	case m.Auth == smtpurl.AuthNone, m.Auth == smtpurl.AuthUnknown && m.Username == "":
 		return nil
@@ -93,7 +95,7 @@ func (m *mailer) auth() smtp.Auth {
 		return smtp.CRAMMD5Auth(m.Username, m.Password)
 	case m.Auth == smtpurl.AuthOAuth2:
 		return smtpurl.OAuth2Auth(m.Username, m.Password)
-	case m.Auth == smtpurl.AuthLogin:
+	case m.Auth == smtpurl.AuthLogin, m.Auth == smtpurl.AuthUnknown && hasOnlyLogin:
 		return smtpurl.LoginAuth(m.Username, m.Password, m.Host)
 	}
 	return smtp.PlainAuth("", m.Username, m.Password, m.Host)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -74,6 +75,47 @@ func TestMail(t *testing.T) {
 	}
 	if err := To(url+"ops@example.com&requirestarttls=yes", odd)(t.Context()); err == nil || len(r.Take()) != 0 {
 		t.Errorf("without the TLS that is required: %v", err)
+	}
+}
+
+func TestMailWithTLS(t *testing.T) {
+	const mailbox = "/?from=rq@example.com&to=ops@example.com"
+	for option, login := range map[string]string{"": "STARTTLS\nEHLO localhost\nAUTH LOGIN", "&encryption=ImplicitTLS": "AUTH PLAIN"} {
+		r := notifytest.SecureSMTP(t, option != "")
+		url := "smtp://me:hunter2@" + r.Address + mailbox + option
+		if err := To(url, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "certificate") {
+			t.Errorf("%q, with a certificate that is not trusted: %v", option, err)
+		}
+		if got := sendOne(t, r, url+"&skiptlsverify=yes"); !strings.Contains(got.Target, login) {
+			t.Errorf("%q: the session was:\n%s", option, got.Target)
+		}
+	}
+	if err := To("smtp://"+notifytest.SMTP(t).Address+mailbox+"&encryption=ExplicitTLS", odd)(t.Context()); err == nil {
+		t.Error("a mail has gone out in clear, though its URL asks for TLS")
+	}
+}
+
+func TestRedirectToALoginPageIsNoDelivery(t *testing.T) {
+	page := notifytest.HTTP(t)
+	proxy := httptest.NewServer(http.RedirectHandler("http://"+page.Address+"/login", http.StatusFound))
+	t.Cleanup(proxy.Close)
+	if err := To("generic+"+proxy.URL, odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "redirects") {
+		t.Errorf("the message is lost, and the error is %v", err)
+	}
+	err := Heartbeat(proxy.URL + "/hunter2")(t.Context())
+	if got := page.Take(); err != nil || len(got) != 1 || got[0].Header.Get("Referer") != "" {
+		t.Errorf("a heartbeat that is redirected: %v, %+v", err, got)
+	}
+}
+
+func TestTelegramOutOfReach(t *testing.T) {
+	network := http.DefaultTransport
+	t.Cleanup(func() { http.DefaultTransport = network })
+	http.DefaultTransport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
+		return nil, errors.New("network is unreachable")
+	}}
+	if err := To("telegram://1:abc@telegram?chats=1", odd)(t.Context()); err == nil || !strings.Contains(err.Error(), "no route") {
+		t.Errorf("nothing was sent, and the error is %v", err)
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/teams"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/zulip"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
@@ -68,7 +67,7 @@ var services = map[string]func(*url.URL) (sender, error){
 	"signalgrid": library[signalgrid.Service],
 	"slack":      library[slack.Service],
 	"teams":      library[teams.Service],
-	"telegram":   library[telegram.Service],
+	"telegram":   newTelegram,
 	"twilio":     library[twilio.Service],
 	"wecom":      library[wecom.Service],
 	"zulip":      library[zulip.Service],
@@ -77,15 +76,19 @@ var services = map[string]func(*url.URL) (sender, error){
 // markupOptions make a service read a message as HTML, Markdown or JSON.
 var markupOptions = map[string]string{"telegram": "parsemode", "ntfy": "markdown", "discord": "json"}
 
-// library prepares a service of shoutrrr, without its option for markup.
+// library reads the URLs of a service of shoutrrr.
 func library[S any, P interface {
 	*S
 	types.Service
 }](u *url.URL) (sender, error) {
+	return prepare(P(new(S)), u)
+}
+
+// prepare initializes a service, without its option for markup.
+func prepare(service types.Service, u *url.URL) (sender, error) {
 	if option := markupOptions[u.Scheme]; option != "" {
 		u.RawQuery = withoutOption(u.RawQuery, option)
 	}
-	service := P(new(S))
 	if err := service.Initialize(u, nil); err != nil {
 		return nil, err
 	}

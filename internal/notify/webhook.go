@@ -20,7 +20,7 @@ func newWebhook(u *url.URL) (sender, error) {
 	if err := config.SetURL(u); err != nil {
 		return nil, err
 	}
-	config.DisableTLS = config.DisableTLS || u.Scheme == "generic+http"
+	config.DisableTLS = u.Scheme == "generic+http" || config.DisableTLS && u.Scheme == "generic"
 	isJSON := strings.EqualFold(config.Template, generic.JSONTemplate)
 	if u.Host == "" || config.Template != "" && !isJSON {
 		return nil, errors.New("no host, or an unknown template")
@@ -59,9 +59,20 @@ func prefixed(u *url.URL, mark rune) map[string]string {
 	return options
 }
 
+const mostRedirects = 10
+
+// webClient follows no redirect that would drop the message, and tells no other server the URL.
+var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
+	if next.Method != before[0].Method || len(before) >= mostRedirects {
+		return http.ErrUseLastResponse
+	}
+	next.Header.Del("Referer")
+	return nil
+}}
+
 // do makes a request, and returns an error unless it is accepted.
 func do(request *http.Request) error {
-	answer, err := http.DefaultClient.Do(request)
+	answer, err := webClient.Do(request)
 	if err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func (s *Session) notify() {
 		} else {
 			all = append(all, withoutValue(name, n)...)
 		}
-		if e.Event == eventSucceeded && n.Heartbeat.Set() {
+		if e.Event == eventSucceeded && len(e.unread) == 0 && n.Heartbeat.Set() {
 			all = append(all, heartbeat(name, n))
 		}
 		histories[name] = r.history()

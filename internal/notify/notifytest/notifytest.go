@@ -2,9 +2,11 @@
 package notifytest
 
 import (
+	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/textproto"
 	"strings"
 	"sync"
@@ -78,22 +80,42 @@ func listen(t *testing.T, ip string) (*Receiver, net.Listener) {
 // SMTP starts a mail server that takes any login, and refuses recipients with "refuse".
 func SMTP(t *testing.T) *Receiver {
 	r, listener := listen(t, "127.0.0.1")
+	return r.serveMail(listener, nil)
+}
+
+// SecureSMTP is SMTP with a certificate that nobody trusts. It speaks TLS from the start, or else offers
+// STARTTLS, and after that no other login than LOGIN.
+func SecureSMTP(t *testing.T, isImplicit bool) *Receiver {
+	web := httptest.NewTLSServer(nil)
+	web.Close()
+	config := &tls.Config{Certificates: web.TLS.Certificates, MinVersion: tls.VersionTLS12}
+	r, listener := listen(t, "127.0.0.1")
+	if isImplicit {
+		return r.serveMail(tls.NewListener(listener, config), nil)
+	}
+	return r.serveMail(listener, config)
+}
+
+func (r *Receiver) serveMail(listener net.Listener, startTLS *tls.Config) *Receiver {
 	go func() {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			go r.session(textproto.NewConn(conn))
+			go r.session(conn, startTLS)
 		}
 	}()
 	return r
 }
 
-func (r *Receiver) session(c *textproto.Conn) {
-	defer func() { _ = c.Close() }()
-	said := ""
-	for answer := "220 ready"; c.PrintfLine("%s", answer) == nil; {
+func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
+	defer func() { _ = conn.Close() }()
+	c, said, offer := textproto.NewConn(conn), "", "AUTH PLAIN"
+	if startTLS != nil {
+		offer = "STARTTLS"
+	}
+	for answer := "220 ready"; answer == "" || c.PrintfLine("%s", answer) == nil; {
 		line, err := c.ReadLine()
 		if err != nil {
 			return
@@ -101,7 +123,10 @@ func (r *Receiver) session(c *textproto.Conn) {
 		said += line + "\n"
 		switch verb, _, _ := strings.Cut(line, " "); {
 		case verb == "EHLO":
-			answer = "250-hello\r\n250 AUTH PLAIN"
+			answer = "250-hello\r\n250 " + offer
+		case verb == "STARTTLS":
+			_ = c.PrintfLine("220 go on")
+			c, answer, offer = textproto.NewConn(tls.Server(conn, startTLS)), "", "AUTH LOGIN"
 		case verb == "AUTH":
 			answer = "235 welcome"
 		case verb == "QUIT":
