@@ -44,7 +44,7 @@ is suspect, or if copying it or deleting old ones failed.`,
 	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var, and signing keys, from `DIR`")
 	flags.StringSliceVar(&opts.Export, "export", nil, "for schedules: put these `NAMES` from -given into the environment")
 	flags.StringVar(&opts.Last, "last", "", "for schedules: write the result of the run to `FILE`")
-	flags.StringVar(&opts.After, "after", "", "for schedules: clean up after a run whose process `ENDED` (exited, killed or dumped), and make no backup")
+	flags.StringVar(&opts.After, "after", "", "for schedules: clean up after a run whose process `ENDED` (exited, killed, crashed or dumped), and make no backup")
 	flags.BoolVar(&opts.Rehearse, "rehearse", false, "for schedules: try the repositories and logins that a run needs, and make no backup")
 	return cmd
 }

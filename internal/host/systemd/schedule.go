@@ -142,6 +142,7 @@ func (u ScheduleUnits) missed(s Job) string {
 // does not say how a run ended (before 232) begins none.
 func (u ScheduleUnits) after(s Job) string {
 	return `ExecStopPost=-/bin/sh -c 'case $$SERVICE_RESULT:$$EXIT_CODE in success:* | *:) exit ;; esac; systemctl reset-failed "$$0.service" 2>/dev/null; ` +
+		`[ "$$EXIT_STATUS" != 2 ] || EXIT_CODE=crashed; ` + // Go's status for a panic and for a lack of memory
 		`exec systemd-run --quiet --unit="$$0" --property=User=root --property=UMask=0077 --property=Restart=on-abnormal --property=RestartSec=60 "$$@" "-after=$$EXIT_CODE"' ` +
 		unitWord(afterUnit+s.name()) + " " + u.command(s) + "\n"
 }

@@ -67,7 +67,7 @@ func TestARunThatDiesIsSeenTo(t *testing.T) {
 		text := u.service(theJob)
 		_, after, _ := strings.Cut(text, "\nExecStopPost=-/bin/sh -c 'case $$SERVICE_RESULT:$$EXIT_CODE in ")
 		after, _, _ = strings.Cut(after, "\n")
-		for _, want := range []string{"exec systemd-run ", "--property=Restart=on-abnormal", `"-after=$$EXIT_CODE"' requeen-after-prod:state /bin/sh `, " backup run state "} {
+		for _, want := range []string{"EXIT_CODE=crashed; exec systemd-run ", "--property=Restart=on-abnormal", `"-after=$$EXIT_CODE"' requeen-after-prod:state /bin/sh `, " backup run state "} {
 			if !strings.Contains(after, want) {
 				t.Errorf("every %d: it lacks %q:\n%s", every, want, text)
 			}
