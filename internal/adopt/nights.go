@@ -17,13 +17,12 @@ const runTime = 2 * time.Hour
 // nights adds to the backup what it needs while nobody watches: retention, a schedule and notifications.
 func (m *maker) nights(b *schema.Backup) {
 	block := "backup " + b.Name
-	switch {
-	case m.in.HasBackups:
-		m.comment(block, "The repository has backups already, so there is no keep block, and none is deleted.\n"+
-			"To limit their number: keep { daily = 30 }")
-	case !m.in.ForRecovery:
+	if m.in.IsUnused && !m.in.ForRecovery {
 		b.Keep = &schema.Keep{Last: 3, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
 		m.comment(block, "keep says which backups stay. The others are deleted after each new one.")
+	} else {
+		m.comment(block, "The repository may have backups already, so there is no keep block, and none is deleted.\n"+
+			"To limit their number: keep { daily = 30 }")
 	}
 	if m.in.Schedule != nil {
 		m.schedule(b)

@@ -14,6 +14,7 @@ import (
 func TestNightsReadBack(t *testing.T) {
 	for _, s := range []schema.Schedule{{At: "03:10"}, {At: "Sun 03:10", On: "w1"}, {Every: time.Hour, Environment: []string{"AWS_REGION"}}} {
 		in := observed()
+		in.IsUnused = true
 		in.Schedule, in.HasNotifyURL, in.HasHeartbeat = &s, s.On == "", s.Every == 0
 		made := adopt.Config(in)
 		text, err := schema.Source(made.Config, schema.SourceOptions{Comments: made.Comments, NotifyVariable: "ALERT", HeartbeatVariable: "BEAT"})
@@ -48,8 +49,8 @@ func TestScheduleOnUnknownNode(t *testing.T) {
 // The first apply after a second init must not delete the history of the first.
 func TestNoRetentionOverExistingBackups(t *testing.T) {
 	for name, change := range map[string]func(*adopt.Input){
-		"the repository has backups": func(in *adopt.Input) { in.HasBackups = true },
-		"for a recovery":             func(in *adopt.Input) { in.ForRecovery, in.Repository = true, "file:///backups" },
+		"the repository is not known to be unused": func(*adopt.Input) {},
+		"for a recovery": func(in *adopt.Input) { in.IsUnused, in.ForRecovery, in.Repository = true, true, "file:///backups" },
 	} {
 		in := observed()
 		change(&in)

@@ -107,7 +107,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
-	made := a.adoptWithRepository(ctx, in)
+	made := a.adoptWithRepository(ctx, in, newKey != "")
 	if made.Diagnostics.HasErrors() {
 		return made.Diagnostics
 	}
@@ -138,15 +138,19 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 }
 
 // adoptWithRepository makes the configuration, and tries its repository if one is named.
-func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input) adopt.Adopted {
+func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey bool) adopt.Adopted {
 	made := adopt.Config(in)
 	if in.Repository == "" || made.Diagnostics.HasErrors() {
 		return made
 	}
 	for _, r := range a.CheckRepositories(ctx, made.Config) {
-		in.HasBackups = r.Backups > 0
+		in.IsUnused = r.Usable && r.Backups == 0
 		made = adopt.Config(in)
 		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
+		if r.Backups > 0 && hasNewKey {
+			made.Diagnostics = append(made.Diagnostics, diag.Diagnostic{Severity: diag.Warning, Summary: "The repository has backups that the new identity does not open",
+				Detail: "Only their old identity does, so keep that too.", Remedy: "to go on with the old one, delete the configuration and run init with -identity FILE"})
+		}
 	}
 	return made
 }
@@ -298,6 +302,7 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 	fmt.Fprintf(a.Out, "Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
+		_, _ = fmt.Fprintf(a.Out, "%s\n\n", retentionSummary(made.Config.Backups[0].Keep))
 	}
 	chdir := ""
 	if filepath.Clean(f.out) != "." {
