@@ -16,8 +16,8 @@ var (
 	authorizeKind = kind{guard: guardAccess, act: func(ctx context.Context, t *task) error {
 		remedy := fixAndContinue
 		if a := t.step.Schedule.Access; a.On != t.step.Node {
-			remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. Then continue: requeen apply",
-				a.On, a.Port, a.Address, a.From, a.User)
+			remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
+				"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
 		}
 		return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
 	}}

@@ -69,7 +69,8 @@ func (p *planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 		return
 	}
 	why := cluster.LoginLack(p.cluster.Declared.Cluster.Name, backup, &on.Host, &n.Host)
-	if why == "" && (route.User != login.User || route.Port != login.Port) {
+	isUserDeclared := n.Declared.Connection.SSH.User != "" // else each operator may have another one
+	if why == "" && (isUserDeclared && route.User != login.User || route.Port != login.Port) {
 		why = "your own login there has another user or port"
 	}
 	if why == "" {

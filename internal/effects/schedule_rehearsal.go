@@ -40,7 +40,7 @@ func (w *World) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried [
 		return nil, fmt.Errorf("its rehearsal did not finish: %w", err)
 	}
 	result.Findings = append(result.Findings, unprobed...)
-	if err := h.MarkSchedule(ctx, schedule, result.Verdict()); err != nil {
+	if err := h.MarkSchedule(ctx, schedule, result.Verdict(with.Unreached)); err != nil {
 		return nil, err
 	}
 	for _, label := range rehearsal.Repositories {

@@ -220,7 +220,7 @@ func parseSchedules(lines []string) []state.HostSchedule {
 		case "helper":
 			s.Helpers = append(s.Helpers, "linux/"+value)
 		case "rehearsal":
-			s.Rehearsal = value
+			s.Rehearsal, s.Untried = parseVerdict(value)
 		case "seen":
 			s.Seen = append(s.Seen, value)
 		case "last":

@@ -35,18 +35,28 @@ type Rehearsal struct {
 // RehearsalResult is what a rehearsal has found.
 type RehearsalResult struct {
 	Findings  diag.Diagnostics `json:"findings"`
-	Elsewhere bool             `json:"elsewhere"` // a repository is another one on the host
+	Elsewhere bool             `json:"elsewhere"` // every repository is another one on the host
 }
 
-// Verdict is one of state's Rehearsal constants, or "" if the rehearsal has passed.
-func (r RehearsalResult) Verdict() string {
+// Verdict returns the first line of the mark, or "" if the rehearsal has passed and has left out no node.
+func (r RehearsalResult) Verdict(untried []string) string {
 	switch {
 	case r.Elsewhere:
 		return state.RehearsalElsewhere
 	case len(r.Findings) > 0:
 		return state.RehearsalFailed
+	case len(untried) > 0:
+		return state.RehearsalPartial + " " + strings.Join(untried, " ")
 	}
 	return ""
+}
+
+// parseVerdict reads that line. A partial rehearsal counts as passed while its nodes are down.
+func parseVerdict(line string) (verdict string, untried []string) {
+	if nodes, isPartial := strings.CutPrefix(line, state.RehearsalPartial+" "); isPartial {
+		return "", strings.Fields(nodes)
+	}
+	return line, nil
 }
 
 func (r *Rehearsal) mark() []byte {

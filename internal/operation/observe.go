@@ -51,6 +51,7 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 			}
 		}
 		s.compareValues(st)
+		renewRehearsals(st)
 	}
 	return st, err
 }

@@ -80,14 +80,19 @@ func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
 	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
 	wg.Wait()
+	result.Elsewhere = areAllElsewhere(failures)
 	for i, err := range failures {
 		if err != nil {
-			result.Elsewhere = result.Elsewhere || errors.Is(err, errElsewhere)
 			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], err))
 		}
 	}
 	result.Findings = slices.Concat(result.Findings, logins, tryRestic(ctx, b), s.missingValues(b, opts.Given))
 	return json.NewEncoder(s.Out).Encode(result)
+}
+
+// areAllElsewhere reports whether no repository is the same on this host. With one that is, a night is not in vain.
+func areAllElsewhere(failures []error) bool {
+	return len(failures) > 0 && !slices.ContainsFunc(failures, func(err error) bool { return !errors.Is(err, errElsewhere) })
 }
 
 // tryEach calls try for all names side by side, and returns the errors in their order.
@@ -157,7 +162,10 @@ func (s *Session) repositoryFinding(b *schema.Backup, label string, err error) d
 	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
 		summary = "does not see the same repository " + label
-		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place, so scheduled runs store nothing until this is fixed.", on)
+		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place.", on)
+		if len(b.Places()) == 1 {
+			detail += " So scheduled runs store nothing until this is fixed."
+		}
 	}
 	switch scheme {
 	case "file":
@@ -211,7 +219,8 @@ func loginRemedy(b *schema.Backup, err error) string {
 	case errors.Is(err, ssh.ErrSudo):
 		return "Let that user run sudo there without a password."
 	case b.Schedule.Authorize:
-		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login.", on)
+		return fmt.Sprintf("Check that %s reaches the node's ssh port from its declared address, and that sshd there allows this login. "+
+			"If it can't, remove authorize and give root on %[1]s its own ssh key.", on)
 	}
 	return fmt.Sprintf("Add authorize = true to the schedule block. Or give root on %s its own ssh key without a passphrase, allow it on the node, and connect once by hand.", on)
 }
@@ -246,7 +255,7 @@ func (s *Session) missingValues(b *schema.Backup, given string) diag.Diagnostics
 }
 
 // checkPlace refuses a scheduled run that would store in another repository than the one that was applied. Without
-// a verdict the run looks for the probes itself. It waits if one is missing, because a verdict may just have come.
+// a verdict the run looks for the probes itself. It waits if they are missing, because a verdict may just have come.
 func (s *Session) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if opts.Given == "" {
 		return nil
@@ -257,10 +266,20 @@ func (s *Session) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}
-	for _, label := range asked.Repositories {
-		if errors.Is(s.findProbe(ctx, opts.Name, label, asked.Probe), errElsewhere) {
-			return &waitError{refusal}
-		}
+	if areAllElsewhere(tryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
+		return &waitError{refusal}
 	}
 	return err
+}
+
+// renewRehearsals makes a rehearsal due again once a node answers that it had to leave out.
+func renewRehearsals(st *state.State) {
+	isBack := func(node string) bool { return st.Host(node) != nil && st.Host(node).Looked == state.Present }
+	for _, h := range st.Hosts {
+		for i := range h.Schedules {
+			if slices.ContainsFunc(h.Schedules[i].Untried, isBack) {
+				h.Schedules[i].Rehearsal = state.RehearsalPartial
+			}
+		}
+	}
 }

@@ -62,6 +62,12 @@ func (s *Session) laterSchedules(ctx context.Context, recovery *plan.Plan, due [
 // putSchedules makes a plan of only these schedules and runs it. With an error it returns the blocks that have none.
 func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (missing []string, err error) {
 	p, err := s.toRun(ctx, Request{schedules: due}, s.JSON)
+	if err == nil && len(p.Steps) > 0 {
+		err = s.runSchedules(ctx, p)
+		if !errors.Is(err, apply.ErrInterrupted) {
+			_, _ = s.Observe(ctx) // a step that has failed may have started its timer. Else the last observation serves
+		}
+	}
 	for _, l := range due {
 		if !s.isScheduled(l) {
 			missing = append(missing, l.Backup)
@@ -70,24 +76,18 @@ func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (m
 	if err != nil {
 		return missing, err
 	}
-	if len(p.Steps) > 0 {
-		if err := s.runSchedules(ctx, p); err != nil {
-			return missing, err
-		}
-	}
-	for _, step := range p.Steps {
-		if step.Kind == plan.PutSchedule {
-			missing = slices.DeleteFunc(missing, func(name string) bool { return name == step.Schedule.Backup })
-		}
-	}
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
-		causes = append(causes, diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Detail: u.Reason, Remedy: u.Remedy})
+		cause := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Detail: u.Reason, Remedy: u.Remedy}
+		isOfAbsentNode := u.Code == diag.ScheduleUnplaced && !slices.ContainsFunc(due, func(l plan.LaterSchedule) bool { return l.Node == u.Node })
+		if isOfAbsentNode {
+			cause.Severity, cause.Summary = diag.Warning, "The schedule has no login on "+u.Node+" yet"
+			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{cause})
+			continue
+		}
+		causes = append(causes, cause)
 	}
-	if len(causes) > 0 {
-		return missing, causes
-	}
-	return nil, nil
+	return missing, causes.Err()
 }
 
 // isScheduled reports whether the last observation has found a schedule at work on its host.

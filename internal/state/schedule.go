@@ -17,9 +17,11 @@ type HostSchedule struct {
 	Damage string `json:"damage,omitempty"`
 	// Timer is systemd's word for the timer: "active" where it is enabled and runs.
 	Timer string `json:"timer,omitempty"`
-	// Rehearsal is why it does not count as rehearsed: "pending", "failed" or "elsewhere".
+	// Rehearsal is why it does not count as rehearsed: "pending", "failed", "elsewhere" or "partial".
 	// It is empty once the rehearsal has passed.
 	Rehearsal string `json:"rehearsal,omitempty"`
+	// Untried are the nodes that were down during a rehearsal that has passed.
+	Untried []string `json:"-"`
 	// Running tells that a run is under way.
 	Running bool `json:"running,omitempty"`
 	// Stale are the names of the values that are at hand here and are not those that
@@ -41,6 +43,7 @@ const (
 	RehearsalPending   = "pending"   // it is under way, or was interrupted
 	RehearsalFailed    = "failed"    // runs are tried all the same
 	RehearsalElsewhere = "elsewhere" // the host sees another repository, and runs store nothing
+	RehearsalPartial   = "partial"   // a node that it had to leave out is back
 )
 
 // Unrehearsed returns why the schedule has not passed its rehearsal, or "" if it has.
@@ -50,6 +53,8 @@ func (s *HostSchedule) Unrehearsed() string {
 		return ""
 	case RehearsalPending:
 		return "its rehearsal has not finished"
+	case RehearsalPartial:
+		return "a node is back that was down during its rehearsal"
 	case RehearsalElsewhere:
 		return "its rehearsal found another repository on that host"
 	}

@@ -73,8 +73,8 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	j.r.Schedules = append(j.r.Schedules, r)
 }
 
-// lacksLast returns the repositories that hold neither the backup of a schedule's last run nor a newer one,
-// after which it may have been removed.
+// lacksLast returns the repositories of a backup if all of them hold neither the backup of a schedule's last run
+// nor a newer one, after which it may have been removed. A missing copy is reported as such.
 func (j *judge) lacksLast(node string, s state.HostSchedule) []string {
 	last, block := s.Last, j.in.Config.Backup(s.Backup)
 	if last == nil || last.BackupID == "" || block == nil {
@@ -83,10 +83,14 @@ func (j *judge) lacksLast(node string, s state.HostSchedule) []string {
 	if last.EndedAt.Add(-j.in.State.Host(node).ClockSkew).After(j.in.State.ObservedAt) {
 		return nil // the repositories may have been listed before the backup was stored
 	}
-	return lists.Filter(block.Places(), func(label string) bool {
+	lacking := lists.Filter(block.Places(), func(label string) bool {
 		r := j.in.State.Repository(label)
 		return r != nil && r.Looked == state.Present && !slices.ContainsFunc(r.Backups, func(b state.Backup) bool {
 			return b.ID == last.BackupID || b.Backup == s.Backup && b.Taken().After(last.BackupAt)
 		})
 	})
+	if len(lacking) < len(block.Places()) {
+		return nil
+	}
+	return lacking
 }
