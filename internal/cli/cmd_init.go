@@ -144,7 +144,8 @@ func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey
 		return made
 	}
 	for _, r := range a.CheckRepositories(ctx, made.Config) {
-		in.IsUnused = r.Usable && r.Backups == 0
+		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root
+		in.IsUnused = r.Usable && r.Backups == 0 && !mayBeUnmounted
 		made = adopt.Config(in)
 		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
 		if r.Backups > 0 && hasNewKey {

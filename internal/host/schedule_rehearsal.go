@@ -35,7 +35,7 @@ type Rehearsal struct {
 // RehearsalResult is what a rehearsal has found.
 type RehearsalResult struct {
 	Findings  diag.Diagnostics `json:"findings"`
-	Elsewhere bool             `json:"elsewhere"` // every repository is another one on the host
+	Elsewhere bool             `json:"elsewhere"` // a repository is another one on the host, and none has passed
 }
 
 // Verdict returns the first line of the mark, or "" if the rehearsal has passed and has left out no node.

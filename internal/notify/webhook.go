@@ -63,7 +63,7 @@ const mostRedirects = 10
 
 // webClient follows no redirect that would drop the message, and tells no other server the URL.
 var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*http.Request) error {
-	if next.Method != before[0].Method || len(before) >= mostRedirects {
+	if next.ContentLength < before[0].ContentLength || len(before) >= mostRedirects {
 		return http.ErrUseLastResponse
 	}
 	next.Header.Del("Referer")

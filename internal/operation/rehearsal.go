@@ -80,7 +80,7 @@ func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
 	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
 	wg.Wait()
-	result.Elsewhere = areAllElsewhere(failures)
+	result.Elsewhere = isElsewhere(failures)
 	for i, err := range failures {
 		if err != nil {
 			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], err))
@@ -90,9 +90,10 @@ func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	return json.NewEncoder(s.Out).Encode(result)
 }
 
-// areAllElsewhere reports whether no repository is the same on this host. With one that is, a night is not in vain.
-func areAllElsewhere(failures []error) bool {
-	return len(failures) > 0 && !slices.ContainsFunc(failures, func(err error) bool { return !errors.Is(err, errElsewhere) })
+// isElsewhere reports whether a repository is another one on this host, and none is known to be the same.
+// With one that is, a night is not in vain.
+func isElsewhere(failures []error) bool {
+	return errors.Is(errors.Join(failures...), errElsewhere) && !slices.Contains(failures, nil)
 }
 
 // tryEach calls try for all names side by side, and returns the errors in their order.
@@ -266,7 +267,7 @@ func (s *Session) checkPlace(ctx context.Context, opts BackupRunOptions) error {
 	if verdict == state.RehearsalElsewhere {
 		return refusal
 	}
-	if areAllElsewhere(tryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
+	if isElsewhere(tryEach(asked.Repositories, func(label string) error { return s.findProbe(ctx, opts.Name, label, asked.Probe) })) {
 		return &waitError{refusal}
 	}
 	return err

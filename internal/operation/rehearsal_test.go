@@ -9,11 +9,11 @@ import (
 
 // A copy's disk that is not mounted must not end the backups to the other repositories.
 func TestRunsGoOnWithOneRepository(t *testing.T) {
-	if areAllElsewhere([]error{nil, errElsewhere}) || areAllElsewhere([]error{errors.New("no answer"), errElsewhere}) || areAllElsewhere(nil) {
+	if isElsewhere([]error{nil, errElsewhere}) || isElsewhere([]error{errors.New("no answer")}) || isElsewhere(nil) {
 		t.Error("runs are refused, though a repository may be the same")
 	}
-	if !areAllElsewhere([]error{errElsewhere, errElsewhere}) {
-		t.Error("runs go on, though no repository is the same")
+	if !isElsewhere([]error{errElsewhere, errors.New("no answer")}) {
+		t.Error("runs go on, though no repository is known to be the same")
 	}
 }
 
