@@ -24,6 +24,7 @@ func TestCommandsAreFoundByName(t *testing.T) {
 		for _, cmd := range parent.Commands() {
 			parts := strings.Fields(strings.ReplaceAll(cmd.CommandPath(), "-", " "))[1:]
 			file, constructor := "cmd_"+strings.Join(parts, "_")+".go", "func new"+strings.Join(parts, "")+"command("
+			file = strings.Replace(file, "_test.go", ".go", 1) // notify test lies with its parent: Go would take it for a test
 			if text, err := os.ReadFile(file); err != nil || !strings.Contains(strings.ToLower(string(text)), constructor) {
 				t.Errorf("%s is not defined in %s (%v)", cmd.CommandPath(), file, err)
 			}

@@ -67,6 +67,7 @@ var variables = []variableRow{
 	{"RQ_INPUT", "`0` or `false` for `-input=false`, also where a command has no such flag: it fails instead of asking"},
 	{"RQ_HELPER", "requeen programs for the hosts, or their directories, listed as in PATH"},
 	{"RQ_RESTIC", "the restic program for incremental backups, if it is not the one in `PATH`; hosts that have none get a copy of it"},
+	{"RQ_CONTAINER", "set by the container image: a repository or a new key that is on no mount is refused"},
 	{"AWS_name, AZURE_name, GOOGLE_name", "credentials of a repository in an object storage, as its service's own tools read them"},
 	{"XDG_STATE_HOME", "where journals are kept (`-journal DIR` overrides)"},
 	{"NO_COLOR", "no colours"},
