@@ -84,6 +84,9 @@ func (p *planner) decideWithHelpers() []*cluster.Need {
 
 // helperHazards names the program where a step goes on without it.
 func (p *planner) helperHazards(s Step) {
+	if s.Drill == "" && s.Kind != ArchiveData && s.Kind != PutSchedule {
+		return // a plan may have a step for each node
+	}
 	warn := func(n *cluster.Node, consequence string) {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.HelperMissing, Step: s.ID, Node: n.Declared.Name,
 			Text: words.Sentence(fmt.Sprintf("%s: it %s", consequence, p.helperNeed(n))), Remedy: p.helperRemedy(n)})
