@@ -314,6 +314,9 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 		fmt.Fprintf(a.Out, "  %d. "+format+"\n", append([]any{step}, args...)...)
 		step++
 	}
+	if note := repositoryNote(made.Config); note != "" {
+		_, _ = fmt.Fprintf(a.Out, "%s\n\n", note)
+	}
 	fmt.Fprintln(a.Out, "Next:")
 	if f.newIdentity != "" {
 		next("keep a copy of %s off the swarm, as in a password manager: without it no backup can be opened", f.newIdentity)

@@ -94,3 +94,18 @@ func retentionSummary(k *schema.Keep) string {
 	}
 	return fmt.Sprintf("The last %d backups stay, and %d daily, %d weekly and %d monthly ones (keep).", k.Last, k.Daily, k.Weekly, k.Monthly)
 }
+
+// repositoryNote says what the schedule's host needs for a repository that is no bucket.
+func repositoryNote(cfg *schema.Config) string {
+	if len(cfg.Backups) == 0 || cfg.Backups[0].Schedule == nil {
+		return ""
+	}
+	on := cfg.Backups[0].Schedule.On
+	switch scheme, path, _ := strings.Cut(cfg.Repositories[0].URL, "://"); {
+	case scheme == "sftp":
+		return fmt.Sprintf("%s needs its own login to the SFTP server. If it has none, requeen apply ends with the command that makes one.", on)
+	case scheme == "file" && !cfg.Node(on).Connection.Local:
+		return fmt.Sprintf("%s needs the same share mounted at %s, or its schedule can't store anything.", on, path)
+	}
+	return ""
+}

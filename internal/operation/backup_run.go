@@ -295,6 +295,9 @@ func upFor() time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
+// notReached begins the error of a goal for which a plan has no step.
+const notReached = "Not reached: "
+
 // notMade is why a plan that was carried out made no backup, nil where it did, or was not
 // to. What else the plan does not reach is another's to tell.
 func notMade(p *plan.Plan, name string, asked bool) error {
@@ -302,7 +305,7 @@ func notMade(p *plan.Plan, name string, asked bool) error {
 		if !u.OfBackup(name) {
 			continue
 		}
-		err := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: "Not reached: " + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
+		err := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: notReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
 		if u.Code == diag.RunInProgress {
 			return &waitError{err}
 		}

@@ -182,7 +182,11 @@ func (r runReport) verdict() string {
 }
 
 func failureLine(e hookEvent) string {
-	line := words.Sentence(diag.Diagnostic{Summary: e.Error}.Hidden().Summary)
+	cause := e.Error
+	if _, reason, found := strings.Cut(cause, ". "); found && strings.HasPrefix(cause, notReached) { // the title says as much
+		cause = reason
+	}
+	line := words.Sentence(diag.Diagnostic{Summary: cause}.Hidden().Summary)
 	if e.Code != "" && !strings.Contains(line, e.Code) {
 		line = e.Code + " " + line
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -83,7 +84,7 @@ func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	result.Elsewhere = isElsewhere(failures)
 	for i, err := range failures {
 		if err != nil {
-			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], err))
+			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], opts.Given, err))
 		}
 	}
 	result.Findings = slices.Concat(result.Findings, logins, tryRestic(ctx, b), s.missingValues(b, opts.Given))
@@ -145,7 +146,7 @@ func (s *Session) tryRepository(ctx context.Context, b *schema.Backup, label, pr
 // finding is something that a schedule lacks. The remedy is a sentence or more.
 func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
-		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
+		Detail: detail, Remedy: strings.ReplaceAll(remedy+" Then run: requeen apply", "\n ", "\n")}
 }
 
 // cause is an error without its remedy, which is meant for somebody who sits at this machine.
@@ -154,12 +155,12 @@ func cause(err error) string {
 	return strings.TrimSpace(words.Sentence(words.Capital(d.Summary)) + " " + words.Capital(d.Detail))
 }
 
-func (s *Session) repositoryFinding(b *schema.Backup, label string, err error) diag.Diagnostic {
-	on, url := b.Schedule.On, ""
+func (s *Session) repositoryFinding(b *schema.Backup, label, given string, err error) diag.Diagnostic {
+	on, address := b.Schedule.On, ""
 	if r := s.cfg.Repository(label); r != nil {
-		url = r.URL
+		address = r.URL
 	}
-	scheme, path, _ := strings.Cut(url, "://")
+	scheme, path, _ := strings.Cut(address, "://")
 	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
 		summary = "does not see the same repository " + label
@@ -172,11 +173,26 @@ func (s *Session) repositoryFinding(b *schema.Backup, label string, err error) d
 	case "file":
 		return finding(b, summary, detail, fmt.Sprintf("Mount the same share at %s on %s, writable for root. Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
 	case "sftp":
-		return finding(b, summary, detail, fmt.Sprintf("Root on %s needs its own login to that server. There, as root: make a key without a passphrase (ssh-keygen -t ed25519), "+
-			"put its public half on the server, define the URL's alias in /root/.ssh/config if it has one, and connect once with sftp.", on))
+		return finding(b, summary, detail, sftpRemedy(b.Schedule, address, given))
 	}
 	return finding(b, summary, detail, fmt.Sprintf("Name the variables with the bucket's credentials and endpoint in the schedule block, such as "+
 		"environment = [\"AWS_ACCESS_KEY_ID\", \"AWS_SECRET_ACCESS_KEY\"]. Or give root on %s credentials that can read and write there.", on))
+}
+
+// sftpRemedy names one command that records the server's host key and puts a key of this host there.
+func sftpRemedy(s *schema.Schedule, address, given string) string {
+	server := "USER@SERVER"
+	if u, err := url.Parse(address); err == nil {
+		server = strings.TrimPrefix(u.User.Username()+"@"+u.Hostname(), "@")
+		if u.Port() != "" {
+			server = "-p " + u.Port() + " " + server
+		}
+	}
+	before, key := " If root has no key, make one first: ssh-keygen -t ed25519 -N ''.", ""
+	if s.Authorize {
+		before, key = "", "-i "+filepath.Join(filepath.Dir(given), "ssh", "key.pub")+" "
+	}
+	return fmt.Sprintf("%s needs its own login to that server.%s Type this there as root; it asks for the server's password:\nssh-copy-id -s %s%s\n", s.On, before, key, server)
 }
 
 // tryLogins becomes root on each node. Nodes that fail alike share a finding.

@@ -59,7 +59,7 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
 		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
 		"and the restic that it starts on its own machine, sampled every 20 ms."},
-	sectionLarge:     {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n\n" +
+	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n\n" +
 		"Of the second night, 70 % are restic's backup, 15 % its check of the new snapshot, 5 % two searches through the files, and the\n" +
 		"rest the plan and the swarm's own backup. Of a restore, 96 % are restic's, through ssh. Of the pause, 86 % are restic's second\n" +
 		"walk through the files. The check also takes most of the memory: it holds restic's index.\n" +
