@@ -38,11 +38,9 @@ func (c *Cluster) OldEntries(n *Node) []*state.SwarmNode {
 			list = append(list, m)
 		}
 	}
-	for _, entries := range c.Index.unmatched {
-		for _, m := range entries {
-			if m.Lost() && !slices.Contains(list, m) && c.wasBackedUpAs(n, m.ID) {
-				list = append(list, m)
-			}
+	for _, m := range c.Index.lost {
+		if !slices.Contains(list, m) && c.wasBackedUpAs(n, m.ID) {
+			list = append(list, m)
 		}
 	}
 	slices.SortStableFunc(list, func(a, b *state.SwarmNode) int {

@@ -238,6 +238,7 @@ type index struct {
 	entries   map[string]*state.SwarmNode   // by their ID
 	hostnames map[string]int                // how many entries have a hostname
 	unmatched map[string][]*state.SwarmNode // entries of no declared node, by hostname
+	lost      []*state.SwarmNode            // those of them that are lost
 	moving    map[string][]*state.SwarmNode // the same by the node that MovesLabel names
 	ByPlace   map[string][]*state.SwarmNode // the same by address
 	places    map[string]bool               // addresses of declared nodes that may have one of these
@@ -271,6 +272,9 @@ func (c *Cluster) indexed() {
 				continue
 			}
 			x.unmatched[m.Hostname] = append(x.unmatched[m.Hostname], m)
+			if m.Lost() {
+				x.lost = append(x.lost, m)
+			}
 			place := Canonical(placeOf(m))
 			x.ByPlace[place] = append(x.ByPlace[place], m)
 			if name := m.Labels[state.MovesLabel]; name != "" {
