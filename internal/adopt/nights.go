@@ -21,7 +21,7 @@ func (m *maker) nights(b *schema.Backup) {
 		b.Keep = &schema.Keep{Last: 3, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
 		m.comment(block, "keep says which backups stay. The others are deleted after each new one.")
 	} else {
-		m.comment(block, "The repository may have backups already, so there is no keep block, and none is deleted.\n"+
+		m.comment(block, "The repository may have backups already, or be a disk that is not mounted.\nSo there is no keep block, and none is deleted.\n"+
 			"To limit their number: keep { daily = 30 }")
 	}
 	if m.in.Schedule != nil {

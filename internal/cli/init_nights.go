@@ -90,7 +90,7 @@ func (f nightFlags) complete(in *adopt.Input, schedule *schema.Schedule) error {
 // retentionSummary says which backups the new configuration keeps.
 func retentionSummary(k *schema.Keep) string {
 	if k == nil {
-		return "The repository may have backups already, so there is no keep block. Until you add one, no backup is deleted."
+		return "The repository may have backups already, or be a disk that is not mounted, so there is no keep block. Until you add one, no backup is deleted."
 	}
 	return fmt.Sprintf("The last %d backups stay, and %d daily, %d weekly and %d monthly ones (keep).", k.Last, k.Daily, k.Weekly, k.Monthly)
 }

@@ -146,7 +146,7 @@ func (s *Session) tryRepository(ctx context.Context, b *schema.Backup, label, pr
 // finding is something that a schedule lacks. The remedy is a sentence or more.
 func finding(b *schema.Backup, summary, detail, remedy string) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleUnrehearsed, Summary: fmt.Sprintf("The schedule of backup %q on %s %s", b.Name, b.Schedule.On, summary),
-		Detail: detail, Remedy: strings.ReplaceAll(remedy+" Then run: requeen apply", "\n ", "\n")}
+		Detail: detail, Remedy: remedy + " Then run: requeen apply"}
 }
 
 // cause is an error without its remedy, which is meant for somebody who sits at this machine.
@@ -173,6 +173,9 @@ func (s *Session) repositoryFinding(b *schema.Backup, label, given string, err e
 	case "file":
 		return finding(b, summary, detail, fmt.Sprintf("Mount the same share at %s on %s, writable for root. Or use a repository that both machines reach: sftp:// or a bucket.", path, on))
 	case "sftp":
+		if errors.Is(err, errElsewhere) {
+			return finding(b, summary, detail, fmt.Sprintf("Make the URL lead to the same server, user and directory for root on %s.", on))
+		}
 		return finding(b, summary, detail, sftpRemedy(b.Schedule, address, given))
 	}
 	return finding(b, summary, detail, fmt.Sprintf("Name the variables with the bucket's credentials and endpoint in the schedule block, such as "+
@@ -192,7 +195,8 @@ func sftpRemedy(s *schema.Schedule, address, given string) string {
 	if s.Authorize {
 		before, key = "", "-i "+filepath.Join(filepath.Dir(given), "ssh", "key.pub")+" "
 	}
-	return fmt.Sprintf("%s needs its own login to that server.%s Type this there as root; it asks for the server's password:\nssh-copy-id -s %s%s\n", s.On, before, key, server)
+	return fmt.Sprintf("If %s has no login of its own to that server yet, it needs one.%s If the URL names an alias, define it in /root/.ssh/config there. "+
+		"Type this there as root; it asks for the server's password:\n$ mkdir -p ~/.ssh && ssh-copy-id -s %s%s\n", s.On, before, key, server)
 }
 
 // tryLogins becomes root on each node. Nodes that fail alike share a finding.

@@ -83,13 +83,23 @@ func (s Screen) hanging(indent, text string) {
 // labelled writes "label: text" with the text's further lines aligned below it.
 func (s Screen) labelled(indent, label, text string) {
 	pad := strings.Repeat(" ", utf8.RuneCountInString(label)+1)
-	for i, part := range wrap(text, s.Width-utf8.RuneCountInString(indent)-len(pad)) {
+	for i, part := range wrapAroundCommands(text, s.Width-utf8.RuneCountInString(indent)-len(pad)) {
 		if i == 0 {
 			s.printf("%s%s %s\n", indent, s.paint(bold, label), part)
 			continue
 		}
 		s.printf("%s%s%s\n", indent, pad, part)
 	}
+}
+
+// wrapAroundCommands is wrap, but a line that begins with "$ " stays whole, so that it can be copied.
+func wrapAroundCommands(text string, width int) []string {
+	before, rest, found := strings.Cut(text, "\n$ ")
+	if !found {
+		return wrap(text, width)
+	}
+	command, after, _ := strings.Cut(rest, "\n")
+	return append(append(wrap(before, width), command), wrapAroundCommands(strings.TrimSpace(after), width)...)
 }
 
 // wrap breaks text at spaces into lines of at most width columns; a width of
