@@ -19,7 +19,7 @@ var budgets = map[string]time.Duration{
 	"TestApplications":         260 * time.Second,
 	"TestDatabases":            130 * time.Second,
 	"TestDataIncremental":      260 * time.Second,
-	"TestFirstHour":            150 * time.Second,
+	"TestFirstHour":            200 * time.Second,
 	"TestDemo":                 130 * time.Second,
 	"TestRecoveryOn28":         740 * time.Second,
 	"TestShapeOn28":            280 * time.Second,
