@@ -70,7 +70,8 @@ func (p *planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) 
 	}
 	why := cluster.LoginLack(p.cluster.Declared.Cluster.Name, backup, &on.Host, &n.Host)
 	isUserDeclared := n.Declared.Connection.SSH.User != "" // else each operator may have another one
-	if why == "" && (isUserDeclared && route.User != login.User || route.Port != login.Port) {
+	hasOtherLogin := route != nil && (isUserDeclared && route.User != login.User || route.Port != login.Port)
+	if why == "" && hasOtherLogin {
 		why = "your own login there has another user or port"
 	}
 	if why == "" {

@@ -3,6 +3,7 @@ package operation
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -52,12 +53,13 @@ func (s *Session) seenBackups(repository string) []state.Backup {
 	return nil
 }
 
-// newestGood returns the newest backup of a block that can be restored, or nil.
+// newestGood returns the newest backup of a block that can be restored and lacks no source, or nil.
 func newestGood(list []state.Backup, block, except string) (newest *state.Backup) {
 	for i := range list {
 		b := &list[i]
 		isGood := b.Backup == block && b.Kind == state.KindRegular && b.ID != except && canBeRestored(b)
-		if isGood && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+		isWhole := !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Missing })
+		if isGood && isWhole && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = b
 		}
 	}

@@ -1,0 +1,18 @@
+package operation
+
+import (
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// While a worker is down, each night stores a backup without its data. The message must not call that one good.
+func TestLastGoodBackupLacksNoSource(t *testing.T) {
+	whole := state.Backup{ID: "whole", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: time.Unix(1, 0)}
+	partial := whole
+	partial.ID, partial.TakenAt, partial.Data = "partial", time.Unix(2, 0), []state.BackupData{{Name: "pgdata", Missing: true}}
+	if got := newestGood([]state.Backup{whole, partial}, "state", ""); got == nil || got.ID != whole.ID {
+		t.Errorf("the last good backup is %+v", got)
+	}
+}
