@@ -27,6 +27,7 @@ var walls = map[string]struct {
 	"internal/repourl":               {[]string{"internal/words"}, "what a repository's URL may be: it looks at none"},
 	"internal/recipients":            {nil, "whether recipients name the same public keys; it judges none"},
 	"internal/savedtext":             {nil, "text as the programs of people save it; it judges none"},
+	"internal/database":              {nil, "the kinds of databases, each a row with its script; it contacts nothing"},
 	"schema":                         {[]string{"internal/diag", "internal/recipients", "internal/repourl", "internal/savedtext", "internal/words"}, "the language knows no swarm: files in, Config out"},
 	"internal/specdiff":              {[]string{"internal/state"}, "compares two contents of a swarm: pure"},
 	"internal/retention":             {[]string{"internal/words"}, "which backups stay is a pure function of their times"},

@@ -41,11 +41,11 @@ func (c *Client) ImageStore(ctx context.Context) (string, error) {
 	return state.StoreClassic, err
 }
 
-// SaveImage returns the archive that docker save writes of an image's ID. It holds no tag, so loading it
-// moves none. It can be read for as long as ctx lasts.
-func (c *Client) SaveImage(ctx context.Context, id string) (io.ReadCloser, error) {
+// SaveImage returns the archive that docker save writes of images' IDs, with each shared layer once. It holds no
+// tag, so loading it moves none. It can be read for as long as ctx lasts.
+func (c *Client) SaveImage(ctx context.Context, ids ...string) (io.ReadCloser, error) {
 	return call(ctx, c, "save image", func(ctx context.Context) (io.ReadCloser, error) {
-		return c.api.ImageSave(ctx, []string{id})
+		return c.api.ImageSave(ctx, ids)
 	})
 }
 

@@ -1,0 +1,22 @@
+package database
+
+import _ "embed" // the script
+
+// MongoDB is paused for its copy: its journal makes the files of one moment consistent.
+const MongoDB = "mongodb"
+
+//go:embed mongodb.sh
+var mongoDBScript string
+
+var mongoDB = Kind{
+	Name: MongoDB, Title: "MongoDB", Script: mongoDBScript,
+	Server: Server{
+		Processes: []string{"mongod"},
+		Lock:      "WiredTiger.lock",
+		Entries:   []string{"WiredTiger", "journal"},
+		Matches:   func(d Directory) bool { return d["WiredTiger"].IsFile },
+		IsSpread:  func(d Directory) bool { return d["journal"].IsLink },
+		Signs:     []string{"WiredTiger"},
+	},
+	DumpMarks: Marks{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
+}

@@ -1,0 +1,90 @@
+# PostgreSQL. It follows common.sh, which says what its functions do.
+# shellcheck disable=SC2154 # common.sh sets the variables
+
+# postgres_login exports the variables of a login whose row in pg_roles meets a condition.
+postgres_login() { # CONDITION
+	command -v psql >/dev/null || fail "the image has no psql"
+	export PGDATABASE=postgres PGCONNECT_TIMEOUT=10 PGAPPNAME=requeen
+	condition=$1 given=$PGPASSWORD user=$(value POSTGRES_USER) password=$(value POSTGRES_PASSWORD) refused=
+	postgres_admits "${user:-${PGUSER:-postgres}}" "${password:-$given}" ||
+		postgres_admits postgres "$(value POSTGRESQL_POSTGRES_PASSWORD)" ||
+		postgres_admits postgres "$(value POSTGRESQL_PASSWORD)" || fail "$refused"
+}
+postgres_admits() { # USER PASSWORD
+	export PGUSER="$1" PGPASSWORD="$2"
+	for PGDATABASE in postgres template1; do
+		said=$(psql -XAtwc "select 'may copy' from pg_roles where rolname = current_user and ($condition)" 2>&1)
+		case $said in *'may copy'*) return ;; esac
+	done
+	refused=${refused:-${said:-the user $1 may not copy the database}}
+	return 1
+}
+
+copy() { # DIRECTORY
+	{ read -r pid && read -r _ && read -r _ && read -r PGPORT && read -r PGHOST; } <"$1/postmaster.pid" || fail "the server is still starting"
+	program=$(readlink "/proc/$pid/exe")
+	export PATH="${program%/*}:$PATH" PGPORT PGHOST="${PGHOST:-localhost}"
+	command -v pg_basebackup >/dev/null || fail "the image has no pg_basebackup"
+	postgres_login 'rolsuper or rolreplication'
+
+	# Standard input ends when requeen does, and the copy ends with it. No process may outlive its parent: a server that
+	# is the container's first process would inherit it, and take its end for a crash of its own.
+	exec 3<&0
+	export RQ_COPY='pg_basebackup --no-password --pgdata=- --format=tar --wal-method=fetch --checkpoint=fast --label=requeen &
+copy=$!
+{ read -r _ <&3; kill "$copy"; } >/dev/null 2>&1 &
+wait "$copy" && echo requeen-whole >&2
+kill "$!" 2>/dev/null
+wait'
+	# The slot keeps the server from removing the log that the copy needs. It goes with this session.
+	exec psql -XAtqw -o /dev/null -c "select pg_create_physical_replication_slot('requeen_' || pg_backend_pid(), true, true)" -c '\! eval "$RQ_COPY"'
+}
+
+# A dump is fed with psql, and stops at the first error but for roles that exist. Each database is dropped and made anew.
+dump() {
+	postgres_login rolsuper
+	names=$(psql -XAtwc "select datname from pg_database where datallowconn and datname <> 'template1' order by 1") || exit
+	printf '%s\n' '\set ON_ERROR_STOP off'
+	pg_dumpall --no-password --globals-only || exit
+	printf '%s\n' '\set ON_ERROR_STOP on'
+	printf '%s\n' "$names" | while IFS= read -r PGDATABASE; do
+		[ -n "$PGDATABASE" ] || continue
+		printf '%s\n' '\connect template1'
+		psql -XAtwc "select format('select count(pg_terminate_backend(pid)) from pg_stat_activity where datname = %L;', current_database())" &&
+			pg_dump --no-password --create --clean --if-exists || exit
+	done
+}
+
+restore() {
+	postgres_login rolsuper
+	# The usual images fill a new data directory by a server that takes no connections from outside, and then end that.
+	[ -n "$(psql -XAtwc 'show listen_addresses')" ] || fail "the server is still starting"
+	exec psql -Xqw -o /dev/null -d template1 -f -
+}
+
+postgresql_answers() { psql -XAtwc 'select datname from pg_database where not datistemplate' template1; }
+postgresql_starts() { # SETTING
+	rm -f postgresql.conf postgresql.auto.conf pg_hba.conf drill.user
+	echo 'local all all trust' >pg_hba.conf
+	# No worker of an extension may change the data. The limits are for prepared transactions and a dump of many tables.
+	printf '%s\n' "$1" "listen_addresses = ''" "unix_socket_directories = '$PWD'" 'dynamic_shared_memory_type = mmap' 'fsync = off' 'autovacuum = off' \
+		'max_worker_processes = 0' 'max_connections = 30' 'max_prepared_transactions = 200' 'max_locks_per_transaction = 1024' >postgresql.conf
+	echo "copy (select rolname from pg_authid where rolsuper order by rolcanlogin desc, oid limit 1) to '$PWD/drill.user'" |
+		"$program" --single -D . template1 >drill.log 2>&1
+	[ -s drill.user ] && read -r PGUSER <drill.user || return
+	[ -z "$dumps" ] || serves postgresql_answers "$program" -D .
+}
+drill() {
+	export PGHOST="$PWD" PGPORT=5432 PGUSER
+	[ -z "$dumps" ] || { needs psql && needs pg_dump; }
+	[ -z "$dumps" ] || [ -n "$database" ] || needs pg_dumpall
+	chmod 700 .
+	rm -rf postmaster.pid standby.signal recovery.signal recovery.conf pg_replslot/*
+	# Of its settings only the libraries are kept, if it starts with them: some extensions can't be read without.
+	libraries=$(grep -hs '^ *shared_preload_libraries' postgresql.conf postgresql.auto.conf)
+	postgresql_starts "$libraries" || { [ -n "$libraries" ] && postgresql_starts ''; } || does_not_start
+	[ -n "$dumps" ] || return 0
+	[ -n "$database" ] || { pg_dumpall -w; return; }
+	is_among "$(postgresql_answers)"
+	PGDATABASE=$database pg_dump -w ${table:+"--table=$table"}
+}

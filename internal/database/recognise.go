@@ -1,0 +1,92 @@
+package database
+
+import (
+	"path"
+	"slices"
+)
+
+// Server is how a running server is recognised: by the name of its process, and by the files in its data directory.
+// No name or pattern has white space in it.
+type Server struct {
+	Processes []string // as /proc/PID/comm has them: at most 15 characters
+	// Lock is a file that the server holds open in its data directory. Without it, that is its working directory.
+	Lock string
+	// Log is the pattern of an open file from which the server would start, so that a snapshot does not do.
+	Log string
+	// NeedsTitle reports that Snapshot.Login needs the server's command line.
+	NeedsTitle bool
+
+	// Entries are the names in the data directory that Matches and IsSpread ask for.
+	Entries []string
+	// Matches reports whether a data directory is of this kind. With nil any is.
+	Matches func(Directory) bool
+	// IsSpread reports whether some of the server's files lie elsewhere. With nil none do.
+	IsSpread func(Directory) bool
+	// IgnoresMounts reports that a mount below the data directory holds none of the data.
+	IgnoresMounts bool
+
+	// Signs are patterns of files that only such a server makes. They show its data while it does not run.
+	Signs []string
+}
+
+// Directory has the entries of a data directory that were asked for, by their names.
+type Directory map[string]Entry
+
+// Entry is what a name in a directory is. All but IsLink describe the target of a link.
+type Entry struct{ IsFile, IsDirectory, IsLink, HasEntries bool }
+
+// Probe is what a host has to report of the processes with one name.
+type Probe struct {
+	Process    string
+	Lock, Log  string
+	NeedsTitle bool
+	Entries    []string
+}
+
+// Probes returns one Probe for each name of a process. Kinds that share a name share their Lock and Log.
+func Probes() (list []Probe) {
+	for _, k := range table {
+		for _, name := range k.Server.Processes {
+			at := slices.IndexFunc(list, func(p Probe) bool { return p.Process == name })
+			if at < 0 {
+				at, list = len(list), append(list, Probe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
+			}
+			p := &list[at]
+			p.NeedsTitle = p.NeedsTitle || k.Server.NeedsTitle
+			p.Entries = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Entries, k.Server.Entries))))
+		}
+	}
+	return list
+}
+
+// Recognise returns the kind of a process with that data directory.
+func Recognise(process string, d Directory) (kind Kind, found bool) {
+	for _, k := range table {
+		if slices.Contains(k.Server.Processes, process) && (k.Server.Matches == nil || k.Server.Matches(d)) {
+			return k, true
+		}
+	}
+	return Kind{}, false
+}
+
+// IsSpread reports whether a server with that data directory keeps some of its files elsewhere.
+func (k Kind) IsSpread(d Directory) bool { return k.Server.IsSpread != nil && k.Server.IsSpread(d) }
+
+// ServerFiles returns the patterns of all kinds' Signs.
+func ServerFiles() []string { return slices.Clone(serverFiles) }
+
+var serverFiles = func() (patterns []string) {
+	for _, k := range table {
+		patterns = append(patterns, k.Server.Signs...)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(patterns)))
+}()
+
+// IsServerFile reports whether a regular file belongs to a database server, whether or not that runs. name may be a path.
+func IsServerFile(name string) bool {
+	name = path.Base(name)
+	return slices.ContainsFunc(serverFiles, func(pattern string) bool {
+		matches, _ := path.Match(pattern, name)
+		return matches
+	})
+}
