@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -75,9 +76,13 @@ func localVolume(v *volume.Volume) state.LocalVolume {
 	return out
 }
 
+// healthStatus matches the status of a container with a health check. Before API 1.52 a listing has no field for that.
+var healthStatus = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
+
 func localContainer(s container.Summary) state.LocalContainer {
 	c := state.LocalContainer{ID: s.ID, Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
-		Running: s.State == container.StateRunning || s.State == container.StatePaused}
+		Running: s.State == container.StateRunning || s.State == container.StatePaused,
+		Stack:   s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
 	for _, m := range s.Mounts {
 		switch {
 		case m.Type == mount.TypeVolume && m.Name != "" && !anonymous.MatchString(m.Name):

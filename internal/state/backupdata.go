@@ -77,6 +77,11 @@ type BackupData struct {
 	Shared bool `json:"shared,omitempty"`
 	// Mounted reports that a volume has options or another driver: its files may outlast it.
 	Mounted bool `json:"mounted,omitempty"`
+	// Application is the stack, the Compose project, or the service or container on its own that it belongs to.
+	// It is empty where nothing was seen to use it. A manifest names it only for a found source.
+	Application string `json:"application,omitempty"`
+	// OtherApplications use it too, sorted.
+	OtherApplications []string `json:"other_applications,omitempty"`
 	// Containers are those outside the swarm that mount it, by their names.
 	Containers []string `json:"containers,omitempty"`
 	// Image is set for the kind DataImage.
@@ -184,6 +189,9 @@ func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
 	d.Exclude = nil
+	if !d.Found {
+		d.Application, d.OtherApplications, d.Containers = "", nil, nil
+	}
 	if d.Dump != nil {
 		d.Dump = &Dump{Service: d.Dump.Service, Kind: d.Dump.Kind, Mounts: d.Dump.Mounts}
 	}

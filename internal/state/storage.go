@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -40,7 +41,18 @@ type LocalContainer struct {
 	Image    string      `json:"image,omitempty"`    // the reference that it was made with
 	ImageID  string      `json:"image_id,omitempty"` // of the image that it runs
 	Mounts   []DataMount `json:"mounts,omitempty"`   // named volumes and paths of the host
+	Stack    string      `json:"stack,omitempty"`    // of its service
+	Project  string      `json:"project,omitempty"`  // of Docker Compose
+	// HealthCheck reports that it runs with a health check.
+	HealthCheck bool `json:"health_check,omitempty"`
 }
+
+// ProjectLabel names the Compose project of a container or a volume.
+const ProjectLabel = "com.docker.compose.project"
+
+// Application returns the name of the application that the container belongs to: its stack, its service,
+// its Compose project, or the container itself.
+func (c *LocalContainer) Application() string { return cmp.Or(c.Stack, c.Service, c.Project, c.Name) }
 
 // LocalImage is an image of one engine.
 type LocalImage struct {

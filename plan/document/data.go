@@ -100,6 +100,11 @@ type DataSource struct {
 	Dump       *state.Dump        `json:"dump,omitempty"`       // of the kind database
 	// Databases are those that were seen to run on it, with the method that is tried first.
 	Databases []state.Database `json:"databases,omitempty"`
+	// Application is the stack, the Compose project, or the service or container on its own that it belongs to.
+	// It is empty where nothing was seen to use it.
+	Application string `json:"application,omitempty"`
+	// OtherApplications use it too, sorted.
+	OtherApplications []string `json:"other_applications,omitempty"`
 }
 
 // ID names a source as the command line does: volume.pgdata.
