@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -35,12 +36,22 @@ func databaseWords(sources []DataSource) (text string) {
 	return text
 }
 
+// copyPause is for how long a database is paused at most where its source has no limit of its own.
+const copyPause = 30 * time.Second
+
 // pauseHazard names the database servers whose clients have to wait.
 func (p *planner) pauseHazard(s Step) {
 	paused := slices.DeleteFunc(databasesOf(s.Data.Sources), func(db state.Database) bool { return db.Method != state.ByPause || db.Kind == state.SQLite })
-	if len(paused) > 0 {
-		p.hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to 30 s, while the files are copied on the host", databaseNames(paused))
+	if len(paused) == 0 {
+		return
 	}
+	limit := copyPause
+	for _, d := range s.Data.Sources {
+		if d.PauseSeconds > 0 { // one pause_max holds for all sources of a step
+			limit = time.Duration(d.PauseSeconds) * time.Second
+		}
+	}
+	p.hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", databaseNames(paused), words.Span(limit))
 }
 
 // homelessHazard names the databases that no backup can take.
