@@ -84,15 +84,11 @@ func (l *Lab) DeployShop(ctx context.Context, o Shop, progress Progress) error {
 		return err
 	case min(o.Rows, o.Uploads, o.Media) < 0:
 		return fmt.Errorf("the sample can't have a negative number of rows or files")
-	case st.Phase != phaseReady:
-		return fmt.Errorf("lab %s is not complete; finish it first: requeen lab up -name %s", l.name, l.name)
-	case st.DrainManagers:
-		return fmt.Errorf("the managers of lab %s take no tasks, and the sample runs on m1; make a lab without -drain-managers", l.name)
 	}
-	at := st.samplePlaces()
-	if _, err := st.exec(ctx, at.front.Name, "docker service ls -q --filter label=made-by=requeen-lab | xargs -r docker service rm"); err != nil {
+	if err := st.clearForSample(ctx); err != nil {
 		return err
 	}
+	at := st.samplePlaces()
 	images, err := sampleImages(ctx, say)
 	if err != nil {
 		return err
@@ -119,6 +115,18 @@ func (l *Lab) DeployShop(ctx context.Context, o Shop, progress Progress) error {
 		return err
 	}
 	return l.WaitPage(ctx, at.front.Name, ShopPort, o.Page())
+}
+
+// clearForSample removes the services that Up made, if the lab can run a sample.
+func (s *state) clearForSample(ctx context.Context) error {
+	switch {
+	case s.Phase != phaseReady:
+		return fmt.Errorf("lab %s is not complete; finish it first: requeen lab up -name %s", s.Name, s.Name)
+	case s.DrainManagers:
+		return fmt.Errorf("the managers of lab %s take no tasks, and the sample runs on m1; make a lab without -drain-managers", s.Name)
+	}
+	_, err := s.exec(ctx, s.samplePlaces().front.Name, "docker service ls -q --filter label=made-by=requeen-lab | xargs -r docker service rm")
+	return err
 }
 
 // makeFiles is a script that fills a directory with numbered files.
@@ -222,11 +230,15 @@ func (l *Lab) DeployBlog(ctx context.Context) error {
 
 // Page returns what a port of a node answers to a request from this machine.
 func (l *Lab) Page(ctx context.Context, node string, port int) (string, error) {
+	return l.get(ctx, node, port, "/")
+}
+
+func (l *Lab) get(ctx context.Context, node string, port int, path string) (string, error) {
 	n, err := l.Node(node)
 	if err != nil {
 		return "", err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(n.Address, strconv.Itoa(port))+"/", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(n.Address, strconv.Itoa(port))+path, nil)
 	if err != nil {
 		return "", err
 	}

@@ -33,6 +33,7 @@ var budgets = map[string]time.Duration{
 // onlyTortured are tests that make torture alone runs: they cost make test nothing.
 var onlyTortured = map[string]time.Duration{
 	"TestDumps":                 5 * time.Minute,
+	"TestOrdinaryServer":        10 * time.Minute,
 	"TestRecoveryWithOthers":    15 * time.Minute,
 	"TestApplicationsOn29":      8 * time.Minute,
 	"TestAutolockedOn20":        4 * time.Minute,

@@ -1,0 +1,43 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// TestOrdinaryServer backs up 20 applications twice with what init writes, and recovers them on an empty host. They
+// must then answer with the files and rows of the second night.
+func TestOrdinaryServer(t *testing.T) {
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "server", Suite: "sid", Managers: 1}), manager: lab.ServerNode}
+	server := lab.Server{Bytes: 40_000_000, Rows: 5000}
+	must(t, s.lab.DeployServer(s.ctx, server, func(line string) { t.Log(line) }))
+	checksums := func() string {
+		t.Helper()
+		text, err := s.lab.ServerChecksums(s.ctx, server)
+		must(t, err)
+		return text
+	}
+	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address(s.manager),
+		"-repository", "file://"+s.repository(), "-identity", s.identity())
+	s.adopts("written/cluster.rq.hcl")
+	s.does("apply", "-auto-approve")
+	first := checksums()
+
+	must(t, s.lab.ChangeServer(s.ctx, server, 1))
+	s.does("apply", "-auto-approve", "-backup")
+	second := checksums()
+	if second == first {
+		t.Fatal("the applications' answers don't show the change")
+	}
+
+	must(t, s.lab.Break(s.ctx, s.manager, lab.Destroy, lab.BreakOptions{}))
+	must(t, s.lab.Heal(s.ctx, s.manager))
+	s.applies(0)
+	must(t, s.lab.WaitServer(s.ctx, server))
+	if have := checksums(); have != second {
+		t.Errorf("after the second night the applications answered\n%s\nand now they answer\n%s", second, have)
+	}
+}
