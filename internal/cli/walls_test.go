@@ -74,7 +74,7 @@ var walls = map[string]struct {
 	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},
 	"internal/seed":            {nil, "the seed of what tests draw"},
 	"internal/released":        {nil, "tests alone: what a release exported stays"},
-	"internal/lab/bench":       {[]string{"internal/lab", "internal/repository/encryption", "internal/repository/layout", "internal/state"}, "measures the built program from outside; of ours it uses only the format of manifests"},
+	"internal/lab/bench":       {[]string{"internal/lab", "internal/lab/objectstore", "internal/repository/encryption", "internal/repository/layout", "internal/state"}, "measures the built program from outside; of ours it uses only the format of manifests"},
 	"internal/lab/objectstore": {nil, "tests alone: repositories at a real S3 server"},
 	"internal/lab/filesystems": {nil, "tests alone: data on file systems that a machine has to be given"},
 	"internal/lab/record":      {nil, "draws a recorded terminal; it knows nothing of what it shows"},

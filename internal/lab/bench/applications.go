@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -61,7 +63,7 @@ func (b *bench) applications(ctx context.Context, keep func(Section) error) erro
 			b.say("applications, round %d of %d, %s: the shop answers after %.1f s", round+1, rounds, name, took.Seconds())
 		}
 	}
-	return keep(s.section(sectionApplications, s.engine, []string{"The data were " + sizes + "."}, []Row{{What: "every host lost, with its data and images",
+	return keep(s.section(sectionApplications, s.engine, []string{"The data were " + sizes + "."}, []Row{{What: "three managers lost, with full archives",
 		Ours: Series{"requeen", "s", ours}, Other: Series{"a script", "s", other}, Bound: &Bound{Max: 0.35}}}))
 }
 
@@ -147,8 +149,11 @@ func withoutImages(config string) string {
 func (s *swarm) script(ctx context.Context, dir, text string) error {
 	cmd := exec.CommandContext(ctx, "bash", "-euo", "pipefail", "-c", `on() { ssh -F "$0" "$@"; }`+"\n"+text, s.lab.SSHConfig())
 	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s\n%s", err, text, out)
+	var out bytes.Buffer
+	cmd.Stdout = io.MultiWriter(&out, s.output)
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%w: %s\n%s", err, text, &out)
 	}
 	return nil
 }
@@ -170,8 +175,8 @@ func (s *swarm) answersAfter(ctx context.Context, dir, page string, way func(con
 	})
 }
 
-// emptyHosts destroys all hosts and boots empty ones, and leaves the operator only the first backup.
-func (s *swarm) emptyHosts(ctx context.Context, dir string) error {
+// replaceHosts destroys all hosts and boots empty ones.
+func (s *swarm) replaceHosts(ctx context.Context) error {
 	for _, node := range s.managers {
 		if err := s.lab.Break(ctx, node, lab.Destroy, lab.BreakOptions{}); err != nil {
 			return err
@@ -181,6 +186,14 @@ func (s *swarm) emptyHosts(ctx context.Context, dir string) error {
 		if err := s.lab.Heal(ctx, node); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// emptyHosts replaces all hosts, and leaves the operator only the first backup.
+func (s *swarm) emptyHosts(ctx context.Context, dir string) error {
+	if err := s.replaceHosts(ctx); err != nil {
+		return err
 	}
 	if err := s.script(ctx, dir, "rm -rf state repository; cp -al saved repository; sync"); err != nil {
 		return err

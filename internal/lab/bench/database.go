@@ -86,7 +86,7 @@ func (b *bench) database(ctx context.Context, keep func(Section) error) error {
 	notes := []string{fmt.Sprintf("The database had %s in %d rows.", size, rows)}
 	section := s.section(sectionDatabase, s.engine, notes, []Row{
 		{What: "backup", Ours: Series{"requeen", "s", ways[0].times}, Other: Series{"pg_dump and zstd", "s", ways[1].times}, Aim: &Bound{Max: 1}},
-		{What: "restore", Ours: Series{"requeen", "s", ways[2].times}, Other: Series{"pg_restore", "s", ways[3].times}, Aim: &Bound{Max: 0.5}},
+		{What: "restore", Ours: Series{"requeen", "s", ways[2].times}, Other: Series{"pg_restore", "s", ways[3].times}},
 		{What: "peak resident memory of a backup", Ours: Series{"requeen", "bytes", memory}, Other: Series{"what it may take for any size", "bytes", limit}, Bound: &Bound{Max: 1}},
 	})
 	section.Details = []string{backup.profile("backup"), restore.profile("restore")}

@@ -1,5 +1,5 @@
 // The program bench measures what requeen costs, next to what one would do
-// without it: how long it takes until an application answers on empty hosts,
+// without it: the nights and the recovery of an ordinary server, how long it takes until an application answers on empty hosts,
 // how long PostgreSQL takes to back up and restore, what finding its data adds to a plan, how long an engine is down in a backup, what memory an apply
 // takes, how long a plan of three and of fifty nodes takes, how large the
 // program is, how fast a directory is archived, what an incremental night costs, and what a year of

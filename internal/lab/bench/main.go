@@ -24,6 +24,9 @@ const (
 	labDatabase    = "bndb"
 	labHistory     = "bnyear"
 	labIncremental = "bninc"
+	labServer      = "bnserver"
+	labSources     = "bnmany"
+	labWriter      = "bnwrite"
 
 	smallSize = "128 MB of preallocated log"
 )
@@ -35,7 +38,11 @@ type bench struct {
 	program  string // requeen
 	out      string // directory of the results
 	page     string // file that tells them
-	only     string // section, or empty for all
+	readme   string // file with the headline
+	logs     string // directory
+	steps    int    // that have a log
+	only     string // sections with commas between them, or empty for all
+	amounts  amounts
 	quick    bool
 	number   int   // of rounds, 0 for each section's own
 	bytes    int64 // that are archived or recovered, 0 for the section's own
@@ -45,17 +52,30 @@ type bench struct {
 	machine  Machine // as the section found it
 }
 
+// amounts are the sizes of the sections about the server and the application that writes.
+type amounts struct {
+	server, media, writing int64 // bytes
+	sources, files         int
+}
+
 func main() {
 	b := &bench{began: time.Now()}
 	flag.StringVar(&b.program, "program", "bin/requeen", "the built `FILE` to measure (make build)")
 	flag.StringVar(&b.out, "results", "internal/lab/bench", "`DIR` in which results.json is written")
 	flag.StringVar(&b.page, "page", "docs/performance.md", "`FILE` in which the results are told")
-	flag.StringVar(&b.only, "only", "", "measure one `SECTION` and keep the others: "+strings.Join(sections, ", "))
+	flag.StringVar(&b.only, "only", "", "measure only these `SECTIONS`, separated by commas, and keep the others: "+strings.Join(sections, ", "))
 	flag.BoolVar(&b.quick, "quick", false, "one round of everything, to try it; writes no results")
 	flag.IntVar(&b.number, "rounds", 0, "measure `N` rounds of everything, not as many as each section has")
 	flag.Int64Var(&b.bytes, "archive-bytes", 0, "measure with `N` bytes of data, not with as many as each section has")
 	flag.IntVar(&b.services, "services", foundServices, "find the volumes of `N` services")
 	flag.BoolVar(&b.keep, "keep", false, "leave the labs, for another run with -keep")
+	flag.StringVar(&b.readme, "readme", "README.md", "`FILE` that gets the headline")
+	flag.StringVar(&b.logs, "logs", filepath.Join("bin", "bench-logs", b.began.UTC().Format("20060102-150405")), "`DIR` for the output and the RQ_LOG of each step")
+	flag.Int64Var(&b.amounts.server, "server-bytes", 400_000_000, "`N` bytes of files on the ordinary server")
+	flag.IntVar(&b.amounts.sources, "server-sources", 60, "`N` volumes and directories on the ordinary server")
+	flag.Int64Var(&b.amounts.media, "media-bytes", 10_000_000_000, "`N` bytes in the further volume of "+sectionServerMedia)
+	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionStandstill)
+	flag.Int64Var(&b.amounts.writing, "writing-bytes", largeBytes, "`N` bytes in "+sectionWriting)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := b.run(ctx)
@@ -66,10 +86,11 @@ func main() {
 	}
 }
 
-// run measures, and fails when a bound is broken by what is measured now.
+// run measures, and fails when a section fails or breaks a bound. The other sections are measured all the same.
 func (b *bench) run(ctx context.Context) error {
-	if flag.NArg() > 0 || b.only != "" && !slices.Contains(sections, b.only) {
-		return fmt.Errorf("-only takes one of %s, and nothing follows the flags", strings.Join(sections, ", "))
+	isUnknown := func(name string) bool { return !slices.Contains(sections, name) }
+	if flag.NArg() > 0 || b.only != "" && slices.ContainsFunc(strings.Split(b.only, ","), isUnknown) {
+		return fmt.Errorf("-only takes some of %s, and nothing follows the flags", strings.Join(sections, ", "))
 	}
 	program, err := filepath.Abs(b.program)
 	if err != nil {
@@ -79,6 +100,9 @@ func (b *bench) run(ctx context.Context) error {
 		return fmt.Errorf("there is no program to measure: %w; build it: make build", err)
 	}
 	b.program = program
+	if b.logs, err = filepath.Abs(b.logs); err != nil {
+		return err
+	}
 	results, err := load(b.out)
 	if err != nil {
 		return err
@@ -93,26 +117,42 @@ func (b *bench) run(ctx context.Context) error {
 			return nil
 		}
 		results.put(s)
-		return results.save(b.out, b.page)
+		return errors.Join(results.save(b.out, b.page), results.saveHeadline(b.readme))
 	}
+	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
+		b.serverSections, b.serverStorage, b.writers,
 		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots,
 	} {
-		if err := measure(ctx, keep); err != nil {
-			return err
+		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {
+			break
 		}
 	}
 	b.say("done")
+	if b.steps > 0 {
+		b.say("the logs are in %s", b.logs)
+	}
 	switch {
 	case b.quick:
 		b.say("one round is no result: nothing was written or judged")
 	case len(broken) > 0:
-		return errors.New("a bound is broken:\n  " + strings.Join(broken, "\n  "))
+		errs = append(errs, errors.New("a bound is broken:\n  "+strings.Join(broken, "\n  ")))
 	}
-	return nil
+	return errors.Join(errs...)
 }
 
-func (b *bench) wants(section string) bool { return b.only == "" || b.only == section }
+// failed prints the error of a section at once, since other sections follow, and returns a short one for the end.
+func (b *bench) failed(section string, err error) error {
+	if err == nil {
+		return nil
+	}
+	b.say("%s has failed: %v", section, err)
+	return fmt.Errorf("%s has failed; see above", section)
+}
+
+func (b *bench) wants(section string) bool {
+	return b.only == "" || slices.Contains(strings.Split(b.only, ","), section)
+}
 
 // rounds is how often something is measured.
 func (b *bench) rounds(n int) int {
@@ -134,7 +174,7 @@ func (b *bench) say(format string, args ...any) {
 func (b *bench) section(name, engine string, notes []string, rows []Row) Section {
 	command := "make bench"
 	if b.only != "" {
-		command = "go run ./internal/lab/bench -only " + b.only
+		command = "go run ./internal/lab/bench -only " + name
 	}
 	return Section{Name: name, Made: time.Now().UTC().Format(time.DateOnly), Command: command,
 		Machine: b.machine, Engine: engine, Notes: notes, Rows: rows}

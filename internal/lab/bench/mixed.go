@@ -13,15 +13,18 @@ import (
 	"sync"
 )
 
+// dataKind is one kind of files, with a directory of its own.
+type dataKind struct {
+	name  string
+	share int // of a hundred
+	make  func(dir string, size int64) error
+}
+
 // mixed is what a directory holds that is to be archived: the kinds of data that
 // volumes have, each with its share of the bytes. All of it is drawn from fixed seeds,
 // so that two machines archive the same, and nothing is there twice, since that would be a gift to
 // a program that looks for repetitions and tell nothing of the others.
-var mixed = []struct {
-	name  string
-	share int // of a hundred
-	make  func(dir string, size int64) error
-}{
+var mixed = []dataKind{
 	{"logs", 20, inFiles(64<<20, logs)},
 	{"prose", 15, inFiles(64<<20, prose)},
 	{"tables", 20, inFiles(256<<20, tables)},
@@ -33,10 +36,12 @@ var mixed = []struct {
 
 // fillDirectory makes the mixed data below dir. Size counts content: the holes of the
 // sparse file come on top.
-func fillDirectory(dir string, size int64) error {
-	errs := make([]error, len(mixed))
+func fillDirectory(dir string, size int64) error { return fillWith(mixed, dir, size) }
+
+func fillWith(kinds []dataKind, dir string, size int64) error {
+	errs := make([]error, len(kinds))
 	var all sync.WaitGroup
-	for i, kind := range mixed {
+	for i, kind := range kinds {
 		below := filepath.Join(dir, kind.name)
 		if errs[i] = os.MkdirAll(below, 0o700); errs[i] == nil {
 			all.Go(func() { errs[i] = kind.make(below, size*int64(kind.share)/100) })
@@ -73,7 +78,7 @@ func fileOf(path string, size int64, r *rand.Rand, stream func(io.Writer, *rand.
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(f, 1<<20)
+	w := bufio.NewWriterSize(f, int(min(size, 1<<20)))
 	if err = stream(&upTo{w, size}, r); err == errEnough {
 		err = w.Flush()
 	}

@@ -16,35 +16,41 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// application is a service that appends the time to a file of its data, twenty times a second, for as long as
-// the file "writing" is there.
+// application is a service that appends the time to one file of its data and rewrites another, twenty times a second,
+// for as long as the file "writing" is there. A file that only grows would need no pause.
 type application struct {
 	*swarm
 	name   string
 	data   string // its directory, as this machine sees it
 	size   int64
+	kinds  []dataKind // of its data
 	nights int
 }
 
 const applicationScript = `set -e
-docker image inspect heartbeat >/dev/null 2>&1 ||
-	tar -ch /bin/sh /bin/sleep $(ldd /bin/sh /bin/sleep | grep -o '/[^ ]*\.so[^ ]*' | sort -u) 2>/dev/null | docker import - heartbeat
-docker service create -dq --no-resolve-image --name %s --mount %s,dst=/data heartbeat /bin/sh -c 'trap exit TERM
+docker image inspect localhost/heartbeat:1 >/dev/null 2>&1 ||
+	tar -ch /bin/sh /bin/sleep $(ldd /bin/sh /bin/sleep | grep -o '/[^ ]*\.so[^ ]*' | sort -u) 2>/dev/null | docker import - localhost/heartbeat:1
+docker service create -dq --no-resolve-image --name %s --mount %s,dst=/data localhost/heartbeat:1 /bin/sh -c 'trap exit TERM
 while :; do
-	[ -e /data/writing ] && read -r now _ </proc/uptime && echo $now >>/data/beats
+	[ -e /data/writing ] && read -r now _ </proc/uptime && echo $now >>/data/beats && echo $now >/data/state
 	/bin/sleep 0.05
 done'`
 
-// start starts the service with a mount, and fills its data.
+// start starts the service with a mount.
 func (a *application) start(ctx context.Context, mount string) error {
 	if _, err := a.lab.Run(ctx, "m1", fmt.Sprintf(applicationScript, a.name, mount)); err != nil {
 		return err
 	}
-	if err := a.lab.WaitServices(ctx, "m1"); err != nil {
-		return err
-	}
-	a.say("making %s of mixed data in %s", megabytes(a.size), a.data)
-	return fillDirectory(a.data, a.size)
+	return a.lab.WaitServices(ctx, "m1")
+}
+
+func (a *application) fill() error {
+	a.say("making %s of data in %s", megabytes(a.size), a.data)
+	return fillWith(a.kinds, a.data, a.size)
+}
+
+func (a *application) onHost(ctx context.Context, script string) error {
+	return a.script(ctx, a.dir, "on m1 '"+script+"' </dev/null")
 }
 
 // stop removes the service, and waits for the end of its container.
@@ -57,7 +63,7 @@ func (a *application) stop(ctx context.Context) error {
 // beginning of one large file of each kind.
 func (a *application) change() error {
 	a.nights++
-	for _, kind := range mixed {
+	for _, kind := range a.kinds {
 		if kind.name == "sparse" { // its holes would count as content; the others make up for its share
 			continue
 		}
@@ -136,19 +142,25 @@ func (a *application) unavailable(ctx context.Context, run func() error) (float6
 	return longestGap(string(beats))
 }
 
-// checkPaused fails unless the last backup in the repository of a configuration is of one moment: a copy
-// that is not costs the application nothing.
-func checkPaused(dir string) error {
-	manifests, _ := filepath.Glob(filepath.Join(dir, "repository", labIncremental, "*", layout.ManifestName))
+// newestManifest reads the manifest of the last backup in a repository's directory.
+func newestManifest(repository string) (state.Backup, error) {
+	manifests, _ := filepath.Glob(filepath.Join(repository, "*", "*", layout.ManifestName))
 	if len(manifests) == 0 {
-		return fmt.Errorf("there is no backup in %s", dir)
+		return state.Backup{}, fmt.Errorf("there is no backup in %s", repository)
 	}
-	m, err := readManifest(slices.Max(manifests))
+	return readManifest(slices.Max(manifests))
+}
+
+// checkOneMoment fails unless the last backup in a repository has the application's data as of one moment: another
+// copy costs the application nothing.
+func checkOneMoment(repository string) error {
+	m, err := newestManifest(repository)
 	if err != nil {
 		return err
 	}
-	if len(m.Data) != 1 || m.Data[0].Consistency != state.DataPaused || m.Data[0].IsDoubtful() {
-		return fmt.Errorf("the data were not copied in a pause: %+v", m.Data)
+	data := slices.DeleteFunc(m.Data, func(d state.BackupData) bool { return d.Kind == state.DataImage })
+	if len(data) != 1 || data[0].Consistency != state.DataPaused || data[0].Missing || data[0].Disturbed {
+		return fmt.Errorf("the data were not copied as of one moment: %+v", data)
 	}
 	return nil
 }

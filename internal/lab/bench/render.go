@@ -20,21 +20,44 @@ const method = `
 
 The two sides take turns in one run, and all hosts share one virtual machine. Its times vary, so go by the
 ratios. ` + "`" + `make bench` + "`" + ` measures everything, as root on an idle Debian 12 machine, and fails if a median ratio breaks
-its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures one section.
+its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures one section; commas separate several. ` + "`-help`" + ` lists the sizes that can be changed.
+The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
 [results.json](../internal/lab/bench/results.json) has every value.
 `
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
-	sectionApplications: {"From empty hosts until the application answers", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
+	sectionServerRecovery: {"Recovery of an ordinary server", "The server of `requeen lab server` is one manager with 20 stacks and 20 images on two bases. Five stacks have a database:\n" +
+		"three PostgreSQL, a MariaDB and a Redis. requeen has the configuration that `requeen init` writes.\n" +
+		"[The script](../internal/lab/bench/server.sh) runs on the host: the databases' own tools, one `docker save`, and one run of restic.\n" +
+		"Both store in the same S3 server.\n\n" +
+		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
+		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
+		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says."},
+	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
+		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
+	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
+		"hundredth file and row is rewritten. A proxy before the S3 server counts the requests, and delays each one by 40 ms where the row says so.\n" +
+		"Each of requeen's backups has to list a good copy of every source."},
+	sectionServerStorage: {"Images and many sources", "The [ordinary server](#recovery-of-an-ordinary-server) with 2 MB of files. For the first row, `exclude` leaves only the images and the swarm\n" +
+		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
+	sectionStandstill: {"Standstill of an application that writes", "Every 50 ms the application rewrites one file and appends the time to another. Its standstill is the longest gap between\n" +
+		"these times. Its other files have one line each. requeen has the configuration that `requeen init` writes, with a `file://`\n" +
+		"repository, and has to report a copy of one moment. By hand, the container is paused for one run of restic that has a parent snapshot."},
+	sectionWriting: {"Second night while the application writes", "The same application with a large volume: 86 % of the bytes are in files of 128 MiB that don't compress, the rest in small text files,\n" +
+		"277,000 of them at 20 GB. restic runs on the host and writes to the same disk through `sftp:`. Its copy is not of one moment.\n" +
+		"The run needs three times the volume's size on the disk."},
+	sectionApplications: {"Three managers from full archives", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
 old names and addresses. The clock runs from the first command until the page counts all rows and files.
 requeen runs ` + "`" + `plan` + "`" + ` and ` + "`" + `apply` + "`" + `, decrypts and checks; the new cluster's first backup is not waited for. The script
-runs ` + "`" + `docker load` + "`" + ` and ` + "`" + `tar xz` + "`" + ` on one host after another, unencrypted, then the documented restore of the swarm.`},
+runs ` + "`" + `docker load` + "`" + ` and ` + "`" + `tar xz` + "`" + ` on one host after another, unencrypted, then the documented restore of the swarm.
+Both sides use full archives. Most of the difference is the swarm: the script waits about 34 s
+[for three managers](#from-a-loss-to-three-managers).`},
 	sectionDatabase: {"PostgreSQL", `One table with a primary key, in a running server that nothing writes to. ` + "`" + `requeen apply -backup` + "`" + ` also backs up
 the swarm and encrypts; the restore checks the archive, and stops and starts the service. By hand it is
 ` + "`" + `pg_dump -Fc -Z0 | zstd` + "`" + ` and ` + "`" + `zstd -d | pg_restore` + "`" + ` through ssh, unencrypted. A restore ends when the last row can be read.
 
-` + "`make bench`" + ` does not enforce the two aims. Most of the time goes into ssh and zstd.
+` + "`make bench`" + ` does not enforce the aim. Most of the time goes into ssh and zstd.
 One small index is the best case for a dump: requeen copies the index, and pg_restore has little to build.`},
 	sectionDowntime: {"Engine down in a stopped backup", `The gap in the answers of a drained manager to a ping every 5 ms. The bare way stops and starts ` + "`" + `docker.socket` + "`" + ` and
 ` + "`" + `docker.service` + "`" + `; the script runs ` + "`" + `tar czf` + "`" + ` on the swarm directory in between. Of three managers a follower is measured.
@@ -59,10 +82,7 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
 		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
 		"and the restic that it starts on its own machine, sampled every 20 ms."},
-	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n\n" +
-		"Of the second night, 70 % are restic's backup, 15 % its check of the new snapshot, 5 % two searches through the files, and the\n" +
-		"rest the plan and the swarm's own backup. Of a restore, 96 % are restic's, through ssh. Of the pause, 86 % are restic's second\n" +
-		"walk through the files. The check also takes most of the memory: it holds restic's index.\n" +
+	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n" +
 		"The night with a writing application follows the restore, so it reads all files again."},
 	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
@@ -156,6 +176,8 @@ func (s *Series) middle() string {
 		return fmt.Sprintf("%.1f ms", 1e3*m)
 	case s.Unit == "s":
 		return fmt.Sprintf("%.2f s", m)
+	case s.Unit == "requests":
+		return fmt.Sprintf("%.0f", m)
 	case s.Unit == "bytes/s":
 		return fmt.Sprintf("%.0f MB/s", m/1e6)
 	case m >= 10e6:

@@ -12,23 +12,30 @@ import (
 
 // The sections, in the order in which they are shown.
 const (
-	sectionApplications = "applications"
-	sectionDatabase     = "database"
-	sectionIncremental  = "incremental"
-	sectionLarge        = "incremental-large"
-	sectionSnapshots    = "snapshots"
-	sectionDowntime     = "downtime"
-	sectionLive         = "live"
-	sectionMemory       = "memory"
-	sectionRecovery     = "recovery"
-	sectionPlan         = "plan"
-	sectionFinding      = "finding"
-	sectionHistory      = "history"
-	sectionSize         = "size"
-	sectionArchive      = "archive"
+	sectionServerRecovery = "server-recovery"
+	sectionServerMedia    = "server-media"
+	sectionServerNights   = "server-nights"
+	sectionServerStorage  = "server-storage"
+	sectionStandstill     = "standstill"
+	sectionWriting        = "writing"
+	sectionApplications   = "applications"
+	sectionDatabase       = "database"
+	sectionIncremental    = "incremental"
+	sectionLarge          = "incremental-large"
+	sectionSnapshots      = "snapshots"
+	sectionDowntime       = "downtime"
+	sectionLive           = "live"
+	sectionMemory         = "memory"
+	sectionRecovery       = "recovery"
+	sectionPlan           = "plan"
+	sectionFinding        = "finding"
+	sectionHistory        = "history"
+	sectionSize           = "size"
+	sectionArchive        = "archive"
 )
 
-var sections = []string{sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
+	sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
@@ -60,7 +67,7 @@ type Row struct {
 // Series are the values of one side, one a round.
 type Series struct {
 	Label  string    `json:"label"`
-	Unit   string    `json:"unit"` // "s", "bytes" or "bytes/s"
+	Unit   string    `json:"unit"` // "s", "bytes", "bytes/s" or "requests"
 	Values []float64 `json:"values"`
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"math"
@@ -75,6 +76,30 @@ func TestMissingSectionIsShown(t *testing.T) {
 	r := Results{Sections: []Section{{Name: sectionIncremental}}}
 	if page := r.text(); !strings.Contains(page, "not measured yet: `-only incremental-large`") || strings.Contains(page, "`-only incremental`") {
 		t.Errorf("the page does not say which sections are missing:\n%s", page)
+	}
+}
+
+func TestHeadlineIsAddedAndReplaced(t *testing.T) {
+	const head, rest = "| what | requeen | to compare |\n|---|---|---|\n", "| the program | 45 MB | |\n"
+	readme := head + rest
+	for _, seconds := range []float64{31, 12} {
+		r := Results{Sections: []Section{{Rows: []Row{compared(headlineRow, "s", []float64{seconds}, theScript, []float64{20}, nil)}}}}
+		readme = r.withHeadline(readme)
+		if readme != head+r.headline()+rest || !strings.Contains(readme, fmt.Sprintf("| %g s | 20 s ", seconds)) {
+			t.Errorf("after a recovery of %g s the README has\n%s", seconds, readme)
+		}
+	}
+}
+
+func TestRowsBeforeAFailureAreKept(t *testing.T) {
+	var kept Section
+	failure := errors.New("the second row fails")
+	err := (&swarm{bench: &bench{}}).report(sectionServerNights, func(s Section) error { kept = s; return nil }, func(r *report) error {
+		r.add(compared("first night", "s", []float64{2}, theScript, []float64{1}, nil))
+		return failure
+	})
+	if !errors.Is(err, failure) || len(kept.Rows) != 1 || !strings.Contains(strings.Join(kept.Notes, ""), "failed") {
+		t.Errorf("the error is %v, and the section %+v", err, kept)
 	}
 }
 
@@ -153,6 +178,9 @@ func TestReadmeFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if r.withHeadline(string(page)) != string(page) || !headlinePlace.Match(page) {
+		t.Errorf("the table of figures in README.md does not begin with the measured headline %q", r.headline())
+	}
 	measured := func(section, what string) float64 {
 		for _, s := range r.Sections {
 			for _, row := range s.Rows {
@@ -165,10 +193,10 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	const swarm = "one manager, 2000 services and 500 secrets"
 	for row, want := range map[string]float64{
-		"from empty hosts until an application with 2 GB answers": measured(sectionApplications, "every host lost, with its data and images"),
-		"engine down in a stopped backup":                         measured(sectionDowntime, swarm),
-		"memory to back up 2000 services":                         (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
-		"the program":                                             measured(sectionSize, "size of the program") / 1e6,
+		"three managers and 2 GB back from full archives": measured(sectionApplications, "three managers lost, with full archives"),
+		"engine down in a stopped backup":                 measured(sectionDowntime, swarm),
+		"memory to back up 2000 services":                 (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
+		"the program":                                     measured(sectionSize, "size of the program") / 1e6,
 	} {
 		_, cell, _ := strings.Cut(string(page), "\n| "+row+" | ")
 		var have float64

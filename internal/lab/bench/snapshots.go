@@ -10,7 +10,7 @@ import (
 	"syscall"
 )
 
-// snapshots measures the pause on file systems that can take a snapshot or a reflink copy.
+// snapshots measures the pause on file systems that have reflinks.
 func (b *bench) snapshots(ctx context.Context, keep func(Section) error) error {
 	if !b.wants(sectionSnapshots) {
 		return nil
@@ -51,8 +51,11 @@ func (s *swarm) pausesOn(ctx context.Context, kind string, size int64) (down []f
 	if err := s.script(ctx, s.dir, fmt.Sprintf(mountScript, kind, 2*size+1<<30)); err != nil {
 		return nil, err
 	}
-	a := &application{swarm: s, name: kind, data: filepath.Join(s.dir, kind, "data"), size: size}
+	a := &application{swarm: s, name: kind, data: filepath.Join(s.dir, kind, "data"), size: size, kinds: mixed}
 	if err := a.start(ctx, "type=bind,src=/srv/"+kind+"/data"); err != nil {
+		return nil, err
+	}
+	if err := a.fill(); err != nil {
 		return nil, err
 	}
 	dir, err := s.configure("on-"+kind, withIncremental)
@@ -73,7 +76,7 @@ func (s *swarm) pausesOn(ctx context.Context, kind string, size int64) (down []f
 		syscall.Sync()
 		gap, err := a.unavailable(ctx, backUp)
 		if err == nil {
-			err = checkPaused(dir)
+			err = checkOneMoment(filepath.Join(dir, "repository"))
 		}
 		if err != nil {
 			return nil, err

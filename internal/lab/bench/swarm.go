@@ -31,6 +31,10 @@ type swarm struct {
 	managers []string
 	measured string // the manager that is stopped, in every round
 
+	env     []string  // further variables for requeen
+	output  io.Writer // gets what the commands of a logged step print
+	callLog string    // RQ_LOG of a logged step
+
 	drills []float64 // seconds that each drill took
 }
 
@@ -51,7 +55,7 @@ func (b *bench) upWith(ctx context.Context, o lab.Options) (*swarm, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &swarm{bench: b, lab: l, dir: dir}
+	s := &swarm{bench: b, lab: l, dir: dir, output: io.Discard}
 	for i := range o.Managers {
 		s.managers = append(s.managers, fmt.Sprintf("m%d", i+1))
 	}
@@ -111,8 +115,11 @@ func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...st
 	cmd := exec.CommandContext(ctx, s.program, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+filepath.Join(dir, "state"), "NO_COLOR=1", "XDG_RUNTIME_DIR=", "GOGC=")
+	cmd.Env = append(append(cmd.Env, s.env...), "RQ_LOG="+s.callLog, "XDG_CACHE_HOME="+filepath.Join(dir, "cache"))
 	var said bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &said, &said
+	cmd.Stdout = io.MultiWriter(&said, s.output)
+	cmd.Stderr = cmd.Stdout
+	cmd.WaitDelay = 5 * time.Second // for the children of a killed run
 	begin := time.Now()
 	if err := cmd.Start(); err != nil {
 		return ended{}, err
