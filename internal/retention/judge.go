@@ -78,7 +78,7 @@ type Verdict struct {
 // together. One that does not is judged alone against them, as if it counted: so it
 // goes only when it would go were it good, and never because of another in doubt.
 // Where none counts, all stay. The newest that counts always stays, and so does the
-// newest that holds a source of data.
+// newest that holds a source of data: of all, and of each period that a rule keeps.
 func Judge(rules KeepRules, items []Item) ([]Verdict, error) {
 	if err := rules.Check(); err != nil {
 		return nil, err
@@ -155,6 +155,8 @@ type judge struct {
 type finding struct {
 	keeps, fails []string
 	sources      []Held
+	// fillsGap is the reason to keep it for data that the newer backups of a kept period lack.
+	fillsGap string
 }
 
 // Names are what the data is called.
@@ -174,6 +176,9 @@ func (f finding) verdict(it Item) Verdict {
 	}
 	if len(f.keeps) == 0 && len(f.sources) > 0 {
 		v.For, f.keeps = f.sources, []string{"the newest that holds " + strings.Join(Names(f.sources), ", ")}
+	}
+	if len(f.keeps) == 0 && f.fillsGap != "" {
+		f.keeps = []string{f.fillsGap}
 	}
 	v.Keep = len(f.keeps) > 0
 	kept, failed := strings.Join(f.keeps, ", "), strings.Join(f.fails, "; ")
@@ -204,6 +209,7 @@ func (j *judge) all(list []Item) []finding {
 	}
 	for _, p := range j.periods {
 		j.byPeriod(p, list, found)
+		j.byPeriodAndSource(p, list, found)
 	}
 	return found
 }
@@ -245,6 +251,30 @@ func (j *judge) byPeriod(p period, list []Item, found []finding) {
 			found[i].fails = append(found[i].fails, fmt.Sprintf("%s: %d newer %s have one", p.name, len(newest), plurals[p.name]))
 		}
 		newest[key] = it.ID
+	}
+}
+
+// byPeriodAndSource keeps the newest holder of each source in each period that byPeriod keeps.
+// A period's newest backup may lack a source, or have no good copy of it.
+func (j *judge) byPeriodAndSource(p period, list []Item, found []finding) {
+	covered := map[string]map[Held]bool{} // by the period's key
+	for i, it := range list {
+		key, text := p.of(it.At.In(j.zone))
+		if covered[key] == nil {
+			if len(covered) == p.n {
+				return
+			}
+			covered[key] = map[Held]bool{}
+		}
+		var lacking []Held
+		for _, held := range it.Holds {
+			if !covered[key][held] {
+				covered[key][held], lacking = true, append(lacking, held)
+			}
+		}
+		if len(lacking) > 0 {
+			found[i].fillsGap = "the newest of the " + text + " that holds " + words.Few(Names(lacking), 8)
+		}
 	}
 }
 

@@ -105,6 +105,9 @@ func bounded(t *rapid.T, rules KeepRules, verdicts []Verdict) {
 	most := 1 + len(drawn) // the newest, and the newest that holds each source
 	for _, c := range rules.counts() {
 		most += c.n
+		if c.name != "last" {
+			most += c.n * len(drawn) // each period's newest that holds each source
+		}
 	}
 	kept := 0
 	for _, v := range verdicts {
@@ -182,6 +185,34 @@ func TestDoubtChangesNothing(t *testing.T) {
 		with = slices.DeleteFunc(with, func(it Item) bool { return it.Fault != "" })
 		if !slices.EqualFunc(with, without, same) {
 			t.Fatalf("with those in doubt %d good ones stay, without %d", len(with), len(without))
+		}
+	})
+}
+
+// A period whose newest backup stays loses no source that one of its backups holds, nor that source's newest copy.
+func TestAKeptPeriodKeepsEachSource(t *testing.T) {
+	seed.Check(t, func(t *rapid.T) {
+		rules, all := drawRules(t), drawYears(t)
+		good := slices.DeleteFunc(all[:min(120, len(all))], func(it Item) bool { return it.Fault != "" })
+		stay, _ := split(t, rules, good)
+		zone, _ := rules.location()
+		for _, p := range rules.periods() {
+			var keys []string // newest first
+			newest := map[[2]string]Item{}
+			for _, it := range good {
+				key, _ := p.of(it.At.In(zone))
+				if !slices.Contains(keys, key) {
+					keys = slices.Insert(keys, 0, key)
+				}
+				for _, held := range it.Holds {
+					newest[[2]string{key, held.Source}] = it
+				}
+			}
+			for of, it := range newest {
+				if slices.Index(keys, of[0]) < p.n && !among(stay, it) {
+					t.Fatalf("%s %d: %s is gone, the newest of %s that holds %s", p.name, p.n, it.ID, of[0], of[1])
+				}
+			}
 		}
 	})
 }
