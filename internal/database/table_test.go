@@ -1,0 +1,82 @@
+package database
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestEveryKindIsComplete names what a new row or its script lacks.
+func TestEveryKindIsComplete(t *testing.T) {
+	for _, k := range table {
+		if k.Name == "" || k.Title == "" || Named(k.Name).Title != k.Title {
+			t.Errorf("%q needs a name of its own, and a title", k.Name)
+		}
+		for function, isNeeded := range map[string]bool{"drill": true, "copy": k.Tool.Method != "", "snapshot": k.Snapshot.Login != nil, "dump": k.HasDump, "restore": k.HasDump} {
+			command := k.command("type", function)
+			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {
+				t.Errorf("%s: the row needs %s: %v, and the script says: %.200s", k.Name, function, isNeeded, said)
+			}
+		}
+		if k.Tool.Method != "" && (k.Tool.Words == "" || len(k.Tool.Parts) == 0) {
+			t.Errorf("%s: a tool needs Words and Parts", k.Name)
+		}
+		s := k.Server
+		for _, word := range slices.Concat(s.Processes, s.Entries, s.Signs, []string{s.Lock, s.Log}) {
+			if strings.ContainsAny(word, " \t\n;") {
+				t.Errorf("%s: a host would split %q", k.Name, word)
+			}
+		}
+		for _, p := range Probes() {
+			if slices.Contains(s.Processes, p.Process) && (p.Lock != s.Lock || p.Log != s.Log || len(p.Process) > 15) {
+				t.Errorf("%s: the name %s is too long, or another kind has it with another Lock or Log", k.Name, p.Process)
+			}
+		}
+	}
+}
+
+func TestFilesByTheirNames(t *testing.T) {
+	for name, want := range map[string]string{"a/main.db": "a/main.db", "X.SQLite3": "X.SQLite3", "a/data-wal": "a/data", "b.db-journal": "b.db", "b.db-shm": "", "a.db/file": ""} {
+		if file, ok := MayBeSQLite(name); file != want || ok != (want != "") {
+			t.Errorf("%s suggests %q, want %q", name, file, want)
+		}
+	}
+	for name, want := range map[string]bool{"base/1/PG_VERSION": true, "ibdata1": true, "dir/1.incr.aof": true, "WiredTiger.lock": false, "ibdata1/notes": false} {
+		if IsServerFile(name) != want {
+			t.Errorf("%s is a server's file: %v", name, !want)
+		}
+	}
+}
+
+func TestRedisLogin(t *testing.T) {
+	for want, args := range map[string][]string{
+		"RQ_PASSWORD=a $b":                    {"redis-server", "--requirepass", "a $b"},
+		"RQ_PASSWORD=plain":                   {"-c", "redis-server --requirepass plain --port 1"},
+		"RQ_PASSWORD=a $c":                    {"-c", "redis-server --requirepass 'a $c'"},
+		"RQ_PASSWORD=from=env":                {"-c", `redis-server --requirepass "${PASS}"`},
+		"RQ_PASSWORD_FILE=/run/secrets/redis": {"-c", `redis-server --requirepass "$(cat /run/secrets/redis)"`},
+		"RQ_CONFIG=/etc/redis/redis.conf":     {"redis-server", "/etc/redis/redis.conf"},
+	} {
+		if env := redisLogin(Container{Args: args, Env: []string{"PASS=from=env"}}); !slices.Contains(env, want) {
+			t.Errorf("%q gives %q, want %s", args, env, want)
+		}
+	}
+}
+
+func TestTheNextMethod(t *testing.T) {
+	for _, c := range []struct{ failed, container, want string }{
+		{ByClone, "same", ByPause},
+		{ByClone, "next", ByPause}, // the tool may be what has ended the container
+		{ByPause, "same", ByReading},
+		{ByPause, "next", ByPause},
+		{BySnapshot, "same", ByOldSnapshot},
+		{BySnapshot, "next", BySnapshot},
+	} {
+		next := Attempt{Method: c.failed, Containers: []string{c.container}}
+		if method := next.MethodAfter(Attempt{Method: c.failed, Containers: []string{"same"}}); method != c.want {
+			t.Errorf("after %s the %s container is copied by %s, want %s", c.failed, c.container, method, c.want)
+		}
+	}
+}
