@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -72,8 +73,7 @@ func (p *planner) isRedundant(b *state.Backup, held state.BackupData, wanted fun
 // isCopied reports whether one of the consistent copies holds all that a dump does.
 func isCopied(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
-		isSameKind := db.Kind == dump.Kind || db.Kind == state.MariaDB && dump.Kind == state.MySQL
-		return isSameKind && db.Name == dump.Service && !db.IsFlawed()
+		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
 	})
 }
 

@@ -1,7 +1,20 @@
 package schema
 
+import (
+	"strings"
+
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/words"
+)
+
 // The kinds of databases for which requeen has the commands of a dump.
-var dumpKinds = []string{"postgresql", "mysql", "mariadb"}
+var dumpKinds = database.DumpKinds()
+
+// dumpKindChoice returns the kinds as the reference page lists them: "a", "b" or "c".
+func dumpKindChoice() string {
+	quoted := words.Quoted(dumpKinds)
+	return strings.Join(quoted[:len(quoted)-1], ", ") + " or " + quoted[len(quoted)-1]
+}
 
 // Dump is how a database block takes its data, and how it puts them back.
 type Dump struct {
@@ -22,7 +35,7 @@ var databaseSpec = &blockSpec{
 	attrs: []attrSpec{
 		{name: "service", typ: "a service's name", required: true, doc: "The database's service. It has one task.",
 			misuse: []string{"a text that can't be a service's name"}},
-		{name: "kind", typ: `"postgresql", "mysql" or "mariadb"`, def: "dump and restore", doc: "Dumps all databases and accounts of the server with the tools in its image.",
+		{name: "kind", typ: dumpKindChoice(), def: "dump and restore", doc: "Dumps all databases and accounts of the server with the tools in its image.",
 			misuse: []string{"anything else"}},
 		{name: "dump", typ: "list of strings", def: "by kind", doc: "A command whose output is stored. It runs as the container's user, with its variables. No shell reads it, unless you start one: `[\"sh\", \"-c\", \"…\"]`. Plans show it, so take a password from a variable or a file of the container.",
 			misuse: []string{"an empty list, an empty program, a null byte"}},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,8 +23,7 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 				s.Databases, isHeld = append(s.Databases, db), true
 			}
 		}
-		isCache := server.Kind == state.Redis || server.Kind == state.Valkey // most are meant to start empty
-		if !isHeld && !isCache && !f.containerUser(c).labelled {
+		if !isHeld && !database.Named(server.Kind).IsCache && !f.containerUser(c).labelled {
 			homeless = append(homeless, db)
 		}
 	}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
@@ -28,7 +30,7 @@ type Databases struct {
 // Databases finds the servers by their processes and their files. directory may be "".
 func (h *Host) Databases(ctx context.Context, directory string) (Databases, error) {
 	var out strings.Builder
-	if err := h.Run(ctx, ssh.Command{Script: scripts.Databases, Args: []string{directory}, Stdout: &out, Root: true}); err != nil {
+	if err := h.Run(ctx, ssh.Command{Script: scripts.Databases, Args: databasesArgs(directory), Stdout: &out, Root: true}); err != nil {
 		return Databases{}, h.refused(err)
 	}
 	return parseDatabases(out.String())
@@ -40,43 +42,91 @@ func (h *Host) Servers(ctx context.Context) []state.LocalDatabase {
 	return found.Servers
 }
 
+// databasesArgs returns the arguments of scripts.Databases, which has no names of its own.
+func databasesArgs(directory string) []string {
+	var processes, tests []string
+	probes := ""
+	for _, p := range database.Probes() {
+		title := "-"
+		if p.NeedsTitle {
+			title = "title"
+		}
+		processes = append(processes, p.Process)
+		probes += ";" + strings.Join(append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), title}, p.Entries...), " ")
+	}
+	signs := database.ServerFiles()
+	for _, pattern := range signs {
+		tests = append(tests, "-o", "-name", pattern)
+	}
+	for _, extension := range database.SQLiteExtensions {
+		tests = append(tests, "-o", "-iname", "*"+extension)
+	}
+	for _, suffix := range database.SQLiteLogs {
+		tests = append(tests, "-o", "-name", "*"+suffix)
+	}
+	return append([]string{directory, strings.Join(processes, "\n"), probes, strings.Join(signs, " "), strings.Join(database.SQLiteLogs, " "),
+		database.SQLiteHeader}, tests[1:]...)
+}
+
+// serverProcess is a process that has the name of a database's server.
+type serverProcess struct {
+	state.LocalDatabase // without its kind
+	name                string
+	entries             database.Directory
+	mounts              []mountEntry
+}
+
 func parseDatabases(text string) (found Databases, err error) {
 	if !strings.HasSuffix(text, "end\n") {
 		return found, errors.New("the host's list of databases is incomplete")
 	}
-	var servers []state.LocalDatabase
-	tables := [][]mountEntry{nil} // the host's own, then each server's
+	var processes []*serverProcess
+	host := &serverProcess{entries: database.Directory{}} // takes the lines before the first process: the host's own mounts
+	last := host
 	for line := range strings.Lines(text) {
-		word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		switch last := len(servers) - 1; {
-		case word == "mount":
-			tables[last+1] = append(tables[last+1], parseMount(rest))
-		case word == "server":
-			fields := append(strings.SplitN(rest, " ", 4), "", "", "")
-			servers = append(servers, state.LocalDatabase{Kind: fields[0], User: fields[1], Spread: fields[2] == "yes", Directory: fields[3]})
-			tables = append(tables, nil)
-		case word == "container" && last >= 0:
-			servers[last].Container = rest
-		case word == "program" && last >= 0:
-			servers[last].Program = rest
-		case word == "title" && last >= 0:
-			servers[last].Title = rest
-		case word == "appendonly" && last >= 0:
-			servers[last].AppendOnly = true
-		case word == "top":
+		switch word, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " "); word {
+		case "process":
+			fields := append(strings.SplitN(rest, " ", 3), "", "")
+			last = &serverProcess{name: fields[0], entries: database.Directory{}, LocalDatabase: state.LocalDatabase{User: fields[1], Directory: fields[2]}}
+			processes = append(processes, last)
+		case "top":
 			found.Directory = rest
-		case word == "files":
+		case "files":
 			found.HasServerFiles = true
-		case word == "sqlite" && !slices.Contains(found.SQLite, rest):
-			found.SQLite = append(found.SQLite, rest)
+		case "sqlite":
+			if !slices.Contains(found.SQLite, rest) {
+				found.SQLite = append(found.SQLite, rest)
+			}
+		default:
+			last.addFact(word, rest)
 		}
 	}
-	for i, s := range servers {
-		if s.Container != "" {
-			found.Servers = append(found.Servers, located(s, tables[i+1], tables[0]))
+	for _, p := range processes {
+		if kind, isServer := database.Recognise(p.name, p.entries); isServer && p.Container != "" {
+			p.Kind, p.Spread = kind.Name, kind.IsSpread(p.entries)
+			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
 		}
 	}
 	return found, nil
+}
+
+func (p *serverProcess) addFact(word, value string) {
+	switch word {
+	case "mount":
+		p.mounts = append(p.mounts, parseMount(value))
+	case "container":
+		p.Container = value
+	case "program":
+		p.Program = value
+	case "title":
+		p.Title = value
+	case "log":
+		p.AppendOnly = true
+	case "entry":
+		letters, name, _ := strings.Cut(value, " ")
+		has := func(letter string) bool { return strings.Contains(letters, letter) }
+		p.entries[name] = database.Entry{IsFile: has("f"), IsDirectory: has("d"), IsLink: has("l"), HasEntries: has("e")}
+	}
 }
 
 // located adds the paths at which the host sees a server's directory. Both mount tables say where in which
@@ -93,8 +143,7 @@ func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase
 	isPart := func(m mountEntry) bool {
 		return m.point != s.Directory && state.Within(m.point, s.Directory) && path.Ext(m.point) == ""
 	}
-	isKeyValueStore := s.Kind == state.Redis || s.Kind == state.Valkey
-	s.Spread = s.Spread || !isKeyValueStore && slices.ContainsFunc(own, isPart)
+	s.Spread = s.Spread || !database.Named(s.Kind).Server.IgnoresMounts && slices.ContainsFunc(own, isPart)
 	return s
 }
 

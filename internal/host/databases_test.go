@@ -1,14 +1,20 @@
 package host
 
 import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/requeen/requeen/internal/host/scripts"
 )
 
 func TestServersAreLocatedOnTheHost(t *testing.T) {
 	const hosts = "mount 1 0 8:1 / / rw - ext4 /dev/sda1 rw\nmount 2 1 8:17 /docker /var/lib/docker rw - ext4 /dev/sdb1 rw\n"
-	const server = "server postgresql 999:999 no /var/lib/postgresql/18/docker\ncontainer abc\nmount 9 0 0:50 / / rw - overlay overlay rw\n" +
+	const server = "process postgres 999:999 /var/lib/postgresql/18/docker\ncontainer abc\nentry -f PG_VERSION\nmount 9 0 0:50 / / rw - overlay overlay rw\n" +
 		"mount 10 9 8:17 /docker/volumes/pg/_data /var/lib/postgresql rw - ext4 /dev/sdb1 rw\n"
 	found, err := parseDatabases(hosts + server + "end\n")
 	if err != nil || len(found.Servers) != 1 || found.Servers[0].Spread {
@@ -37,6 +43,66 @@ func TestIsExcluded(t *testing.T) {
 	for _, p := range []string{"./a.tmp", "./x/cache/main.db", "./app/old.db", "./app/main.db", "./x/app/old.db", "."} {
 		if want := slices.Contains([]string{"./a.tmp", "./x/cache/main.db", "./app/old.db"}, p); IsExcluded(p, patterns) != want {
 			t.Errorf("%s is excluded: %v", p, !want)
+		}
+	}
+}
+
+// TestServersAreRecognised runs the script on processes that have only a server's name and files.
+func TestServersAreRecognised(t *testing.T) {
+	top, err := filepath.EvalSymlinks(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The script makes the files, in the process's working directory. What it opens stays open.
+	cases := map[string]struct{ process, script, want string }{
+		"postgres":   {"postgres", ": >PG_VERSION; mkdir pg_wal pg_tblspc", "postgresql"},
+		"tablespace": {"postmaster", ": >PG_VERSION; mkdir pg_tblspc; ln -s /gone pg_tblspc/1", "postgresql spread"},
+		"linked log": {"postgres", ": >PG_VERSION; ln -s . pg_wal", "postgresql spread"},
+		"exporter":   {"postgres", ":", ""},
+		"mysql":      {"mysqld", "mkdir mysql '#innodb_redo'; : >ibdata1", "mysql"},
+		"mariadb":    {"mysqld", "mkdir mysql; touch ibdata1 ib_logfile0 aria_log_control", "mariadb"},
+		"no log":     {"mariadbd", "mkdir mysql; touch ibdata1 aria_log_control", "mariadb spread"},
+		"mongodb":    {"mongod", ": >WiredTiger; exec 3>WiredTiger.lock; cd /", "mongodb"},
+		"redis":      {"redis-server", ":", "redis titled"},
+		"valkey":     {"valkey-server", "exec 3>1.aof", "valkey log titled"},
+	}
+	for name, c := range cases {
+		dir := filepath.Join(top, name)
+		if err := errors.Join(os.Mkdir(dir, 0o700), os.Symlink("/bin/sh", filepath.Join(dir, c.process))); err != nil {
+			t.Fatal(err)
+		}
+		server := exec.CommandContext(t.Context(), filepath.Join(dir, c.process), "-ec", c.script+"; echo; read -r _")
+		server.Dir = dir
+		_, noInput := server.StdinPipe()
+		ready, noOutput := server.StdoutPipe()
+		if err := errors.Join(noInput, noOutput, server.Start()); err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = server.Wait() })
+		if _, err := ready.Read(make([]byte, 1)); err != nil {
+			t.Fatal(name, err)
+		}
+	}
+	for name, text := range map[string]string{"a b.DB": "SQLite format 3\x00", "app": "SQLite format 3\x00", "app-wal": "", "other.db": "text", "unnamed": "SQLite format 3\x00"} {
+		if err := os.WriteFile(filepath.Join(top, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out, err := exec.Command("sh", append([]string{"-c", scripts.Databases, "sh"}, databasesArgs(top)...)...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	found, err := parseDatabases(strings.ReplaceAll(string(out), "\ncontainer ", "\ncontainer any"))
+	if slices.Sort(found.SQLite); err != nil || !found.HasServerFiles || !slices.Equal(found.SQLite, []string{"./a b.DB", "./app"}) {
+		t.Errorf("%+v, %v", found, err)
+	}
+	have := map[string]string{}
+	for _, s := range found.Servers {
+		have[s.Directory] = s.Kind + map[bool]string{true: " spread"}[s.Spread] + map[bool]string{true: " log"}[s.AppendOnly] + map[bool]string{true: " titled"}[s.Title != ""]
+	}
+	for name, c := range cases {
+		if kind := have[filepath.Join(top, name)]; kind != c.want {
+			t.Errorf("%s is %q, want %q", name, kind, c.want)
 		}
 	}
 }

@@ -3,28 +3,30 @@ package state
 import (
 	"slices"
 	"strings"
+
+	"github.com/requeen/requeen/internal/database"
 )
 
-// The kinds of databases that are recognised.
+// The released names of kinds of databases. Package database has all kinds, and a new one needs no name here.
 const (
-	PostgreSQL = "postgresql"
-	MySQL      = "mysql"
-	MariaDB    = "mariadb"
-	MongoDB    = "mongodb"
-	Redis      = "redis"
-	Valkey     = "valkey"
-	SQLite     = "sqlite"
+	PostgreSQL = database.PostgreSQL
+	MySQL      = database.MySQL
+	MariaDB    = database.MariaDB
+	MongoDB    = database.MongoDB
+	Redis      = database.Redis
+	Valkey     = database.Valkey
+	SQLite     = database.SQLite
 )
 
-// The methods by which a database is copied while it runs.
+// The released names of the methods by which a database is copied while it runs.
 const (
-	ByBaseBackup    = "pg_basebackup"  // the server sends its files, with the log that makes them consistent
-	ByMariaDBBackup = "mariadb-backup" // the tool copies its files and its log, and makes them consistent
-	ByClone         = "clone"          // the server copies its InnoDB files, with the log that makes them consistent
-	ByOldSnapshot   = "old-snapshot"   // the server could not be made to write its data, and its file may be of any age
-	BySnapshot      = "snapshot"       // the server writes its data into one file, which it never changes
-	ByPause         = "pause"          // its containers are paused while its files are copied on their host
-	ByReading       = "none"           // its files were read while it ran, and may be torn
+	ByBaseBackup    = database.ByBaseBackup
+	ByMariaDBBackup = database.ByMariaDBBackup
+	ByClone         = database.ByClone
+	ByOldSnapshot   = database.ByOldSnapshot
+	BySnapshot      = database.BySnapshot
+	ByPause         = database.ByPause
+	ByReading       = database.ByReading
 )
 
 // DatabasePart is the kind by which -only and -exclude name a source after its database's service.
@@ -104,45 +106,18 @@ func (d LocalDatabase) Method() string {
 }
 
 // UsualMethod returns the method that is tried first for most databases of a kind.
-func UsualMethod(kind string) string {
-	switch kind {
-	case MariaDB:
-		return ByMariaDBBackup
-	case MySQL:
-		return ByClone
-	case PostgreSQL:
-		return ByBaseBackup
-	case Redis, Valkey:
-		return BySnapshot
-	}
-	return ByPause
-}
-
-var databaseTitles = map[string]string{PostgreSQL: "PostgreSQL", MySQL: "MySQL", MariaDB: "MariaDB", MongoDB: "MongoDB", Redis: "Redis", Valkey: "Valkey", SQLite: "SQLite"}
+func UsualMethod(kind string) string { return database.Named(kind).Method() }
 
 // Words returns the database as a message names it: PostgreSQL of shop_db.
-func (d Database) Words() string { return databaseTitles[d.Kind] + " of " + d.Name }
+func (d Database) Words() string { return database.Named(d.Kind).Title + " of " + d.Name }
 
 // MethodWords returns how the database is copied, as the end of a sentence.
-func (d Database) MethodWords() string {
-	switch d.Method {
-	case ByBaseBackup, ByMariaDBBackup:
-		return "by " + d.Method
-	case ByClone:
-		return "by its clone plugin"
-	case ByOldSnapshot:
-		return "from an old snapshot"
-	case BySnapshot:
-		return "from a snapshot of its own"
-	case ByPause:
-		return "in a short pause"
-	}
-	return "while it may be written to"
-}
+func (d Database) MethodWords() string { return database.MethodWords(d.Method) }
 
 // IsByTool reports whether the database's own tool makes a new data directory for the copy.
 func (d Database) IsByTool() bool {
-	return d.Method == ByBaseBackup || d.Method == ByMariaDBBackup || d.Method == ByClone
+	_, found := database.ToolOf(d.Method)
+	return found
 }
 
 // IsFlawed reports whether the copy may be torn, or lack what was written before the backup.
@@ -152,7 +127,7 @@ func (d Database) IsFlawed() bool { return d.Method == ByReading || d.Method == 
 func (d Database) Flaw(source string) (has, remedy string) {
 	if d.Method == ByOldSnapshot {
 		return "only an old snapshot of " + d.Words() + ", since the server could not be made to write a new one",
-			"Give its container " + d.Kind + "-cli, and the password in " + strings.ToUpper(d.Kind) + "_PASSWORD_FILE. With appendonly yes it needs neither"
+			database.Named(d.Kind).Snapshot.Remedy
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
 }

@@ -1,66 +1,85 @@
-# Prints the database servers that run on the host, as root. With a directory as its argument it also
-# prints that without links, the SQLite files in it, and whether it has the files of a server.
+# Prints, as root, the processes of the host that may be database servers, and facts about each. With a directory it
+# also prints that without links, the SQLite files in it, and whether it has the files of a server. It knows no kind
+# of database: all names come from the table in internal/database, which also judges the facts.
+# Arguments: DIRECTORY PROCESSES PROBES SIGNS LOGS HEADER TEST…
+#   PROCESSES  their names, one a line
+#   PROBES     for each ";NAME LOCK LOG TITLE ENTRY…", with - for no LOCK, LOG or TITLE
+#   SIGNS      patterns of servers' files
+#   LOGS       suffixes of SQLite's logs, and HEADER the beginning of its files
+#   TEST…      of find, for the files that may be any of these
 need grep find readlink head
+directory=$1 processes=$2 probes=$3 signs=$4 logs=$5 header=$6
+shift 6
+
 mounts() { # TABLE
 	while IFS= read -r line; do printf 'mount %s\n' "$line"; done <"$1"
 }
 
-server() { # PROCESS
-	read -r name <"$1/comm" || return
-	while read -r key value _; do
-		case $key in PPid:) parent=$value ;; Uid:) uid=$value ;; Gid:) gid=$value ;; esac
-	done <"$1/status"
-	first_line "/proc/$parent/comm"
-	[ "$line" != "$name" ] || return # one of its workers
-	dir=$(readlink "$1/cwd") spread=no
-	if [ "$name" = mongod ]; then
-		dir=$(find "$1/fd" -lname '*/WiredTiger.lock' -printf '%l' -quit)
-		dir=${dir%/*}
+entry() { # DIRECTORY NAME: f for a file, d a directory, l a link, e a directory with entries
+	facts=-
+	! [ -f "$1/$2" ] || facts=${facts}f
+	! [ -L "$1/$2" ] || facts=${facts}l
+	if [ -d "$1/$2" ]; then
+		facts=${facts}d
+		for inside in "$1/$2"/* "$1/$2"/.[!.]*; do
+			if [ -e "$inside" ] || [ -L "$inside" ]; then facts=${facts}e && break; fi
+		done
 	fi
-	files=$1/root$dir
-	case $name in
-	postgres | postmaster)
-		[ -f "$files/PG_VERSION" ] || return
-		kind=postgresql
-		! [ -L "$files/pg_wal" ] && [ -z "$(ls -A "$files/pg_tblspc")" ] || spread=yes
-		;;
-	mysqld | mariadbd)
-		[ -d "$files/mysql" ] || return
-		kind=mysql
-		! [ -f "$files/aria_log_control" ] || kind=mariadb
-		[ -f "$files/ibdata1" ] && { [ -f "$files/ib_logfile0" ] || [ -d "$files/#innodb_redo" ]; } || spread=yes
-		;;
-	mongod)
-		[ -f "$files/WiredTiger" ] || return
-		kind=mongodb
-		! [ -L "$files/journal" ] || spread=yes
-		;;
-	*) kind=${name%-server} ;;
-	esac
-	printf 'server %s %s:%s %s %s\n' "$kind" "$uid" "$gid" "$spread" "$dir"
-	printf 'container %s\n' "$(grep -oE '[0-9a-f]{64}' "$1/cgroup" | tail -n 1)"
-	printf 'program %s\n' "$(readlink "$1/exe")"
-	[ "$name" = "${name%-server}" ] || printf 'title %s\n' "$(tr '\0\n' '  ' <"$1/cmdline")"
-	[ "$name" = "${name%-server}" ] || [ -z "$(find "$1/fd" -lname '*.aof')" ] || echo appendonly
-	mounts "$1/mountinfo"
+	printf 'entry %s %s\n' "$facts" "$2"
 }
 
-servers=$(grep -lsxE 'postgres|postmaster|mysqld|mariadbd|mongod|redis-server|valkey-server' /proc/[0-9]*/comm)
-[ -z "$servers" ] || mounts /proc/self/mountinfo
-for comm in $servers; do
-	server "${comm%/comm}" 2>/dev/null
+process() { # ITS DIRECTORY IN /proc
+	proc=$1
+	read -r name <"$proc/comm" || return
+	while read -r key value _; do
+		case $key in PPid:) parent=$value ;; Uid:) uid=$value ;; Gid:) gid=$value ;; esac
+	done <"$proc/status"
+	first_line "/proc/$parent/comm"
+	[ "$line" != "$name" ] || return # one of its workers
+	probe=${probes#*";$name "}
+	[ "$probe" != "$probes" ] || return # another process has its number by now
+	set -f
+	# shellcheck disable=SC2086
+	set -- ${probe%%;*}
+	set +f
+	if [ "$1" = - ]; then
+		dir=$(readlink "$proc/cwd")
+	else
+		dir=$(find "$proc/fd" -lname "*/$1" -printf '%l' -quit)
+		dir=${dir%/*}
+	fi
+	printf 'process %s %s:%s %s\n' "$name" "$uid" "$gid" "$dir"
+	printf 'container %s\n' "$(grep -oE '[0-9a-f]{64}' "$proc/cgroup" | tail -n 1)"
+	printf 'program %s\n' "$(readlink "$proc/exe")"
+	[ "$2" = - ] || [ -z "$(find "$proc/fd" -lname "$2")" ] || echo log
+	[ "$3" = - ] || printf 'title %s\n' "$(tr '\0\n' '  ' <"$proc/cmdline")"
+	shift 3
+	for name; do entry "$proc/root$dir" "$name"; done
+	mounts "$proc/mountinfo"
+}
+
+found_file() { # PATH
+	for pattern in $signs; do
+		# shellcheck disable=SC2254
+		case ${1##*/} in $pattern) echo files && return ;; esac
+	done
+	file=$1
+	for suffix in $logs; do
+		case $1 in *"$suffix") file=${1%"$suffix"} ;; esac
+	done
+	[ -f "$file" ] && [ "$(head -c "${#header}" "$file" | tr -d '\0')" = "$header" ] && printf 'sqlite %s\n' "$file"
+}
+
+running=$(grep -lsxFe "$processes" /proc/[0-9]*/comm)
+[ -z "$running" ] || mounts /proc/self/mountinfo
+for comm in $running; do
+	process "${comm%/comm}" 2>/dev/null
 done
 
-if [ -n "$1" ] && cd -P -- "$1" 2>/dev/null; then
+if [ -n "$directory" ] && cd -P -- "$directory" 2>/dev/null; then
 	printf 'top %s\n' "$(pwd -P)"
-	find . -xdev -name '*.requeen-*' -prune -o -type f \( -name PG_VERSION -o -name ibdata1 -o -name WiredTiger -o -name '*.aof' -o \
-		-iname '*.db' -o -iname '*.db3' -o -iname '*.sqlite' -o -iname '*.sqlite3' -o -name '*-wal' -o -name '*-journal' \) -print 2>/dev/null |
-		while IFS= read -r file; do
-			case $file in
-			*/PG_VERSION | */ibdata1 | */WiredTiger | *.aof) echo files && continue ;;
-			*-wal | *-journal) file=${file%-*} ;;
-			esac
-			[ -f "$file" ] && [ "$(head -c 15 "$file" | tr -d '\0')" = 'SQLite format 3' ] && printf 'sqlite %s\n' "$file"
-		done
+	set -f
+	find . -xdev -name '*.requeen-*' -prune -o -type f \( "$@" \) -print 2>/dev/null |
+		while IFS= read -r path; do found_file "$path"; done
 fi
 echo end
