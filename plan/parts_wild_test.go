@@ -49,7 +49,9 @@ func TestEveryRestoreOfDataKeepsTheRules(t *testing.T) {
 			recoveries++
 		}
 	})
-	t.Logf("%d plans restore data, %d recover", restores, recoveries)
+	if restores == 0 || recoveries == 0 {
+		t.Errorf("%d plans restore data and %d recover: the draws must reach both", restores, recoveries)
+	}
 }
 
 // drawCalm is a swarm that is well, with whatever parts beside it.

@@ -153,7 +153,9 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 		m.run(m.plan(t, false), -1)
 		finished(t, m)
 	})
-	t.Logf("%d restores were overtaken", told)
+	if told == 0 {
+		t.Error("no drawn restore was overtaken")
+	}
 }
 
 // TestWaitingTellsWhoIsDown, and what to type, to somebody who has no journal of the run.
