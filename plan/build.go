@@ -189,7 +189,7 @@ func (p *planner) decide() []*cluster.Need {
 	switch {
 	case p.partial(): // recoveries are planned as a whole
 	case p.in.Restore != "" && !p.wantsPart(PartSwarm):
-		p.orNothing(needs, p.restorePartsAsked)
+		p.orNothing(needs, p.restorePartsSafely)
 		return needs
 	case p.in.Restore != "":
 		if !p.orNothing(needs, recovery.restoreAsked) {

@@ -201,6 +201,9 @@ func (c *Cluster) serviceObstacle(d schema.Data) Obstacle {
 		return Obstacle{}
 	}
 	for _, name := range d.Quiesce {
+		if db := c.AnonymousDatabaseOf(name); db != nil {
+			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
+		}
 		switch s := sw.Service(name); {
 		case s == nil:
 			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which quiesce lists", name)}

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// inAnonymousVolume matches a host's path in a volume that the engine has named.
+var inAnonymousVolume = regexp.MustCompile(`/volumes/([0-9a-f]{64})/_data(/|$)`)
+
+// AnonymousDatabase is a service's database in an anonymous volume. The engine deletes that volume when the
+// service is scaled to 0, and the next task starts with an empty one.
+type AnonymousDatabase struct {
+	Service, Node, Volume string
+	Server                state.LocalDatabase
+}
+
+// Reason returns why the service must not be scaled to 0, as a clause.
+func (d *AnonymousDatabase) Reason() string {
+	return fmt.Sprintf("%s would lose its database if it were scaled to 0: the files are in the anonymous volume %s on %s", d.Service, d.Volume, d.Node)
+}
+
+// Remedy returns the sentences that say how to go on.
+func (d *AnonymousDatabase) Remedy() string {
+	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. If it may start empty, give the service the label %s=false",
+		d.Server.Directory, state.BackupLabel)
+}
+
+// AnonymousDatabaseOf returns a database that the service keeps in an anonymous volume, or nil. Caches and
+// services that opt out of backups are meant to start empty.
+func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
+	if a := c.Application(service); a != nil && a.Excluded {
+		return nil
+	}
+	for _, h := range c.Observed.Hosts {
+		if h.Storage == nil {
+			continue
+		}
+		for _, server := range h.Storage.Databases {
+			isCache := (server.Kind == state.Redis || server.Kind == state.Valkey) && !server.AppendOnly
+			runsServer := func(task state.LocalContainer) bool { return task.ID == server.Container && task.Service == service }
+			if isCache || !slices.ContainsFunc(h.Storage.Containers, runsServer) {
+				continue
+			}
+			for _, path := range server.Paths {
+				if match := inAnonymousVolume.FindStringSubmatch(path); match != nil {
+					return &AnonymousDatabase{Service: service, Node: h.Name, Volume: match[1], Server: server}
+				}
+			}
+		}
+	}
+	return nil
+}
