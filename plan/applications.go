@@ -17,8 +17,6 @@ import (
 // describeFound adds to a source what was found of it.
 func describeFound(d *DataSource, s applications.Source) {
 	d.Found, d.File, d.Shared, d.Bytes = true, s.File, s.Shared, s.Bytes
-	d.Services, d.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
-	d.Databases = slices.Clone(s.Databases)
 	if s.Kind == state.DataImage {
 		d.Image = &state.BackupImage{Reference: s.Subject, ID: s.ImageID}
 	}

@@ -94,6 +94,10 @@ func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
 	if found, is := p.cluster.Found(d); is {
 		describeFound(&s, found)
 	}
+	users := p.cluster.UsersOf(b, d)
+	if len(users.Applications) > 0 {
+		s.Application, s.OtherApplications = users.Applications[0], append([]string(nil), users.Applications[1:]...)
+	}
 	switch {
 	case d.Dump != nil:
 		s.Dump, s.Consistency = dumpOf(d.Dump), state.DataCommands
@@ -102,8 +106,11 @@ func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
 		s.Consistency = state.DataQuiesced
 	case d.Before != nil:
 		s.Consistency = state.DataCommands
-	case s.Found && s.Kind != state.DataImage && b.Applications.PauseMax > 0:
-		s.Consistency, s.PauseSeconds = state.DataPaused, seconds(b.Applications.PauseMax)
+	case s.Found || s.Application != "":
+		s.Services, s.Containers, s.Databases = users.Services, users.Containers, users.Databases
+		if s.Kind != state.DataImage && b.Applications.PauseMax > 0 {
+			s.Consistency, s.PauseSeconds = state.DataPaused, seconds(b.Applications.PauseMax)
+		}
 	}
 	if s.Continue {
 		if o := p.cluster.DataObstacle(d); o.Code != "" {
@@ -333,11 +340,9 @@ func (p *planner) archiveHazards(s Step) {
 		case d.LeftOut != "" && d.Incremental: // leftOutHazards
 		case d.LeftOut != "":
 			p.hazard(diag.DataLeftOut, s.ID, d.Node, "%s is not in the backup: %s", d.ID(), words.Clause(d.LeftOut))
-		case d.Kind == state.DataImage, d.Consistency == state.DataPaused:
+		case d.Kind == state.DataImage, d.Consistency == state.DataPaused, len(d.Databases) > 0:
 		case d.Found:
-			if len(d.Databases) == 0 {
-				live = append(live, d.ID())
-			}
+			live = append(live, d.ID())
 		case d.Consistency == state.DataLive:
 			p.hazard(diag.DataWhileWritten, s.ID, d.Node, "%s on %s may be written to while it is read", d.ID(), d.Node)
 		}

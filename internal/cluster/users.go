@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Users are the services, containers and databases that were seen to use a source.
+type Users struct {
+	Services, Containers []string // sorted; the containers are outside the swarm
+	Databases            []state.Database
+	// Applications are those of the services and containers. The source's own comes first, and the rest is sorted.
+	Applications []string
+}
+
+// UsersOf returns the users of a backup's source, whether that is found or declared. A backup without an
+// applications block knows of none.
+func (c *Cluster) UsersOf(b *schema.Backup, d schema.Data) (u Users) {
+	if b.Applications == nil {
+		return u
+	}
+	if s, isFound := c.Found(d); isFound {
+		u = Users{Services: slices.Clone(s.Services), Containers: slices.Clone(s.Containers), Databases: slices.Clone(s.Databases)}
+	} else if d.Dump != nil {
+		u.Services = []string{d.Dump.Service}
+	} else {
+		u = c.declaredUsers(d)
+	}
+	u.Applications = c.applicationsOf(d, u)
+	return u
+}
+
+// declaredUsers returns the users of all found sources that a volume or directory block takes over.
+func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
+	alone := schema.Backup{Data: []schema.Data{d}}
+	var databases []state.Database
+	for _, s := range c.Inventory().Sources {
+		if s.DeclaredIn(alone) == nil {
+			continue
+		}
+		u.Services, u.Containers = lists.AppendNew(u.Services, s.Services...), lists.AppendNew(u.Containers, s.Containers...)
+		if s.Node == d.Node { // a share's database may run on another node
+			databases = append(databases, s.Databases...)
+		}
+	}
+	for _, db := range c.lastCopy(d).Databases { // only a backup finds SQLite files
+		if db.Kind == state.SQLite {
+			databases = append(databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
+		}
+	}
+	u.Databases = lists.AppendNew(nil, databases...)
+	slices.Sort(u.Services)
+	slices.Sort(u.Containers)
+	return u
+}
+
+// lastCopy returns a source as the newest backups list it. It is empty where they do not.
+func (c *Cluster) lastCopy(d schema.Data) state.BackupData {
+	for _, held := range applications.NewestData(c.Declared.Cluster.Name, c.Observed.Repositories) {
+		if held.ID() == d.ID() && held.Node == d.Node {
+			return held
+		}
+	}
+	return state.BackupData{}
+}
+
+// applicationsOf returns Users.Applications. A volume belongs to the stack or the project after which it is named.
+func (c *Cluster) applicationsOf(d schema.Data, u Users) (names []string) {
+	for _, service := range u.Services {
+		names = append(names, cmp.Or(c.stackOf(service), service))
+	}
+	for _, name := range u.Containers {
+		if container := c.containerNamed(name, d.Node); container != nil {
+			names = append(names, container.Application())
+		} else { // it was removed, and its source is still listed
+			names = append(names, cmp.Or(c.lastCopy(d).Application, name))
+		}
+	}
+	slices.Sort(names)
+	names = slices.Compact(names)
+	if at := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(d.Volume, name+"_") }); at > 0 {
+		return slices.Concat(names[at:at+1], names[:at], names[at+1:])
+	}
+	return names
+}
+
+func (c *Cluster) stackOf(service string) string {
+	if c.Observed.Swarm == nil {
+		return ""
+	}
+	if a := state.FindApplication(c.Observed.Swarm.Applications, service); a != nil {
+		return a.Stack
+	}
+	return ""
+}
+
+// containerNamed returns a node's container of that name, or else another node's, as for a share. It is nil for none.
+func (c *Cluster) containerNamed(name, node string) (found *state.LocalContainer) {
+	for _, n := range c.Nodes {
+		if n.Host.Storage == nil || found != nil && n.Declared.Name != node {
+			continue
+		}
+		found = cmp.Or(lists.Pointer(n.Host.Storage.Containers, func(o *state.LocalContainer) bool { return o.Name == name }), found)
+	}
+	return found
+}
