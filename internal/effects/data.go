@@ -6,10 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -18,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -104,9 +102,6 @@ func (w *World) standing(ctx context.Context, s ports.Shape) (v engine.Standing,
 	return v, noService(s, err)
 }
 
-// commandOutput is how much of what a command wrote is told.
-const commandOutput = 2 << 10
-
 // RunDataCommand runs a command on the host as root, or in a container of a service there.
 func (w *World) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
 	if c.Service == "" {
@@ -118,7 +113,7 @@ func (w *World) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
 	}
 	limit := time.Duration(c.Seconds) * time.Second
 	return w.onEngineFor(ctx, c.Node, limit, func(ctx context.Context, e *engine.Client) error {
-		var out bounded
+		var out source.Head
 		status, err := e.RunInService(ctx, c.Service, c.Args, &out)
 		switch {
 		case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
@@ -130,161 +125,6 @@ func (w *World) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
 		}
 		return nil
 	})
-}
-
-// bounded keeps the beginning of what is written to it.
-type bounded struct{ bytes.Buffer }
-
-// Write takes all of p and keeps as much as there is room for.
-func (b *bounded) Write(p []byte) (int, error) {
-	if room := commandOutput - b.Len(); room > 0 {
-		b.Buffer.Write(p[:min(room, len(p))])
-	}
-	return len(p), nil
-}
-
-// StoreData streams a volume, a directory or a file from its host into the repository: nothing of it is kept
-// here, in memory or on a disk. What passes is listed on the way, so that only an archive
-// that can be unpacked counts as stored.
-func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	result := w.StoreTogether(ctx, []ports.DataRequest{req}, func(_ int, p ports.StoreProgress) { progress(p) })[0]
-	return result.Stored, result.Err
-}
-
-func (w *World) storeData(ctx context.Context, req ports.DataRequest, join func(*tree), progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	if req.Source.Kind == state.DataImage {
-		return w.storeImage(ctx, req, progress)
-	}
-	if req.Source.Dump != nil {
-		return w.storeDump(ctx, req, progress)
-	}
-	d, store := &req.Source, w.storePlace
-	if d.Found {
-		store = w.storeWithDatabases
-	}
-	if d.Kind != state.DataVolume {
-		return store(ctx, req, dataPlace{path: d.Path, join: join}, progress)
-	}
-	out := ports.StoredData{Data: *d}
-	v, err := w.volume(ctx, d.Node, d.Volume)
-	if err != nil {
-		return out, err
-	}
-	if v.Looked == state.Absent {
-		return out, fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
-	}
-	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, w.withholdOptions(d.Node, v)
-	err = w.inVolume(ctx, d.Node, v, func(place dataPlace) (err error) {
-		place.join = join
-		out, err = store(ctx, req, place, progress)
-		return err
-	})
-	return out, err
-}
-
-func (w *World) storePlace(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	out := ports.StoredData{Data: req.Source}
-	d := &out.Data
-	if req.Incremental {
-		return w.storeTree(ctx, req, place, progress)
-	}
-	h, err := w.host(d.Node)
-	if err != nil {
-		return out, err
-	}
-	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) {
-		o.SideBySide, o.Measure = req.SideBySide, measure(h, place.path, len(d.Exclude) > 0)
-	})
-	if err != nil {
-		return out, err
-	}
-	defer repo.Close()
-	stream, err := h.OpenSource(ctx, req.Host.MachineID, host.DataSource{Path: place.path, Exclude: slices.Concat(d.Exclude, place.copied), Witness: place.mounted.Witness})
-	if err != nil {
-		return out, err
-	}
-	d.TakenAt = w.o.Now().UTC()
-	listed := newListing(stream)
-	if place.head != nil {
-		listed.src = io.MultiReader(place.head, stream)
-	}
-	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
-		progress(ports.StoreProgress{Stage: "data", Bytes: n})
-	})
-	if err == nil {
-		if d.Files, d.Bytes, err = listed.end(); err == nil && d.Files == 0 {
-			err = errors.New("the host's tar wrote nothing") // it writes at least the directory itself
-		}
-	} else {
-		listed.giveUp()
-	}
-	if err = errors.Join(err, stream.Close()); err != nil {
-		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
-	}
-	d.Object, d.File = out.Object.Name, stream.File()
-	if text := stream.Changed(); text != "" {
-		d.Changed, d.Failure = true, text
-	}
-	out.Apart = stream.Apart()
-	return out, nil
-}
-
-// measure returns the function by which a repository learns the size of a place. Services may be at rest
-// meanwhile, so the host gets much time only where no earlier archive shows the size. It counts excluded files too.
-func measure(h *host.Host, path string, hasExcludes bool) func(context.Context, bool) int64 {
-	return func(ctx context.Context, isFirst bool) int64 {
-		if isFirst {
-			return h.DiskUsage(ctx, path, 2*time.Minute)
-		}
-		if hasExcludes {
-			return 0
-		}
-		return h.DiskUsage(ctx, path, time.Second)
-	}
-}
-
-// listing lists an archive while it passes.
-type listing struct {
-	src     io.Reader
-	bytes   int64
-	pipe    *io.PipeWriter
-	once    sync.Once
-	done    chan struct{}
-	entries int64
-	err     error
-}
-
-func newListing(src io.Reader) *listing {
-	r, w := io.Pipe()
-	l := &listing{src: src, pipe: w, done: make(chan struct{})}
-	go func() {
-		defer close(l.done)
-		l.entries, l.err = archive.ListTar(r)
-		_, _ = io.Copy(io.Discard, r)
-	}()
-	return l
-}
-
-// Read passes on what was read, once it was listed.
-func (l *listing) Read(p []byte) (int, error) {
-	n, err := l.src.Read(p)
-	l.bytes += int64(n)
-	if _, failed := l.pipe.Write(p[:n]); failed != nil {
-		return n, failed
-	}
-	return n, err
-}
-
-// end gives the count of an archive that was read to its end.
-func (l *listing) end() (entries, bytes int64, err error) {
-	l.once.Do(func() { l.pipe.Close() })
-	<-l.done
-	return l.entries, l.bytes, l.err
-}
-
-func (l *listing) giveUp() {
-	l.once.Do(func() { _ = l.pipe.CloseWithError(io.ErrUnexpectedEOF) })
-	<-l.done
 }
 
 // ahead are the objects of the data that was stored before the swarm's.

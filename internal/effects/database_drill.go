@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -102,7 +103,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of its source may be far larger
 		size = min(size, mostPaused)
 	}
-	said := tailWriter{max: lastWords}
+	said := source.Tail{Max: source.LastWords}
 	status := 0
 	err = w.onEngineFor(ctx, node, limit, func(ctx context.Context, client *engine.Client) error {
 		info, err := client.Info(ctx)
@@ -125,7 +126,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 	case err != nil || status == 0:
 		return err
 	}
-	words := strings.Join(strings.Fields(string(said.kept)), " ")
+	words := strings.Join(strings.Fields(string(said.Kept)), " ")
 	return &CopyFailure{Said: cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)), Untried: status == statusUntried}
 }
 
@@ -150,7 +151,7 @@ func (w *World) withImage(ctx context.Context, id string, nodes ...string) (stri
 // databaseFiles writes what an archive has in a directory as an archive of the directory data.
 func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 	out, top, count := tar.NewWriter(to), path.Join("/", dir), 0
-	err := copyEntries(out, archive, func(name string) string {
+	err := source.CopyEntries(out, archive, func(name string) string {
 		if name = path.Join("/", name); !state.Within(name, top) {
 			return ""
 		}
@@ -167,6 +168,3 @@ func databaseFiles(to io.Writer, archive io.Reader, dir string) error {
 }
 
 var errNoFiles = errors.New("the archive has none of its files")
-
-// lastWords is how many bytes are kept of what a command says.
-const lastWords = 600

@@ -2,7 +2,6 @@ package effects
 
 import (
 	"context"
-	"io"
 	"time"
 
 	"github.com/requeen/requeen/internal/engine"
@@ -15,17 +14,6 @@ type dataPlace struct {
 	path    string
 	mounted host.MountedVolume // set while a holder keeps a volume mounted there
 	bound   bool               // a volume stands for this directory of the host
-
-	// Of a place that is read with its databases.
-
-	head   io.Reader // the beginning of its archive, with the copies of the databases
-	copied []string  // patterns of the files that head stands for
-
-	// Of a place that is read as a tree.
-
-	join        func(*tree) // brings it, after its first pass, to one moment with the other sources of its containers
-	hasDatabase bool        // which needs that moment, whatever the configuration says
-	comparison  host.Comparison
 }
 
 // holdLimit is longer than any reading or restore may take.

@@ -37,7 +37,7 @@ const (
 const (
 	StageBoot    = "boot"
 	StageCompare = "compare"
-	StageData    = "data"
+	StageData    = source.StageData
 )
 
 // Drill boots a backup on a node's host, apart from everything there, and compares what comes up with what

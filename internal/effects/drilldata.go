@@ -13,7 +13,9 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -99,7 +101,7 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 		job.Command, job.Seconds = q.commands[at].Args, q.commands[at].Seconds
 	}
 	var read atomic.Int64
-	ctx, end := whileItMoves(ctx, drillLimit+time.Duration(job.Seconds)*time.Second, func() int64 {
+	ctx, end := wait.WhileItMoves(ctx, drillLimit+time.Duration(job.Seconds)*time.Second, func() int64 {
 		progress(ports.StoreProgress{Stage: StageData, Bytes: read.Load(), Total: s.Bytes})
 		return read.Load()
 	})
@@ -110,18 +112,18 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 		return out, damaged
 	}
 	defer object.Close()
-	listed := newListing(&countingReader{r: object, report: read.Store})
+	listed := archive.NewListing(&countingReader{r: object, report: read.Store})
 	var done host.DataDrilled
 	var refused error
 	if s.Kind != state.DataImage && s.Dump == nil { // an image or a dump is read to its end, and no more
 		done, refused = h.DrillData(ctx, job, listed)
 	}
 	if _, err := io.Copy(io.Discard, listed); err != nil { // what the host did not take
-		listed.giveUp()
+		listed.GiveUp()
 		damaged = unread(ctx, &out, err)
 		return out, damaged
 	}
-	out.Files, out.Bytes, err = listed.end()
+	out.Files, out.Bytes, err = listed.End()
 	switch {
 	case err != nil:
 		damaged = unread(ctx, &out, err)
@@ -164,34 +166,5 @@ func judged(out *state.DrillData, done host.DataDrilled, refused error) {
 		out.Untried = "the drill command calls a program that is not installed there"
 	default:
 		out.Problem = fmt.Sprintf("the drill command ended with status %d", done.Status)
-	}
-}
-
-// whileItMoves gives a context that ends once what moved tells has stayed the same for limit. It asks every
-// second, until end is called.
-func whileItMoves(ctx context.Context, limit time.Duration, moved func() int64) (call context.Context, end func()) {
-	call, cancel := context.WithCancelCause(ctx)
-	last, since := moved(), time.Now()
-	over := make(chan struct{})
-	go func() {
-		defer close(over)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
-		for {
-			select {
-			case <-call.Done():
-				return
-			case <-tick.C:
-			}
-			if now := moved(); now != last {
-				last, since = now, time.Now()
-			} else if time.Since(since) > limit {
-				cancel(fmt.Errorf("nothing of it moved for %s", limit))
-			}
-		}
-	}()
-	return call, func() {
-		cancel(nil)
-		<-over
 	}
 }

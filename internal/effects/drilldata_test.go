@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -98,7 +99,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 
 // TestADrillThatHangsEnds: what does not move is given up.
 func TestADrillThatHangsEnds(t *testing.T) {
-	call, end := whileItMoves(t.Context(), 10*time.Millisecond, func() int64 { return 7 })
+	call, end := wait.WhileItMoves(t.Context(), 10*time.Millisecond, func() int64 { return 7 })
 	defer end()
 	<-call.Done()
 	if err := context.Cause(call); !strings.Contains(err.Error(), "nothing of it moved") {

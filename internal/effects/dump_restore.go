@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -46,12 +47,12 @@ func (w *World) restoreDump(ctx context.Context, d ports.DataRestore, record hos
 	isSaved, setsAside := false, was.Phase == "" && !d.Dump.SkipsAside // later the database holds a part of the dump
 	switch {
 	case setsAside:
-		err = w.withDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { return record.Save(ctx, dump, bytes) })
+		err = w.sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { return record.Save(ctx, dump, bytes) })
 		if isSaved = err == nil; !isSaved && !d.Gone {
 			return failed(notSetAside(d, err))
 		}
 	case isYoung && d.Dump.Kind == "":
-		err = w.withDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { _, err := io.Copy(io.Discard, dump); return err })
+		err = w.sources.WithDump(ctx, d.RunsOn, d.Dump, func(dump io.Reader) error { _, err := io.Copy(io.Discard, dump); return err })
 	}
 	if isYoung && err != nil {
 		return failed(err)
@@ -71,11 +72,11 @@ func (w *World) restoreDump(ctx context.Context, d ports.DataRestore, record hos
 	dump, sent := io.Pipe()
 	read := make(chan error, 1)
 	go func() {
-		err := JoinPieces(sent, archive)
+		err := source.JoinPieces(sent, archive)
 		_ = sent.CloseWithError(err)
 		read <- err
 	}()
-	_, fed := w.inService(ctx, d.RunsOn, d.Dump.Service, engine.Exec{Args: dumpArgs(d.Dump, "restore", d.Dump.Restore), Stdin: dump})
+	_, fed := w.sources.InService(ctx, d.RunsOn, d.Dump.Service, engine.Exec{Args: source.DumpArgs(d.Dump, "restore", d.Dump.Restore), Stdin: dump})
 	_ = dump.Close()
 	if err := <-read; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return out, err

@@ -52,7 +52,7 @@ func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(
 // streamImage loads the archive and returns the image's ID, once the digest of all stored bytes has held.
 func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, progress func(ports.StoreProgress)) (id string, err error) {
 	var moved atomic.Int64
-	err = w.movesImage(ctx, l.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+	err = w.sources.MovesImage(ctx, l.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		object, err := repo.OpenObject(ctx, l.Backup, held.Object)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/lock"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -92,16 +93,18 @@ type World struct {
 	// holders are what was seen of repositories' locks while the cluster's was waited for.
 	holders map[string]lock.Sight
 
-	images turns // by the owner of their restic repository
+	sources *source.Reader
 
 	nonce string // tells this world's lock of the cluster from others'
 }
 
 // New makes a World. Nothing is contacted.
 func New(o Options) *World {
-	return &World{o: o, nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
+	w := &World{o: o, nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
 		survivors: map[string]survivor{},
 		held:      map[string]*swarmobjects.Objects{}, holders: map[string]lock.Sight{}}
+	w.sources = source.New(doors{w})
+	return w
 }
 
 func (w *World) host(node string) (*host.Host, error) {

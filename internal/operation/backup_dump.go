@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
@@ -208,7 +209,7 @@ func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Wri
 	if err != nil {
 		return err
 	}
-	return errors.Join(effects.JoinPieces(to, archive), archive.Close())
+	return errors.Join(source.JoinPieces(to, archive), archive.Close())
 }
 
 // writeDataFile writes the file that has all the data of SQLite, Redis or Valkey.

@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"cmp"
@@ -33,28 +33,28 @@ type streamed struct {
 }
 
 // storeStream stores a stream ahead of its backup.
-func (w *World) storeStream(ctx context.Context, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	repo, err := w.repository(ctx, s.Request.Repository)
+func (r *Reader) storeStream(ctx context.Context, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	repo, err := r.repository(ctx, s.Request.Repository)
 	if err != nil {
 		return ports.StoredData{Data: s.Request.Source}, err
 	}
 	defer func() { _ = repo.Close() }()
-	in, err := w.openIncremental(ctx, repo, s.Request)
+	in, err := r.openIncremental(ctx, repo, s.Request)
 	if err != nil {
 		return ports.StoredData{Data: s.Request.Source}, err
 	}
-	return w.putStream(ctx, in, s, progress)
+	return r.putStream(ctx, in, s, progress)
 }
 
-func (w *World) putStream(ctx context.Context, in *repository.Incremental, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) putStream(ctx context.Context, in *repository.Incremental, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: s.Request.Source}
 	d := &out.Data
-	d.TakenAt = w.o.Now().UTC()
+	d.TakenAt = r.doors.Now().UTC()
 	moved := func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }
-	snapshot, read, err := w.streamOnHost(ctx, in, s, moved)
+	snapshot, read, err := r.streamOnHost(ctx, in, s, moved)
 	if unfit := new(host.HelperError); errors.As(err, &unfit) {
 		out.Fallbacks = []string{fmt.Sprintf("all of %s travels to this machine, since requeen can't run on %s: %s", d.ID(), d.Node, unfit.Reason())}
-		snapshot, read, err = w.streamHere(ctx, in, s, moved)
+		snapshot, read, err = r.streamHere(ctx, in, s, moved)
 	}
 	if err != nil {
 		return out, err
@@ -69,7 +69,7 @@ func (w *World) putStream(ctx context.Context, in *repository.Incremental, s str
 }
 
 // streamHere feeds this machine's restic.
-func (w *World) streamHere(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
+func (r *Reader) streamHere(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	from, to := io.Pipe()
@@ -77,7 +77,7 @@ func (w *World) streamHere(ctx context.Context, in *repository.Incremental, s st
 	ended := make(chan error, 1)
 	go func() {
 		var err error
-		read, err = w.writeStream(ctx, s, to)
+		read, err = r.writeStream(ctx, s, to)
 		ended <- err
 		_ = to.CloseWithError(err)
 	}()
@@ -93,29 +93,29 @@ func (w *World) streamHere(ctx context.Context, in *repository.Incremental, s st
 }
 
 // writeStream writes a stream, and lists its archive on the way. What it wrote is whole only if it returns no error.
-func (w *World) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
-	d, sent, listed := s.Request.Source, &countingWriter{w: to}, newListing(nil)
+func (r *Reader) writeStream(ctx context.Context, s stream, to io.Writer) (read streamed, err error) {
+	d, sent, listed := s.Request.Source, &countingWriter{w: to}, archive.NewListing(nil)
 	switch {
 	case d.Kind == state.DataImage:
-		err = w.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
+		err = r.writeImage(ctx, d, io.MultiWriter(sent, listed), sent.n.Load)
 	case d.Dump != nil: // without the headers of its pieces, which would stand at other rows each night
-		err = w.withDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
+		err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) error {
 			return archive.WritePieces(listed, io.TeeReader(dump, sent), d.TakenAt)
 		})
 	default:
-		read, err = w.writePlace(ctx, s, io.MultiWriter(sent, listed))
+		read, err = r.writePlace(ctx, s, io.MultiWriter(sent, listed))
 	}
 	if err != nil {
-		listed.giveUp()
+		listed.GiveUp()
 		return read, err
 	}
 	read.Size = sent.n.Load()
-	read.Files, read.Bytes, err = listed.end()
+	read.Files, read.Bytes, err = listed.End()
 	return read, err
 }
 
-func (w *World) writeImage(ctx context.Context, d state.BackupData, to io.Writer, moved func() int64) error {
-	return w.movesImage(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
+func (r *Reader) writeImage(ctx context.Context, d state.BackupData, to io.Writer, moved func() int64) error {
+	return r.MovesImage(ctx, d.Node, moved, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, d.Image.ID)
 		if err != nil {
 			return err
@@ -128,13 +128,13 @@ func (w *World) writeImage(ctx context.Context, d state.BackupData, to io.Writer
 	})
 }
 
-func (w *World) writePlace(ctx context.Context, s stream, to io.Writer) (streamed, error) {
+func (r *Reader) writePlace(ctx context.Context, s stream, to io.Writer) (streamed, error) {
 	d := s.Request.Source
-	h, err := w.host(d.Node)
+	h, err := r.doors.Host(d.Node)
 	if err != nil {
 		return streamed{}, err
 	}
-	if err := w.writeDatabases(ctx, s.Request, dataPlace{path: s.Rest.Path}, s.Databases, to); err != nil {
+	if err := r.writeDatabases(ctx, s.Request, dataPlace{path: s.Rest.Path}, s.Databases, to); err != nil {
 		return streamed{}, err
 	}
 	rest, err := h.OpenSource(ctx, s.Request.Host.MachineID, s.Rest)
@@ -157,10 +157,4 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 	n, err := c.w.Write(p)
 	c.n.Add(int64(n))
 	return n, err
-}
-
-// Write lists a part of an archive that has no reader.
-func (l *listing) Write(p []byte) (int, error) {
-	l.bytes += int64(len(p))
-	return l.pipe.Write(p)
 }

@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"archive/tar"
@@ -14,6 +14,8 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -27,16 +29,16 @@ const (
 
 // storeImage is StoreData of an image. One that a good backup of the repository holds is not read from its
 // node again, and need not be there any more.
-func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	if d.Image == nil || !state.IsImageID(d.Image.ID) {
 		return out, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
 	}
 	image := *d.Image
-	d.Image, d.TakenAt = &image, w.o.Now().UTC()
+	d.Image, d.TakenAt = &image, r.doors.Now().UTC()
 	var there engine.Image
-	err := w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+	err := r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
 		if there, err = c.Image(ctx, image.ID); err != nil {
 			return err
 		}
@@ -54,7 +56,7 @@ func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress 
 			progress(ports.StoreProgress{Stage: stage, Bytes: n})
 		}
 	}
-	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) {
+	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) {
 		o.SideBySide, o.Reads = req.SideBySide, report(ports.StageCheck)
 		o.Measure = func(context.Context, bool) int64 { return there.Bytes }
 	})
@@ -64,7 +66,7 @@ func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress 
 	defer func() { _ = repo.Close() }()
 	if req.Incremental {
 		req.Source = *d
-		return w.storeImageByRestic(ctx, repo, req, there.ID != "", progress)
+		return r.storeImageByRestic(ctx, repo, req, there.ID != "", progress)
 	}
 	var found bool
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
@@ -73,7 +75,7 @@ func (w *World) storeImage(ctx context.Context, req ports.DataRequest, progress 
 	if there.ID == "" {
 		return out, imageGone(*d)
 	}
-	err = w.movesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
+	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, image.ID)
 		if err != nil {
 			return err
@@ -88,11 +90,11 @@ func imageGone(d state.BackupData) error {
 	return fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID))
 }
 
-// movesImage is onEngine for a transfer, which lasts as long as moved changes.
-func (w *World) movesImage(ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error) error {
-	call, end := whileItMoves(ctx, imageSilence, moved)
+// MovesImage is onEngine for a transfer, which lasts as long as moved changes.
+func (r *Reader) MovesImage(ctx context.Context, node string, moved func() int64, f func(context.Context, *engine.Client) error) error {
+	call, end := wait.WhileItMoves(ctx, imageSilence, moved)
 	defer end()
-	err := w.onEngineFor(call, node, imageLimit, f)
+	err := r.doors.OnEngine(call, node, imageLimit, f)
 	if err != nil && call.Err() != nil && ctx.Err() == nil {
 		return fmt.Errorf("%s: the transfer of the image was given up: %w", node, context.Cause(call))
 	}
@@ -110,10 +112,10 @@ func putImage(ctx context.Context, repo *repository.Repository, id string, out *
 		outcome <- err
 		_ = checking.CloseWithError(err)
 	}()
-	d, listed := &out.Data, newListing(checked)
+	d, listed := &out.Data, archive.NewListing(checked)
 	stored, err := repo.PutImage(ctx, id, d.Name, listed, progress)
 	if err != nil {
-		listed.giveUp()
+		listed.GiveUp()
 		select {
 		case unfit := <-outcome:
 			if unfit != nil { // no fault of the repository
@@ -123,7 +125,7 @@ func putImage(ctx context.Context, repo *repository.Repository, id string, out *
 		}
 		return err
 	}
-	if d.Files, d.Bytes, err = listed.end(); err != nil {
+	if d.Files, d.Bytes, err = listed.End(); err != nil {
 		return fmt.Errorf("%s: %w", d.ID(), err)
 	}
 	out.Object, d.Object = stored, stored.Name

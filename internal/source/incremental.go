@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"cmp"
@@ -19,8 +19,8 @@ import (
 func isTree(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
 
 // openIncremental opens a source's restic repository with the password that its host keeps.
-func (w *World) openIncremental(ctx context.Context, repo *repository.Repository, req ports.DataRequest) (*repository.Incremental, error) {
-	h, err := w.host(req.Source.Node)
+func (r *Reader) openIncremental(ctx context.Context, repo *repository.Repository, req ports.DataRequest) (*repository.Incremental, error) {
+	h, err := r.doors.Host(req.Source.Node)
 	if err != nil {
 		return nil, err
 	}
@@ -40,17 +40,17 @@ func (w *World) openIncremental(ctx context.Context, repo *repository.Repository
 }
 
 // storeTree is storePlace by the host's restic.
-func (w *World) storeTree(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	repo, err := w.repository(ctx, req.Repository)
+func (r *Reader) storeTree(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	repo, err := r.repository(ctx, req.Repository)
 	if err != nil {
 		return ports.StoredData{Data: req.Source}, err
 	}
 	defer func() { _ = repo.Close() }()
-	in, err := w.openIncremental(ctx, repo, req)
+	in, err := r.openIncremental(ctx, repo, req)
 	if err != nil {
 		return ports.StoredData{Data: req.Source}, err
 	}
-	t := &tree{w: w, in: in, req: req, place: place, progress: progress}
+	t := &tree{r: r, in: in, req: req, place: place, progress: progress}
 	if err = t.read(ctx); err == nil {
 		t.out.Object, err = in.PutAhead(ctx, req.ID, t.snapshot)
 		t.out.Data.Object = t.out.Object.Name
@@ -59,18 +59,18 @@ func (w *World) storeTree(ctx context.Context, req ports.DataRequest, place data
 }
 
 // readTree has the host's restic read a place once. Of the files that it can't read, only those that have vanished may be missing.
-func (w *World) readTree(ctx context.Context, in *repository.Incremental, parent string, req ports.DataRequest, place dataPlace,
+func (r *Reader) readTree(ctx context.Context, in *repository.Incremental, parent string, req ports.DataRequest, place dataPlace,
 	progress func(ports.StoreProgress)) (ports.StoredData, state.Snapshot, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	h, err := w.host(d.Node)
+	h, err := r.doors.Host(d.Node)
 	if err != nil {
 		return out, state.Snapshot{}, err
 	}
 	report := restic.Report{Progress: func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }}
 	backup := host.ResticBackup{MachineID: req.Host.MachineID, Parent: parent, Comparison: place.comparison, Lines: report.Line,
 		DataSource: host.DataSource{Path: place.path, Exclude: d.Exclude, Witness: place.mounted.Witness}}
-	d.TakenAt = w.o.Now().UTC()
+	d.TakenAt = r.doors.Now().UTC()
 	var read host.ResticRead
 	snapshot, err := in.Serve(ctx, parent, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
 		read, err = h.BackUp(ctx, backup, host.ResticLink{Password: password, Conn: conn})
@@ -92,14 +92,4 @@ func (w *World) readTree(ctx context.Context, in *repository.Incremental, parent
 		d.Changed, d.Failure = true, report.Vanished+" was removed before it was read"
 	}
 	return out, snapshot, nil
-}
-
-// servedSnapshot returns the snapshot of a backup's object for a host to restore.
-func servedSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
-	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	return &host.ResticSnapshot{ID: o.Snapshot.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
-		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticLink{Password: password, Conn: conn})
-		})
-	}}
 }

@@ -1,12 +1,10 @@
-package effects
+package source
 
 import (
-	"bytes"
 	"errors"
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -37,22 +35,5 @@ func TestOnlyAWholeStreamCounts(t *testing.T) {
 		if (err == nil) != (c.problem == "") || err != nil && !strings.Contains(err.Error(), c.problem) {
 			t.Errorf("%s: %v, want %q", name, err, c.problem)
 		}
-	}
-}
-
-func TestTheHelperNamesTheMethodThatFailed(t *testing.T) {
-	db := foundDatabase{Database: state.Database{Name: "shop_db", Method: state.ByBaseBackup}, paths: []string{"./data"}, containers: []string{"c1"}}
-	s := stream{Request: ports.DataRequest{Source: state.BackupData{Kind: state.DataVolume, Name: "db", Node: "w1"}}, Databases: []foundDatabase{db}}
-	order, err := s.order(t.TempDir() + "/no-engine.sock")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var stdout, stderr bytes.Buffer
-	status := RunStreamHelper(bytes.NewReader(order), &stdout, &stderr)
-	var report streamReport
-	report.line(stderr.String())
-	_, err = report.result(s, nil)
-	if failure := new(copyError); status == 0 || !errors.As(err, &failure) || failure.db.containers[0] != "c1" {
-		t.Errorf("status %d: %v", status, err)
 	}
 }

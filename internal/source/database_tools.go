@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"archive/tar"
@@ -34,11 +34,11 @@ var errKilled = errors.New("its container has ended, or its tools were killed")
 
 // inDatabase runs a script in a server's container, as the server's user. It returns what that wrote to its
 // standard error.
-func (w *World) inDatabase(ctx context.Context, node string, server state.LocalDatabase, e engine.Exec) (said string, err error) {
-	var stderr bounded
+func (r *Reader) inDatabase(ctx context.Context, node string, server state.LocalDatabase, e engine.Exec) (said string, err error) {
+	var stderr Head
 	e.Container, e.User, e.Stderr = server.Container, server.User, &stderr
 	var failed error // names no node
-	err = w.onEngineFor(ctx, node, holdLimit, func(ctx context.Context, c *engine.Client) error {
+	err = r.doors.OnEngine(ctx, node, readLimit, func(ctx context.Context, c *engine.Client) error {
 		status, err := c.Exec(ctx, e)
 		if said = strings.Join(strings.Fields(stderr.String()), " "); status == 126 || status == 127 {
 			failed = errors.New("the image has no shell")
@@ -70,18 +70,18 @@ var serverTools = map[string]serverTool{
 }
 
 // toolCopy writes the entries of the copy that a database's own tool makes, below its directory in the source.
-func (w *World) toolCopy(ctx context.Context, node string, db foundDatabase, out entryWriter) error {
+func (r *Reader) toolCopy(ctx context.Context, node string, db foundDatabase, out EntryWriter) error {
 	tool := serverTools[db.Method]
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	archive, sent := io.Pipe()
 	defer func() { _ = archive.Close() }()
 	go func() {
-		said, err := w.inDatabase(call, node, db.server, engine.Exec{Stdout: sent, KeepsStdin: true, IsStreamed: true,
+		said, err := r.inDatabase(call, node, db.server, engine.Exec{Stdout: sent, KeepsStdin: true, IsStreamed: true,
 			Args: []string{"sh", "-c", loginScript + tool.script, "requeen", db.server.Directory, db.Kind, scratchDirectory}})
 		if errors.Is(err, errKilled) && db.Method != state.ByBaseBackup {
 			// The engine keeps the files of a container that has ended. A failure changes nothing about the backup.
-			_ = w.onEngineFor(call, node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+			_ = r.doors.OnEngine(call, node, askLimit, func(ctx context.Context, c *engine.Client) error {
 				return c.Discard(ctx, db.server.Container, scratchDirectory, db.server.User)
 			})
 		}
@@ -94,9 +94,9 @@ func (w *World) toolCopy(ctx context.Context, node string, db foundDatabase, out
 }
 
 // copyArchive refuses an archive from which no server could start, whatever the tool has said.
-func (t serverTool) copyArchive(out entryWriter, archive io.Reader, dir string) error {
+func (t serverTool) copyArchive(out EntryWriter, archive io.Reader, dir string) error {
 	lacks := slices.Clone(t.parts)
-	err := copyEntries(out, archive, func(name string) string {
+	err := CopyEntries(out, archive, func(name string) string {
 		name = path.Clean(name)
 		lacks = slices.DeleteFunc(lacks, func(pattern string) bool {
 			matches, _ := path.Match(pattern, name)
@@ -113,8 +113,8 @@ func (t serverTool) copyArchive(out entryWriter, archive io.Reader, dir string) 
 	return err
 }
 
-// entryWriter takes the entries of a tar archive.
-type entryWriter interface {
+// EntryWriter takes the entries of a tar archive.
+type EntryWriter interface {
 	io.Writer
 	WriteHeader(*tar.Header) error
 }
@@ -128,9 +128,9 @@ func (t timeless) WriteHeader(h *tar.Header) error {
 	return t.Writer.WriteHeader(h)
 }
 
-// copyEntries writes the entries of an archive under the names that rename returns, and none for "". It reads
+// CopyEntries writes the entries of an archive under the names that rename returns, and none for "". It reads
 // the archive to its end, where the error of its maker is.
-func copyEntries(out entryWriter, archive io.Reader, rename func(string) string) error {
+func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string) error {
 	in, buffer := tar.NewReader(archive), make([]byte, 256<<10)
 	for {
 		header, err := in.Next()
@@ -156,13 +156,13 @@ func copyEntries(out entryWriter, archive io.Reader, rename func(string) string)
 
 // snapshot has Redis or Valkey write its data. usesLog reports that it would start from its append-only
 // file instead, which a snapshot does not replace.
-func (w *World) snapshot(ctx context.Context, node string, db foundDatabase) (usesLog bool, err error) {
+func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (usesLog bool, err error) {
 	port := "6379"
 	if found := redisPort.FindStringSubmatch(db.server.Title); found != nil {
 		port = found[1]
 	}
-	var answer bounded
-	_, err = w.inDatabase(ctx, node, db.server, engine.Exec{Args: []string{"sh", "-c", redisScript, "requeen", port}, Env: redisLogin(db.started), Stdout: &answer})
+	var answer Head
+	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: []string{"sh", "-c", redisScript, "requeen", port}, Env: redisLogin(db.started), Stdout: &answer})
 	return strings.TrimSpace(answer.String()) == "log", err
 }
 

@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"archive/tar"
@@ -60,11 +60,11 @@ func causeOf(err error) string {
 
 // storeWithDatabases is storePlace for a found source. Where a database's own tools fail, it is paused. Where
 // that fails too, its files are read as they are, and the copy is marked as disturbed.
-func (w *World) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	var failures []*copyError
 	hasStarted := false
 	for {
-		list, isIdle, err := w.databasesIn(ctx, req, place)
+		list, isIdle, err := r.databasesIn(ctx, req, place)
 		if err != nil {
 			return ports.StoredData{Data: req.Source}, err
 		}
@@ -73,14 +73,14 @@ func (w *World) storeWithDatabases(ctx context.Context, req ports.DataRequest, p
 				list[i].giveUp(failure.db)
 			}
 		}
-		out, err := w.storeOnce(ctx, req, place, list, progress)
+		out, err := r.storeOnce(ctx, req, place, list, progress)
 		var failure *copyError
 		if errors.As(err, &failure) && ctx.Err() == nil && len(failures) <= 2*len(list) {
 			failures = append(failures, failure)
 			continue
 		}
 		if err == nil && isIdle {
-			err = w.stayedIdle(ctx, req, place)
+			err = r.stayedIdle(ctx, req, place)
 		}
 		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
 			hasStarted = true
@@ -120,8 +120,8 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 var errStarted = errors.New("a database has started")
 
 // stayedIdle is an error where a database has started on files that were read as those of a stopped one.
-func (w *World) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
-	_, isIdle, err := w.databasesIn(ctx, req, place)
+func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place dataPlace) error {
+	_, isIdle, err := r.databasesIn(ctx, req, place)
 	if err == nil && !isIdle {
 		err = fmt.Errorf("%s: %w in %s while that was read", req.Source.Node, errStarted, req.Source.ID())
 	}
@@ -130,9 +130,9 @@ func (w *World) stayedIdle(ctx context.Context, req ports.DataRequest, place dat
 
 // databasesIn returns the databases in a place that may be written to. isIdle reports that it has the files of a
 // database, and that nothing runs on them.
-func (w *World) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
+func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
 	d := req.Source
-	h, err := w.host(d.Node)
+	h, err := r.doors.Host(d.Node)
 	if err != nil {
 		return nil, false, err
 	}
@@ -148,7 +148,7 @@ func (w *World) databasesIn(ctx context.Context, req ports.DataRequest, place da
 	if len(servers)+len(files) == 0 {
 		return nil, isIdle, nil
 	}
-	err = w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
 		for _, s := range servers {
 			started, err := c.Started(ctx, s.Container)
 			if err != nil {
@@ -161,7 +161,7 @@ func (w *World) databasesIn(ctx context.Context, req ports.DataRequest, place da
 		if len(files) == 0 {
 			return nil
 		}
-		users, err := c.Users(ctx, d.Volume, place.path, w.beside(ports.DataRestore{Shape: ports.Shape{Node: d.Node, Host: req.Host}}))
+		users, err := c.Users(ctx, d.Volume, place.path, r.beside(req))
 		if len(users) > 0 {
 			db := sqliteFiles(files, users, len(servers) == 0)
 			started, _ := c.Started(ctx, users[0].Name) // only a drill needs it
@@ -191,7 +191,7 @@ func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabas
 }
 
 // storeOnce stores a place with each database copied by its method.
-func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	var copied []foundDatabase
 	for i := range list {
 		db := &list[i]
@@ -199,7 +199,7 @@ func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place data
 			return ports.StoredData{}, &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
 		}
 		if db.Method == state.BySnapshot {
-			if usesLog, err := w.snapshot(ctx, req.Source.Node, *db); err != nil {
+			if usesLog, err := r.snapshot(ctx, req.Source.Node, *db); err != nil {
 				return ports.StoredData{}, &copyError{*db, err}
 			} else if usesLog {
 				db.Method = state.ByPause
@@ -210,29 +210,29 @@ func (w *World) storeOnce(ctx context.Context, req ports.DataRequest, place data
 		}
 	}
 	if req.Incremental && !slices.ContainsFunc(copied, foundDatabase.IsByTool) {
-		return w.storeTreeWith(ctx, req, place, list, progress)
+		return r.storeTreeWith(ctx, req, place, list, progress)
 	}
 	for _, db := range copied {
 		place.copied = append(place.copied, db.patterns()...)
 	}
 	if len(copied) == 0 {
-		return w.storePlace(ctx, req, place, progress)
+		return r.storePlace(ctx, req, place, progress)
 	}
 	if req.Incremental {
 		rest := host.DataSource{Path: place.path, Exclude: slices.Concat(req.Source.Exclude, place.copied), Witness: place.mounted.Witness, IsSteady: true}
-		return w.storeStream(ctx, stream{Request: req, Rest: rest, Databases: copied}, progress)
+		return r.storeStream(ctx, stream{Request: req, Rest: rest, Databases: copied}, progress)
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	head, sent := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
-		err := w.writeDatabases(call, req, place, copied, sent)
+		err := r.writeDatabases(call, req, place, copied, sent)
 		ended <- err
 		_ = sent.CloseWithError(err)
 	}()
 	place.head = head
-	out, err := w.storePlace(ctx, req, place, progress)
+	out, err := r.storePlace(ctx, req, place, progress)
 	select {
 	case failed := <-ended:
 		return out, cmp.Or(failed, err)
@@ -256,19 +256,19 @@ func (db foundDatabase) patterns() (list []string) {
 }
 
 // writeDatabases writes the beginning of a tar archive.
-func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer) error {
+func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, to io.Writer) error {
 	buffered := bufio.NewWriterSize(to, 256<<10)
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
-		var entries entryWriter = out
+		var entries EntryWriter = out
 		if req.Incremental && db.IsByTool() && db.Method != state.ByBaseBackup {
 			entries = timeless{out}
 		}
 		var err error
 		if db.IsByTool() {
-			err = w.toolCopy(ctx, req.Source.Node, db, entries)
+			err = r.toolCopy(ctx, req.Source.Node, db, entries)
 		} else {
-			err = w.pausedCopy(ctx, req, place, db, entries)
+			err = r.pausedCopy(ctx, req, place, db, entries)
 		}
 		if err != nil {
 			return &copyError{db, err}
@@ -277,8 +277,8 @@ func (w *World) writeDatabases(ctx context.Context, req ports.DataRequest, place
 	return cmp.Or(out.Flush(), buffered.Flush())
 }
 
-func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out entryWriter) error {
-	h, err := w.host(req.Source.Node)
+func (r *Reader) pausedCopy(ctx context.Context, req ports.DataRequest, place dataPlace, db foundDatabase, out EntryWriter) error {
+	h, err := r.doors.Host(req.Source.Node)
 	if err != nil {
 		return err
 	}
@@ -288,7 +288,7 @@ func (w *World) pausedCopy(ctx context.Context, req ports.DataRequest, place dat
 		return err
 	}
 	empty := errors.New("none of its files was copied")
-	err = copyEntries(out, archive, func(name string) string {
+	err = CopyEntries(out, archive, func(name string) string {
 		empty = nil
 		return name
 	})

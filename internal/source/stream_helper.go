@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
@@ -43,12 +42,12 @@ const outcomeWord = "requeen-streamed "
 
 // RunStreamHelper is what "requeen host-helper stream" does on a host: it reads an order, writes that stream, and
 // reports the outcome on stderr. It returns the exit status.
-func RunStreamHelper(stdin io.Reader, stdout, stderr io.Writer) int {
+func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stderr io.Writer) int {
 	var order streamOrder
 	var outcome streamOutcome
 	err := json.NewDecoder(stdin).Decode(&order)
 	if err == nil {
-		outcome.Read, err = order.write(context.Background(), stdout)
+		outcome.Read, err = order.write(context.Background(), doors, stdout)
 	}
 	if failure := new(copyError); errors.As(err, &failure) {
 		at := slices.IndexFunc(order.Databases, func(db orderedDatabase) bool { return slices.Equal(db.Paths, failure.db.paths) })
@@ -64,7 +63,7 @@ func RunStreamHelper(stdin io.Reader, stdout, stderr io.Writer) int {
 	return 0
 }
 
-func (o streamOrder) write(ctx context.Context, to io.Writer) (streamed, error) {
+func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to io.Writer) (streamed, error) {
 	pool, err := host.NewOwnPool(o.Stream.Request.Source.Node, o.Socket)
 	if err != nil {
 		return streamed{}, err
@@ -76,7 +75,7 @@ func (o streamOrder) write(ctx context.Context, to io.Writer) (streamed, error) 
 	if o.Stream.Request.Source.Dump == nil {
 		to = &restic.SwapWriter{To: to}
 	}
-	return New(Options{Pool: pool, Now: time.Now}).writeStream(ctx, o.Stream, to)
+	return New(doors(pool)).writeStream(ctx, o.Stream, to)
 }
 
 // order returns the line for the helper.
@@ -90,15 +89,15 @@ func (s stream) order(socket string) ([]byte, error) {
 }
 
 // streamOnHost has the helper feed the host's restic. The error is a *host.HelperError where that can't run there.
-func (w *World) streamOnHost(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
+func (r *Reader) streamOnHost(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
 	d := s.Request.Source
-	h, err := w.host(d.Node)
+	h, err := r.doors.Host(d.Node)
 	if err != nil {
 		return state.Snapshot{}, streamed{}, err
 	}
 	report := streamReport{restic: restic.Report{Progress: progress}}
 	run := host.ResticStream{MachineID: s.Request.Host.MachineID, File: repository.StreamFile(d), Lines: report.line}
-	socket, err := h.EngineSocket(ctx, w.o.Nodes[d.Node].Service)
+	socket, err := r.doors.EngineSocket(ctx, d.Node)
 	if err == nil {
 		run.Helper, err = h.EnsureHelper(ctx)
 	}

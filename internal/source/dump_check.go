@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"bufio"
@@ -38,7 +38,7 @@ func checkDump(r io.Reader) error {
 		return checkDump(plain)
 	}
 	head = bytes.Clone(head)
-	tail := tailWriter{max: dumpEdge}
+	tail := Tail{Max: dumpEdge}
 	if _, err := io.Copy(&tail, in); err != nil {
 		return fmt.Errorf("the dump is truncated: %w", err)
 	}
@@ -49,22 +49,9 @@ func checkDump(r io.Reader) error {
 	for _, form := range dumpForms {
 		at := bytes.Index(head, []byte(form.begin))
 		begins := at == 0 || at > 0 && head[at-1] == '\n'
-		if begins && !bytes.Contains(tail.kept, []byte(form.end)) {
+		if begins && !bytes.Contains(tail.Kept, []byte(form.end)) {
 			return fmt.Errorf("the dump is truncated: it lacks the end of a dump of %s", form.name)
 		}
 	}
 	return nil
-}
-
-// tailWriter keeps the last max bytes that were written to it.
-type tailWriter struct {
-	max  int
-	kept []byte
-}
-
-// Write takes all of p.
-func (t *tailWriter) Write(p []byte) (int, error) {
-	t.kept = append(t.kept, p[max(0, len(p)-t.max):]...)
-	t.kept = t.kept[max(0, len(t.kept)-t.max):]
-	return len(p), nil
 }

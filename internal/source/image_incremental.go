@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"context"
@@ -19,16 +19,16 @@ func (t *turns) take(ctx context.Context, name string) (release func(), err erro
 
 // storeImageByRestic names the snapshot that an earlier backup has of an image, or makes one. isThere reports that
 // the node has the image.
-func (w *World) storeImageByRestic(ctx context.Context, repo *repository.Repository, req ports.DataRequest, isThere bool,
+func (r *Reader) storeImageByRestic(ctx context.Context, repo *repository.Repository, req ports.DataRequest, isThere bool,
 	progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	release, err := w.images.take(ctx, repository.ResticOwner(*d)) // several nodes may have a tag each
+	release, err := r.images.take(ctx, repository.ResticOwner(*d)) // several nodes may have a tag each
 	if err != nil {
 		return out, err
 	}
 	defer release()
-	in, err := w.openIncremental(ctx, repo, req)
+	in, err := r.openIncremental(ctx, repo, req)
 	if err != nil {
 		return out, err
 	}
@@ -41,12 +41,12 @@ func (w *World) storeImageByRestic(ctx context.Context, repo *repository.Reposit
 		if d.Object = out.Object.Name; err == nil || !isThere {
 			return out, err
 		}
-		if in, err = w.openIncremental(ctx, repo, req); err != nil { // a new one, if the check has found damage
+		if in, err = r.openIncremental(ctx, repo, req); err != nil { // a new one, if the check has found damage
 			return out, err
 		}
 	}
 	if isThere {
-		return w.putStream(ctx, in, stream{Request: req}, progress)
+		return r.putStream(ctx, in, stream{Request: req}, progress)
 	}
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil { // from before the block was incremental
 		return out, err

@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"cmp"
@@ -19,8 +19,6 @@ import (
 // A tree is read while its application runs. If it has changed meanwhile, its containers are paused: for a clone
 // where the file system can make one, else for a second pass that reads only the changes.
 
-var _ ports.DataTogether = (*World)(nil)
-
 const (
 	// treesAtOnce is how many trees are read side by side in a pause. Each takes an ssh session.
 	treesAtOnce = 4
@@ -30,27 +28,27 @@ const (
 
 // StoreTogether stores sources of one node. Each tree, after its first pass, has the remaining sources read. So
 // all are open at the end of the list, where one pause serves them.
-func (w *World) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
+func (r *Reader) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
 	results := make([]ports.DataResult, len(list))
 	var trees []*tree
 	var storeFrom func(int)
 	storeFrom = func(i int) {
 		if i == len(list) {
-			w.readMoment(ctx, trees)
+			r.readMoment(ctx, trees)
 			return
 		}
 		hasJoined := false
 		join := func(t *tree) {
 			if hasJoined { // it is read anew, and the others are stored
-				w.readMoment(ctx, []*tree{t})
+				r.readMoment(ctx, []*tree{t})
 				return
 			}
 			hasJoined, trees = true, append(trees, t)
 			storeFrom(i + 1)
 		}
-		r := &results[i]
-		r.Stored, r.Err = w.storeData(ctx, list[i], join, func(p ports.StoreProgress) { progress(i, p) })
-		if d := &r.Stored.Data; d.Consistency == state.DataPaused && !isTree(r.Stored.Object) {
+		result := &results[i]
+		result.Stored, result.Err = r.storeData(ctx, list[i], join, func(p ports.StoreProgress) { progress(i, p) })
+		if d := &result.Stored.Data; d.Consistency == state.DataPaused && !isTree(result.Stored.Object) {
 			d.Consistency = state.DataLive // only its databases are of one moment
 		}
 		if !hasJoined {
@@ -63,7 +61,7 @@ func (w *World) StoreTogether(ctx context.Context, list []ports.DataRequest, pro
 
 // tree is a source that the host's restic is reading.
 type tree struct {
-	w        *World
+	r        *Reader
 	in       *repository.Incremental
 	req      ports.DataRequest
 	place    dataPlace
@@ -97,7 +95,7 @@ func (t *tree) read(ctx context.Context) error {
 	if d.Consistency == state.DataQuiesced {
 		return t.pass(ctx, t.in.Parent, t.place)
 	}
-	h, err := t.w.host(d.Node)
+	h, err := t.r.doors.Host(d.Node)
 	if err != nil {
 		return err
 	}
@@ -125,7 +123,7 @@ func (t *tree) read(ctx context.Context) error {
 
 // pass reads a place once. The result of the last good pass is the tree's.
 func (t *tree) pass(ctx context.Context, parent string, place dataPlace) error {
-	out, snapshot, err := t.w.readTree(ctx, t.in, parent, t.req, place, t.progress)
+	out, snapshot, err := t.r.readTree(ctx, t.in, parent, t.req, place, t.progress)
 	if err == nil {
 		snapshot.Added += t.snapshot.Added
 		t.out, t.snapshot = out, snapshot
@@ -148,7 +146,7 @@ func (t *tree) markFlawed() {
 }
 
 // readMoment brings trees that have had their first pass to one moment.
-func (w *World) readMoment(ctx context.Context, trees []*tree) {
+func (r *Reader) readMoment(ctx context.Context, trees []*tree) {
 	each(trees, func(t *tree) {
 		sum, err := t.changes.Sum(ctx)
 		t.hasChanged = sum != "" || err != nil
@@ -163,7 +161,7 @@ func (w *World) readMoment(ctx context.Context, trees []*tree) {
 	defer each(trees, func(t *tree) { t.removeClone(ctx) })
 	each(trees, func(t *tree) { t.prepareClone(ctx) })
 	asked := time.Now()
-	took, err := w.pause(ctx, trees, func() {
+	took, err := r.pause(ctx, trees, func() {
 		each(trees, func(t *tree) { t.hold(ctx) }) // all first: two trees may share a file
 		each(trees, func(t *tree) {
 			if t.clone == "" {
@@ -185,16 +183,16 @@ func (w *World) readMoment(ctx context.Context, trees []*tree) {
 }
 
 // pause calls work while the containers are paused that may write to the trees, and returns how long they were.
-func (w *World) pause(ctx context.Context, trees []*tree, work func()) (took time.Duration, err error) {
+func (r *Reader) pause(ctx context.Context, trees []*tree, work func()) (took time.Duration, err error) {
 	req, limit := trees[0].req, trees[0].limit()
-	h, err := w.host(req.Source.Node)
+	h, err := r.doors.Host(req.Source.Node)
 	if err != nil {
 		return 0, err
 	}
 	var containers []string
-	beside := w.beside(ports.DataRestore{Shape: ports.Shape{Node: req.Source.Node, Host: req.Host}})
+	beside := r.beside(req)
 	for _, t := range trees {
-		err := w.onEngineFor(ctx, req.Source.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+		err := r.doors.OnEngine(ctx, req.Source.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
 			writers, err := c.Writers(ctx, t.req.Source.Volume, t.place.path, beside)
 			containers = append(containers, writers...)
 			return err
@@ -290,7 +288,7 @@ func (t *tree) readClone(ctx context.Context) error {
 	if unchanged.comparison.Skip, err = t.changes.List(ctx, t.clone); err != nil {
 		return err
 	}
-	_, parent, err := t.w.readTree(ctx, t.in, first, t.req, unchanged, t.progress)
+	_, parent, err := t.r.readTree(ctx, t.in, first, t.req, unchanged, t.progress)
 	if err != nil {
 		return err
 	}
@@ -316,9 +314,9 @@ func each(trees []*tree, f func(*tree)) {
 }
 
 // storeTreeWith stores a tree whose databases need no tool: the tree's pause is theirs.
-func (w *World) storeTreeWith(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) storeTreeWith(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	place.hasDatabase = slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
-	out, err := w.storeTree(ctx, req, place, progress)
+	out, err := r.storeTree(ctx, req, place, progress)
 	for i := range list {
 		if out.Data.Disturbed && list[i].Method == state.ByPause {
 			list[i].Method = state.ByReading

@@ -1,4 +1,4 @@
-package effects
+package source
 
 import (
 	"archive/tar"
@@ -22,37 +22,37 @@ import (
 var dumpScript string
 
 // storeDump streams the output of a database's command into the repository.
-func (w *World) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	if req.Incremental {
-		return w.storeStream(ctx, stream{Request: req}, progress)
+		return r.storeStream(ctx, stream{Request: req}, progress)
 	}
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	repo, err := w.repositoryWith(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
+	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })
 	if err != nil {
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	d.TakenAt = w.o.Now().UTC()
-	err = w.withDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
+	d.TakenAt = r.doors.Now().UTC()
+	err = r.WithDump(ctx, d.Node, d.Dump, func(dump io.Reader) (err error) {
 		pieces, sent := io.Pipe()
 		defer func() { _ = pieces.Close() }()
 		go func() { _ = sent.CloseWithError(archive.WritePieces(sent, dump, d.TakenAt)) }()
-		listed := newListing(pieces)
+		listed := archive.NewListing(pieces)
 		out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) })
 		if err != nil {
-			listed.giveUp()
+			listed.GiveUp()
 			return err
 		}
 		d.Object = out.Object.Name
-		d.Files, d.Bytes, err = listed.end()
+		d.Files, d.Bytes, err = listed.End()
 		return err
 	})
 	return out, err
 }
 
-// withDump calls use with the output of a database's command. That ends with an error unless the dump is whole.
-func (w *World) withDump(ctx context.Context, node string, d *state.Dump, use func(io.Reader) error) error {
+// WithDump calls use with the output of a database's command. That ends with an error unless the dump is whole.
+func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use func(io.Reader) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	dump, sent := io.Pipe()
@@ -64,7 +64,7 @@ func (w *World) withDump(ctx context.Context, node string, d *state.Dump, use fu
 		checked <- err
 	}()
 	go func() {
-		said, err := w.inService(ctx, node, d.Service, engine.Exec{Args: dumpArgs(d, "dump", d.Command), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
+		said, err := r.InService(ctx, node, d.Service, engine.Exec{Args: DumpArgs(d, "dump", d.Command), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
 			err = fmt.Errorf("%w, and its command said: %s", flaw, said)
@@ -83,28 +83,28 @@ func (w *World) withDump(ctx context.Context, node string, d *state.Dump, use fu
 	}
 }
 
-// dumpArgs returns the command of a block, or requeen's own for its kind.
-func dumpArgs(d *state.Dump, act string, own []string) []string {
+// DumpArgs returns the command of a block, or requeen's own for its kind.
+func DumpArgs(d *state.Dump, act string, own []string) []string {
 	if d.Kind == "" {
 		return own
 	}
 	return []string{"sh", "-c", loginScript + dumpScript, "requeen", d.Kind, act}
 }
 
-// inService runs a command in the container of a service, as that container's user. It returns its last words.
-func (w *World) inService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
-	last := tailWriter{max: lastWords}
+// InService runs a command in the container of a service, as that container's user. It returns its last words.
+func (r *Reader) InService(ctx context.Context, node, service string, e engine.Exec) (said string, err error) {
+	last := Tail{Max: LastWords}
 	if e.Stderr = &last; e.Stdout == nil {
 		e.Stdout = &last
 	}
-	err = w.onEngineFor(ctx, node, holdLimit, func(ctx context.Context, c *engine.Client) (err error) {
+	err = r.doors.OnEngine(ctx, node, readLimit, func(ctx context.Context, c *engine.Client) (err error) {
 		if e.Container, _, err = c.ServiceContainer(ctx, service); err != nil {
 			return err
 		}
 		status, err := c.Exec(ctx, e)
-		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.kept)), " "), "nothing"))
+		said = diag.Hide(cmp.Or(strings.Join(strings.Fields(string(last.Kept)), " "), "nothing"))
 		switch {
-		case len(last.kept) == 0 && (status == 126 || status == 127):
+		case len(last.Kept) == 0 && (status == 126 || status == 127):
 			return fmt.Errorf("the container of %s has no sh", service)
 		case status != 0:
 			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s", service, status, said)

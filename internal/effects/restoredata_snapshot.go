@@ -1,0 +1,24 @@
+package effects
+
+import (
+	"context"
+	"io"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// isTree reports whether an object stands for a snapshot of files, which the host's restic restores.
+func isTree(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stream }
+
+// servedSnapshot returns the snapshot of a backup's object for a host to restore.
+func servedSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
+	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		})
+	}}
+}

@@ -1,0 +1,36 @@
+package wait
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// WhileItMoves returns a context that ends once the result of moved has stayed the same for limit. It asks every
+// second, until end is called.
+func WhileItMoves(ctx context.Context, limit time.Duration, moved func() int64) (call context.Context, end func()) {
+	call, cancel := context.WithCancelCause(ctx)
+	last, since := moved(), time.Now()
+	over := make(chan struct{})
+	go func() {
+		defer close(over)
+		tick := time.NewTicker(time.Second)
+		defer tick.Stop()
+		for {
+			select {
+			case <-call.Done():
+				return
+			case <-tick.C:
+			}
+			if now := moved(); now != last {
+				last, since = now, time.Now()
+			} else if time.Since(since) > limit {
+				cancel(fmt.Errorf("nothing of it moved for %s", limit))
+			}
+		}
+	}()
+	return call, func() {
+		cancel(nil)
+		<-over
+	}
+}
