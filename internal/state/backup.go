@@ -211,7 +211,7 @@ type StoredObject struct {
 	Snapshot Snapshot `json:"snapshot,omitzero"`
 }
 
-// Snapshot is a source as restic holds it.
+// Snapshot is data as restic holds them: the sources of a node, or one source in a backup of format 3.
 type Snapshot struct {
 	Repository string `json:"repository"` // the directory of its restic repository, below CLUSTER.restic/
 	ID         string `json:"id"`         // restic's
@@ -223,6 +223,8 @@ type Snapshot struct {
 	// Parent is the snapshot with which the next backup compares the files, where that is not this one: this one
 	// was read from a copy of them. Pruning keeps it for the newest backup. No restore needs it.
 	Parent string `json:"parent,omitempty"`
+	// Folder is the directory at its top that holds one source. SnapshotOf sets it; it is in no manifest.
+	Folder string `json:"-"`
 }
 
 // InRestic reports whether restic holds the object's data.

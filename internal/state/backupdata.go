@@ -41,6 +41,11 @@ type BackupData struct {
 	// Object is its name in Stored, such as volume-pgdata.tar.zst.age; empty where
 	// Missing.
 	Object string `json:"object,omitempty"`
+	// Folder is its directory at the top of the object's snapshot, which other sources share. It is empty
+	// where it has an archive or a snapshot of its own.
+	Folder string `json:"folder,omitempty"`
+	// Stream reports that the folder holds one file, an archive or a dump, and not the source's files.
+	Stream bool `json:"stream,omitempty"`
 	// Missing tells that it could not be read, and that on_error = "continue" let
 	// the backup go on without it.
 	Missing bool `json:"missing,omitempty"`

@@ -99,9 +99,12 @@ func (b *Backup) IncrementWords() string {
 	var sources int
 	var bytes, added int64
 	for _, d := range b.Data {
-		if s := b.SnapshotOf(d); s.ID != "" {
-			sources, bytes, added = sources+1, bytes+d.Bytes, added+s.Added
+		if b.SnapshotOf(d).ID != "" {
+			sources, bytes = sources+1, bytes+d.Bytes
 		}
+	}
+	for _, o := range b.Stored {
+		added += o.Snapshot.Added
 	}
 	if sources == 0 {
 		return ""
@@ -113,8 +116,16 @@ func (b *Backup) IncrementWords() string {
 func (b *Backup) SnapshotOf(d BackupData) Snapshot {
 	for _, o := range b.Stored {
 		if o.Name == d.Object {
-			return o.Snapshot
+			return o.Snapshot.Of(d)
 		}
 	}
 	return Snapshot{}
+}
+
+// Of returns the snapshot with the place and the form that one of its sources has in it.
+func (s Snapshot) Of(d BackupData) Snapshot {
+	if d.Folder != "" {
+		s.Folder, s.Stream, s.Dump = d.Folder, d.Stream, d.Dump != nil
+	}
+	return s
 }
