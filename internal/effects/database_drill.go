@@ -101,7 +101,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 		_ = sent.CloseWithError(err)
 	}()
 	if db.Kind == state.SQLite && db.Method == state.ByPause { // the rest of its source may be far larger
-		size = min(size, mostPaused)
+		size = min(size, source.MostPaused)
 	}
 	said := source.Tail{Max: source.LastWords}
 	status := 0

@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
 

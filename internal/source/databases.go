@@ -23,9 +23,9 @@ import (
 // as the host's tar reads it. So it is restored like any other.
 
 const (
-	// pauseLimit is how long containers may be paused, and mostPaused for how many bytes that is tried.
+	// pauseLimit is how long containers may be paused, and MostPaused for how many bytes that is tried.
 	pauseLimit = 30 * time.Second
-	mostPaused = 8 << 30
+	MostPaused = 8 << 30
 	// mostSQLite is how many SQLite files are copied one by one. With more, all of the source is.
 	mostSQLite = 200
 )
@@ -283,7 +283,7 @@ func (r *Reader) pausedCopy(ctx context.Context, req ports.DataRequest, place da
 		return err
 	}
 	archive, err := h.OpenPaused(ctx, req.Host.MachineID, host.PausedCopy{Directory: place.path, Paths: db.paths, Exclude: req.Source.Exclude,
-		Containers: db.containers, Limit: pauseLimit, MostBytes: mostPaused})
+		Containers: db.containers, Limit: pauseLimit, MostBytes: MostPaused})
 	if err != nil {
 		return err
 	}
