@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -40,7 +41,7 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 			continue
 		}
 		for _, server := range h.Storage.Databases {
-			isCache := (server.Kind == state.Redis || server.Kind == state.Valkey) && !server.AppendOnly
+			isCache := database.Named(server.Kind).IsCache && !server.AppendOnly
 			runsServer := func(task state.LocalContainer) bool { return task.ID == server.Container && task.Service == service }
 			if isCache || !slices.ContainsFunc(h.Storage.Containers, runsServer) {
 				continue

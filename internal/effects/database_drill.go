@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	_ "embed" // the script
 	"errors"
 	"fmt"
 	"io"
@@ -12,19 +11,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
 
-//go:embed database_drill.sh
-var databaseDrillScript string
-
 // databaseDrillLimit is how long it may take to unpack a database and to start it.
 const databaseDrillLimit = time.Hour
-
-// statusUntried is the exit status by which the script says that the image lacks something.
-const statusUntried = 69
 
 // CopyFailure is the failure of a database that was started from a backup, or of its tools.
 type CopyFailure struct {
@@ -52,7 +46,8 @@ func (w *World) drillDatabases(ctx context.Context, q dataDrill, s state.BackupD
 		if db.Image == "" {
 			continue
 		}
-		err := w.startDatabase(ctx, DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}, databaseDrillLimit, io.Discard)
+		command := database.Named(db.Kind).DrillCommand(db.Program, trialDirectory)
+		err := w.startDatabase(ctx, DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}, databaseDrillLimit, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
 		var failure *CopyFailure
 		if errors.As(err, &failure) && !failure.Untried {
@@ -67,14 +62,20 @@ func (w *World) drillDatabases(ctx context.Context, q dataDrill, s state.BackupD
 
 // DumpDatabase writes a dump of a server, or of one of its databases, or of one table of that. After an error what
 // was written is incomplete.
-func (w *World) DumpDatabase(ctx context.Context, c DatabaseCopy, database, table string, to io.Writer) error {
+func (w *World) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // whoever waits for it can interrupt it
-	return w.startDatabase(ctx, c, limit, to, "dump", database, table)
+	return w.startDatabase(ctx, c, limit, to, database.Named(c.Database.Kind).ExportCommand(c.Database.Program, trialDirectory, name, table))
 }
 
-// startDatabase runs the script on a copy of the database's files.
-func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, args ...string) error {
+// trialDirectory is where the container of startDatabase has the database's files.
+const trialDirectory = engine.TrialVolume + "/data"
+
+// startDatabase runs a command on a copy of the database's files.
+func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Duration, stdout io.Writer, command []string) error {
 	db, size := c.Database, c.Source.Bytes
+	if database.Named(db.Kind).Name == "" {
+		return &CopyFailure{Said: "this version of requeen does not know the kind " + db.Kind, Untried: true}
+	}
 	node, err := w.withImage(ctx, db.Image, c.Nodes...)
 	if err != nil {
 		return err
@@ -114,7 +115,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 			return err
 		}
 		status, err = client.RunTrial(ctx, engine.Trial{Image: db.Image, User: cmp.Or(db.User, "0:0"), Files: files, Stdout: stdout, Stderr: &said,
-			Command: append([]string{"sh", "-c", databaseDrillScript, "requeen", db.Kind, db.Program, engine.TrialVolume + "/data"}, args...)})
+			Command: command})
 		return err
 	})
 	_ = files.Close()
@@ -127,7 +128,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 		return err
 	}
 	words := strings.Join(strings.Fields(string(said.Kept)), " ")
-	return &CopyFailure{Said: cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)), Untried: status == statusUntried}
+	return &CopyFailure{Said: cmp.Or(words, fmt.Sprintf("its tools ended with status %d", status)), Untried: status == database.StatusUntried}
 }
 
 // drillRoom is what the node's own applications are to have left on its disk.

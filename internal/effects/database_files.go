@@ -3,14 +3,13 @@ package effects
 import (
 	"archive/tar"
 	"bufio"
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -33,23 +32,17 @@ func eachFile(archive io.Reader, f func(name string, size int64, content *bufio.
 	}
 }
 
-// sqlitePart reports whether a file is a SQLite database, or a log of one that may hold changes. suffix is what a
-// log's name has after that of its database.
-func sqlitePart(name string, content *bufio.Reader) (suffix string, is bool) {
-	head, _ := content.Peek(16)
-	for suffix, magic := range map[string]string{"": "SQLite format 3\x00", "-wal": "\x37\x7f\x06", "-journal": "\xd9\xd5\x05\xf9"} {
-		if strings.HasSuffix(name, suffix) && bytes.HasPrefix(head, []byte(magic)) {
-			return suffix, true
-		}
-	}
-	return "", false
+// headOf returns the beginning by which a file is recognised, and leaves it to be read.
+func headOf(content *bufio.Reader) []byte {
+	head, _ := content.Peek(database.HeadSize)
+	return head
 }
 
 // sqliteCopies writes an archive of the directory data, which has each SQLite file as NUMBER.NAME.db, with its logs.
 func sqliteCopies(to io.Writer, archive io.Reader) error {
 	out, numbers := tar.NewWriter(to), map[string]int{}
 	err := eachFile(archive, func(name string, size int64, content *bufio.Reader) error {
-		suffix, is := sqlitePart(name, content)
+		suffix, is := database.SQLitePart(name, headOf(content))
 		if !is {
 			return nil
 		}
@@ -71,16 +64,11 @@ func sqliteCopies(to io.Writer, archive io.Reader) error {
 	return out.Close()
 }
 
-// DataFiles returns the names of the files in an archive that hold the data of SQLite, Redis or Valkey.
+// DataFiles returns the names of the files in an archive that hold the data of a database whose kind has IsDataFile.
 func DataFiles(archive io.Reader, db state.Database) (names []string, err error) {
+	isDataFile := database.Named(db.Kind).IsDataFile
 	err = eachFile(archive, func(name string, _ int64, content *bufio.Reader) error {
-		var holdsData bool
-		if db.Kind == state.SQLite {
-			_, holdsData = sqlitePart(name, content)
-		} else if state.Within("/"+name, path.Join("/", db.Directory)) && !strings.HasPrefix(path.Base(name), "temp-") {
-			holdsData = slices.Contains([]string{".rdb", ".aof", ".manifest"}, path.Ext(name))
-		}
-		if holdsData {
+		if state.Within("/"+name, path.Join("/", db.Directory)) && isDataFile(name, headOf(content)) {
 			names = append(names, name)
 		}
 		return nil

@@ -76,7 +76,7 @@ func (w *World) restoreDump(ctx context.Context, d ports.DataRestore, record hos
 		_ = sent.CloseWithError(err)
 		read <- err
 	}()
-	_, fed := w.sources.InService(ctx, d.RunsOn, d.Dump.Service, engine.Exec{Args: source.DumpArgs(d.Dump, "restore", d.Dump.Restore), Stdin: dump})
+	_, fed := w.sources.InService(ctx, d.RunsOn, d.Dump.Service, engine.Exec{Args: source.RestoreCommand(d.Dump), Stdin: dump})
 	_ = dump.Close()
 	if err := <-read; err != nil && !errors.Is(err, io.ErrClosedPipe) {
 		return out, err

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
@@ -68,7 +69,7 @@ func (s *Session) DumpDatabase(ctx context.Context, opts DumpOptions, id, name s
 		switch { // one case for each way in which a backup holds a database
 		case held.source.Dump != nil:
 			return held.writeDump(ctx, opts, to)
-		case slices.Contains([]string{state.SQLite, state.Redis, state.Valkey}, held.db.Kind):
+		case database.Named(held.db.Kind).IsDataFile != nil:
 			return held.writeDataFile(ctx, opts, to)
 		default:
 			return s.dumpServer(ctx, opts, held, to)

@@ -4,30 +4,17 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	_ "embed" // the scripts
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/state"
-)
-
-var (
-	//go:embed database_login.sh
-	loginScript string
-	//go:embed database_postgres.sh
-	postgresScript string
-	//go:embed database_mysql.sh
-	mysqlScript string
-	//go:embed database_redis.sh
-	redisScript string
 )
 
 var errKilled = errors.New("its container has ended, or its tools were killed")
@@ -52,57 +39,45 @@ func (r *Reader) inDatabase(ctx context.Context, node string, server state.Local
 	return said, cmp.Or(err, failed)
 }
 
-// scratchDirectory is where, in a server's container, a tool makes its copy.
-const scratchDirectory = "/var/tmp/requeen-copy"
-
-// serverTool is a database's own way to a data directory from which a server can start.
-type serverTool struct {
-	script string   // writes that directory as a tar archive
-	parts  []string // patterns of files without which no server starts
-	omits  string   // a file that the server would keep for ever
-}
-
-// serverTools are the tools by their methods.
-var serverTools = map[string]serverTool{
-	state.ByBaseBackup:    {script: postgresScript, parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}, omits: "backup_manifest"},
-	state.ByMariaDBBackup: {script: mysqlScript, parts: []string{"ibdata1", "mysql/*.frm"}},
-	state.ByClone:         {script: mysqlScript, parts: []string{"ibdata1", "mysql.ibd"}},
+// attempt returns what decides on the method that follows a failure.
+func (db foundDatabase) attempt() database.Attempt {
+	return database.Attempt{Method: db.Method, Containers: db.containers, IsSpread: db.server.Spread}
 }
 
 // toolCopy writes the entries of the copy that a database's own tool makes, below its directory in the source.
 func (r *Reader) toolCopy(ctx context.Context, node string, db foundDatabase, out EntryWriter) error {
-	tool := serverTools[db.Method]
+	kind := database.Named(db.Kind)
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
 	archive, sent := io.Pipe()
 	defer func() { _ = archive.Close() }()
 	go func() {
 		said, err := r.inDatabase(call, node, db.server, engine.Exec{Stdout: sent, KeepsStdin: true, IsStreamed: true,
-			Args: []string{"sh", "-c", loginScript + tool.script, "requeen", db.server.Directory, db.Kind, scratchDirectory}})
-		if errors.Is(err, errKilled) && db.Method != state.ByBaseBackup {
+			Args: kind.CopyCommand(db.server.Directory)})
+		if errors.Is(err, errKilled) && kind.Tool.UsesScratch {
 			// The engine keeps the files of a container that has ended. A failure changes nothing about the backup.
 			_ = r.doors.OnEngine(call, node, askLimit, func(ctx context.Context, c *engine.Client) error {
-				return c.Discard(ctx, db.server.Container, scratchDirectory, db.server.User)
+				return c.Discard(ctx, db.server.Container, database.Scratch, db.server.User)
 			})
 		}
-		if err == nil && !strings.HasSuffix(said, "requeen-whole") {
+		if err == nil && !strings.HasSuffix(said, database.WholeMark) {
 			err = errors.New(cmp.Or(said, "the tool has failed"))
 		}
 		_ = sent.CloseWithError(err)
 	}()
-	return tool.copyArchive(out, archive, db.paths[0])
+	return copyArchive(kind.Tool, out, archive, db.paths[0])
 }
 
 // copyArchive refuses an archive from which no server could start, whatever the tool has said.
-func (t serverTool) copyArchive(out EntryWriter, archive io.Reader, dir string) error {
-	lacks := slices.Clone(t.parts)
+func copyArchive(tool database.Tool, out EntryWriter, archive io.Reader, dir string) error {
+	lacks := slices.Clone(tool.Parts)
 	err := CopyEntries(out, archive, func(name string) string {
 		name = path.Clean(name)
 		lacks = slices.DeleteFunc(lacks, func(pattern string) bool {
 			matches, _ := path.Match(pattern, name)
 			return matches
 		})
-		if name == "." || name == t.omits {
+		if name == "." || name == tool.Omits {
 			return ""
 		}
 		return dir + "/" + name
@@ -154,41 +129,11 @@ func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string)
 	}
 }
 
-// snapshot has Redis or Valkey write its data. usesLog reports that it would start from its append-only
-// file instead, which a snapshot does not replace.
+// snapshot has a server write its data. usesLog reports that it would start from its log instead,
+// which a snapshot does not replace.
 func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (usesLog bool, err error) {
-	port := "6379"
-	if found := redisPort.FindStringSubmatch(db.server.Title); found != nil {
-		port = found[1]
-	}
+	command, env := database.Named(db.Kind).SnapshotCommand(database.Container{Args: db.started.Args, Env: db.started.Env, Title: db.server.Title})
 	var answer Head
-	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: []string{"sh", "-c", redisScript, "requeen", port}, Env: redisLogin(db.started), Stdout: &answer})
-	return strings.TrimSpace(answer.String()) == "log", err
-}
-
-var (
-	redisPort     = regexp.MustCompile(`^\S+ \S*:(\d+)`)
-	redisConfig   = regexp.MustCompile(`/\S+\.conf\b`)
-	redisPassword = regexp.MustCompile(`--requirepass\s+(?:"?\$\((?:cat |< ?)([^)]+)\)|'([^']*)'|"([^"]*)"|(\S+))`)
-)
-
-// redisLogin returns what a container's command says of the password, as variables for the script. The
-// command may be one for a shell.
-func redisLogin(s engine.Started) (env []string) {
-	command := strings.Join(s.Args, " ")
-	env = []string{"RQ_CONFIG=" + redisConfig.FindString(command)}
-	if at := slices.Index(s.Args, "--requirepass"); at >= 0 && at+1 < len(s.Args) {
-		return append(env, "RQ_PASSWORD="+s.Args[at+1])
-	}
-	found := redisPassword.FindStringSubmatch(command)
-	if found == nil {
-		return env
-	}
-	variable := func(name string) string {
-		if at := slices.IndexFunc(s.Env, func(v string) bool { return strings.HasPrefix(v, name+"=") }); at >= 0 {
-			return s.Env[at][len(name)+1:]
-		}
-		return ""
-	}
-	return append(env, "RQ_PASSWORD_FILE="+os.Expand(strings.Trim(found[1], `" `), variable), "RQ_PASSWORD="+found[2]+os.Expand(found[3]+found[4], variable))
+	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: command, Env: env, Stdout: &answer})
+	return strings.TrimSpace(answer.String()) == database.LogAnswer, err
 }

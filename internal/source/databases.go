@@ -93,15 +93,8 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 
 // giveUp takes the next method, if a failure is of this database's.
 func (db *foundDatabase) giveUp(failed foundDatabase) {
-	switch {
-	case db.Kind != failed.Kind || db.Name != failed.Name:
-	case !db.IsByTool() && !slices.Equal(db.containers, failed.containers): // the next task deserves a try before a flawed copy
-	case failed.Method == state.BySnapshot && db.Method == state.BySnapshot: // a pause would find nothing newer
-		db.Method = state.ByOldSnapshot
-	case failed.Method == state.ByPause || db.Method == state.ByReading || db.server.Spread:
-		db.Method = state.ByReading
-	default:
-		db.Method = state.ByPause
+	if db.Kind == failed.Kind && db.Name == failed.Name {
+		db.Method = db.attempt().MethodAfter(failed.attempt())
 	}
 }
 

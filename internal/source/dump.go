@@ -4,22 +4,19 @@ import (
 	"archive/tar"
 	"cmp"
 	"context"
-	_ "embed" // the script
 	"errors"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
-
-//go:embed dump.sh
-var dumpScript string
 
 // storeDump streams the output of a database's command into the repository.
 func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
@@ -64,7 +61,7 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 		checked <- err
 	}()
 	go func() {
-		said, err := r.InService(ctx, node, d.Service, engine.Exec{Args: DumpArgs(d, "dump", d.Command), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
+		said, err := r.InService(ctx, node, d.Service, engine.Exec{Args: dumpCommand(d), Stdout: io.MultiWriter(sent, shown), IsStreamed: true})
 		_ = shown.Close()
 		if flaw := <-checked; err == nil && flaw != nil {
 			err = fmt.Errorf("%w, and its command said: %s", flaw, said)
@@ -83,12 +80,20 @@ func (r *Reader) WithDump(ctx context.Context, node string, d *state.Dump, use f
 	}
 }
 
-// DumpArgs returns the command of a block, or requeen's own for its kind.
-func DumpArgs(d *state.Dump, act string, own []string) []string {
+// dumpCommand returns the dump command of a block, or requeen's own for its kind.
+func dumpCommand(d *state.Dump) []string {
 	if d.Kind == "" {
-		return own
+		return d.Command
 	}
-	return []string{"sh", "-c", loginScript + dumpScript, "requeen", d.Kind, act}
+	return database.Named(d.Kind).DumpCommand()
+}
+
+// RestoreCommand returns the restore command of a block, or requeen's own for its kind.
+func RestoreCommand(d *state.Dump) []string {
+	if d.Kind == "" {
+		return d.Restore
+	}
+	return database.Named(d.Kind).RestoreCommand()
 }
 
 // InService runs a command in the container of a service, as that container's user. It returns its last words.

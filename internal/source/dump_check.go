@@ -8,16 +8,9 @@ import (
 	"fmt"
 	"io"
 	"slices"
-)
 
-// dumpForms are the dumps that say at their end that they are whole, by how they begin.
-var dumpForms = []struct{ name, begin, end string }{
-	{"PostgreSQL", "-- PostgreSQL database ", " dump complete\n"},
-	{"MySQL", "-- MySQL dump ", "-- Dump completed"},
-	{"MariaDB", "-- MariaDB dump ", "-- Dump completed"},
-	{"SQLite", "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n", "\nCOMMIT;\n"},
-	{"MongoDB", "\x6d\xe2\x99\x81", "\xff\xff\xff\xff"},
-}
+	"github.com/requeen/requeen/internal/database"
+)
 
 // packedForms are how the output of zstd, xz, bzip2 and lz4 begins.
 var packedForms = []string{"\x28\xb5\x2f\xfd", "\xfd7zXZ", "BZh", "\x04\x22\x4d\x18"}
@@ -46,11 +39,11 @@ func checkDump(r io.Reader) error {
 	if isPackedNothing || len(bytes.TrimSpace(head)) == 0 && len(head) < dumpEdge {
 		return errors.New("the dump is empty")
 	}
-	for _, form := range dumpForms {
-		at := bytes.Index(head, []byte(form.begin))
+	for _, kind := range database.Kinds() {
+		at := bytes.Index(head, []byte(kind.DumpMarks.Begin))
 		begins := at == 0 || at > 0 && head[at-1] == '\n'
-		if begins && !bytes.Contains(tail.Kept, []byte(form.end)) {
-			return fmt.Errorf("the dump is truncated: it lacks the end of a dump of %s", form.name)
+		if begins && !bytes.Contains(tail.Kept, []byte(kind.DumpMarks.End)) {
+			return fmt.Errorf("the dump is truncated: it lacks the end of a dump of %s", kind.Title)
 		}
 	}
 	return nil
