@@ -174,6 +174,16 @@ type expected struct {
 // there or further down; nil where there is none. No other place is looked at: a share whose
 // server is gone would keep whoever looks. The marker is that of a repository at path, nil for none.
 func (d disks) missing(path string, marker fs.FileInfo) *expected {
+	return d.missingAmong(mountTable{mountOf: mountOf, isMounted: mounted}, path, marker)
+}
+
+// mountTable reports what is mounted now.
+type mountTable struct {
+	mountOf   func(path string) string
+	isMounted func(dir string) bool
+}
+
+func (d disks) missingAmong(now mountTable, path string, marker fs.FileInfo) *expected {
 	path = resolved(path)
 	var found *expected
 	for _, e := range append(d.ofTable(), d.ofUnits()...) {
@@ -183,7 +193,7 @@ func (d disks) missing(path string, marker fs.FileInfo) *expected {
 		if marker != nil && !e.since.IsZero() && marker.ModTime().After(e.since) {
 			continue
 		}
-		if !within(mountOf(path), resolved(e.at)) && !mounted(e.at) {
+		if !within(now.mountOf(path), resolved(e.at)) && !now.isMounted(e.at) {
 			found = &e
 		}
 	}

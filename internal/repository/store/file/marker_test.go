@@ -199,35 +199,29 @@ func TestWhatAMountCoversIsNotTheRepository(t *testing.T) {
 // A disk of the table that is not mounted is no matter where another one is mounted further
 // down, with the repository on it.
 func TestADiskBelowAMissingOne(t *testing.T) {
-	table := filepath.Join(t.TempDir(), "fstab")
-	if err := os.WriteFile(table, []byte("/dev/sdx1 /proc/sys/kernel ext4 defaults 0 2\n/dev/sdx1 /dev/sd ext4 defaults 0 2\n"), 0o644); err != nil {
+	top := resolved(t.TempDir())
+	table, absentDisk := filepath.Join(top, "fstab"), filepath.Join(top, "disk")
+	below := filepath.Join(absentDisk, "below")
+	if err := os.WriteFile(table, []byte("/dev/sdx1 "+absentDisk+" ext4 defaults 0 2\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	d := disks{table: table}
-	for path, want := range map[string]string{"/proc/sys/kernel/x": "/proc/sys/kernel", "/dev/sd/x": "/dev/sd", "/dev/shm/x": ""} {
-		if have := missingAt(d, path); have != want {
-			t.Errorf("%s: nothing is mounted at %q", path, have)
-		}
+	now := mountTable{
+		isMounted: func(dir string) bool { return dir == below },
+		mountOf: func(path string) string {
+			if within(path, below) {
+				return below
+			}
+			return top
+		},
 	}
-	tried := 0
-	for _, m := range mounts() {
-		above := filepath.Dir(m)
-		if above == "/" || mountPoint(above) || !mountPoint(m) || resolved(m) != m {
-			continue
+	for path, want := range map[string]string{below + "/x": "", absentDisk + "/x": absentDisk, below + "2/x": absentDisk, absentDisk + "2/x": ""} {
+		have := ""
+		if e := (disks{table: table}).missingAmong(now, path, nil); e != nil {
+			have = e.at
 		}
-		tried++
-		if err := os.WriteFile(table, []byte("/dev/sdx1 "+above+" ext4 defaults 0 2\n"), 0o644); err != nil {
-			t.Fatal(err)
+		if have != want {
+			t.Errorf("%s: %q is missing, want %q", path, have, want)
 		}
-		if have := missingAt(d, m+"/x"); have != "" {
-			t.Errorf("%s is mounted, and %q is missing", m, have)
-		}
-		if have := missingAt(d, above+"/x"); have != above {
-			t.Errorf("beside %s %q is missing", m, have)
-		}
-	}
-	if tried == 0 {
-		t.Log("no such mount is here")
 	}
 }
 
