@@ -171,6 +171,9 @@ func (t *task) opens(epoch string) bool {
 }
 
 func withholdServices(ctx context.Context, t *task) error {
+	if err := t.keepVolumes(ctx, t.step.DataRestore.Services); err != nil {
+		return err
+	}
 	t.holdImages(ctx, t.step.DataRestore.Services)
 	return t.dataTell(ctx, "Scaling the services to 0", t.Recoverer.Withhold)
 }

@@ -10,7 +10,10 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-var _ ports.ImageHolders = (*World)(nil)
+var (
+	_ ports.ImageHolders  = (*World)(nil)
+	_ ports.VolumeKeepers = (*World)(nil)
+)
 
 // holdersTimeout is how long an engine may take to start or remove the holders of some services.
 func holdersTimeout(services []string) time.Duration {
@@ -40,4 +43,16 @@ func (w *World) HeldImages(ctx context.Context, node string) (services []string,
 // ReleaseImages removes the holders of services from a node.
 func (w *World) ReleaseImages(ctx context.Context, node string, services []string) error {
 	return w.onEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error { return c.ReleaseImages(ctx, services) })
+}
+
+// KeepVolumes keeps the anonymous volumes of services on a node.
+func (w *World) KeepVolumes(ctx context.Context, node string, services []string) (volumes []ports.AnonymousVolume, err error) {
+	err = w.onEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error {
+		found, err := c.KeepVolumes(ctx, services, time.Now())
+		for _, v := range found {
+			volumes = append(volumes, ports.AnonymousVolume(v))
+		}
+		return err
+	})
+	return volumes, err
 }
