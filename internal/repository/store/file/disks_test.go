@@ -10,13 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 )
 
-func missingAt(d disks, path string) string {
-	if e := d.missing(path, nil); e != nil {
-		return e.at
-	}
-	return ""
-}
-
 // A directory anywhere is waited for where a mount unit of this machine names it, also at its
 // first use, when nothing is remembered of it. Units that nobody wants are no matter.
 func TestADiskOfAMountUnitIsWaitedFor(t *testing.T) {
