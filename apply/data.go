@@ -121,7 +121,6 @@ func (t *task) leaveOut(s plan.DataSource, step int, why string) error {
 	t.note(t.step, "the backup is made without %s: %s", s.ID(), why)
 	d := t.backupData(s)
 	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
-	d.Databases = nil
 	return t.recordData(step, StoredData{Data: d})
 }
 
@@ -135,9 +134,6 @@ func (t *task) backupData(s plan.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump,
 		Application: s.Application, OtherApplications: s.OtherApplications}
-	if !s.Found { // they have the reading use the databases' methods, and it replaces them with those that it has copied
-		d.Databases = slices.Clone(s.Databases)
-	}
 	if s.Image != nil {
 		image := *s.Image // the reading adds to it
 		d.Image = &image

@@ -21,7 +21,7 @@ var archiveDataKind = kind{guard: guardData, act: archiveData, wait: func(_ cont
 }}
 
 // archiveData reads every source that the journal does not hold yet: those of one node
-// after each other, those of several side by side. The services are seen down before:
+// in batches, those of several side by side. The services are seen down before:
 // somebody may have scaled one up since.
 func archiveData(ctx context.Context, t *task) error {
 	for _, s := range t.step.Data.Sources {
@@ -110,12 +110,12 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 }
 
 func (r *reading) node(ctx context.Context, list []plan.DataSource) {
-	for _, group := range moments(list) {
+	for _, group := range batches(list) {
 		if ctx.Err() != nil {
 			return
 		}
 		results := r.read(ctx, group)
-		r.notePause(group, results)
+		r.notePauses(group, results)
 		for i, result := range results {
 			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
 				return
@@ -133,7 +133,7 @@ func (r *reading) request(s plan.DataSource) DataRequest {
 
 // progress tells how far the reading has come, at most once a second, and ends it where
 // the operator asked to stop: the services come back, and nothing is half stored.
-func (r *reading) progress(s plan.DataSource, p StoreProgress) {
+func (r *reading) progress(subject string, p StoreProgress) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.t.stopAsked() {
@@ -142,7 +142,7 @@ func (r *reading) progress(s plan.DataSource, p StoreProgress) {
 	}
 	if now := r.t.Clock.Now(); now.Sub(r.told) >= progressEvery {
 		r.told = now
-		r.t.emit(Event{Type: StepProgress, Stage: p.Stage, Bytes: p.Bytes, Total: p.Total, Text: "reads " + s.ID()})
+		r.t.emit(Event{Type: StepProgress, Stage: p.Stage, Bytes: p.Bytes, Total: p.Total, Text: "reads " + subject})
 	}
 }
 

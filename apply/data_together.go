@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -42,18 +43,52 @@ func sharesPause(a, b plan.DataSource) bool {
 	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
 }
 
-// read reads the sources of one moment. Each adds its time limit to that of all.
+// batches returns the sources of a node as they are read together: all that restic stores. Those on a file server,
+// which may hang, and full archives are read moment by moment.
+func batches(list []plan.DataSource) (all [][]plan.DataSource) {
+	var together []plan.DataSource
+	for _, group := range moments(list) {
+		if slices.ContainsFunc(group, func(s plan.DataSource) bool { return !s.Incremental || s.Shared }) {
+			all = append(all, group)
+		} else {
+			together = append(together, group...)
+		}
+	}
+	if len(together) > 0 {
+		all = slices.Insert(all, 0, together)
+	}
+	return all
+}
+
+// read reads the sources of a batch. Where the limit is that of the whole reading,
+// each adds its own to it.
 func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []ports.DataResult) {
+	momentOf := map[string]int{}
+	for number, moment := range moments(group) {
+		for _, s := range moment {
+			momentOf[s.ID()] = number
+		}
+	}
 	var requests []DataRequest
 	var limit time.Duration
 	for _, s := range group {
-		requests, limit = append(requests, r.request(s)), limit+time.Duration(s.TimeoutSeconds)*time.Second
+		req, own := r.request(s), time.Duration(s.TimeoutSeconds)*time.Second
+		req.Moment = momentOf[s.ID()]
+		if requests = append(requests, req); countsOnlyStalls(group[0]) {
+			limit = max(limit, own)
+		} else {
+			limit += own
+		}
 	}
 	call, moves, cancel := withReadLimit(ctx, limit, group[0])
 	defer cancel()
 	progress := func(i int, p StoreProgress) {
 		moves(p.Bytes)
-		r.progress(group[i], p)
+		if len(group) > 1 && group[i].Incremental {
+			r.progress(fmt.Sprintf("%d sources of %s", len(group), group[i].Node), p)
+		} else {
+			r.progress(group[i].ID(), p)
+		}
 	}
 	if together, can := r.t.Data.(ports.DataTogether); can && len(group) > 1 {
 		results = together.StoreTogether(call, requests, progress)
@@ -71,10 +106,12 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 	return results
 }
 
+func countsOnlyStalls(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
+
 // withReadLimit bounds a reading. A first incremental upload may take days. So where no service is stopped for
 // it, only the time counts in which no new count of bytes is passed to moves.
 func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, moves func(bytes int64), cancel func()) {
-	if !s.Incremental || len(s.Quiesce) > 0 {
+	if !countsOnlyStalls(s) {
 		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
 		return call, func(int64) {}, cancel
 	}
@@ -89,18 +126,17 @@ func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) 
 	return call, moves, func() { stalled.Stop(); end(nil) }
 }
 
-// notePause says how long the containers of a group were paused.
-func (r *reading) notePause(group []plan.DataSource, results []ports.DataResult) {
-	var names []string
-	var took time.Duration
+// notePauses says how long containers were paused, and for which sources.
+func (r *reading) notePauses(batch []plan.DataSource, results []ports.DataResult) {
+	names := map[time.Duration][]string{}
 	for i, result := range results {
-		if result.Stored.Paused > 0 {
-			names, took = append(names, group[i].ID()), max(took, result.Stored.Paused)
+		if took := result.Stored.Paused; took > 0 {
+			names[took] = append(names[took], batch[i].ID())
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if took > 0 {
-		r.t.note(r.t.step, "a pause of %.1f s for %s", took.Seconds(), words.Few(names, 4))
+	for _, took := range slices.Sorted(maps.Keys(names)) {
+		r.t.note(r.t.step, "a pause of %.1f s for %s", took.Seconds(), words.Few(names[took], 4))
 	}
 }

@@ -256,7 +256,7 @@ func (p *planner) archiveReason(n *cluster.Need, g dataGroup) string {
 	}
 	rest := down + databaseWords(g.sources) + dumpWords(g.sources)
 	if n.Block.Incremental {
-		return incrementalWords(n, g.sources) + rest
+		return p.incrementalWords(n, g.sources) + rest
 	}
 	how := "stores it unencrypted"
 	if r := p.cluster.Declared.Repository(n.Block.Repository); r != nil && !r.Plaintext {

@@ -13,22 +13,63 @@ import (
 )
 
 // incrementalWords says how restic stores the sources of a step.
-func incrementalWords(n *cluster.Need, sources []DataSource) string {
+func (p *planner) incrementalWords(n *cluster.Need, sources []DataSource) string {
 	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
 	}
+	if bytes := p.bytesOfFormat3(n, sources); bytes > 0 {
+		text += fmt.Sprintf(". The last backup has a restic repository for each source, and this one begins one for each node: it uploads all data once more (%s)", words.Size(bytes))
+	}
 	return text
+}
+
+// bytesOfFormat3 returns the size of the sources that the block's newest backup has in restic repositories of their own.
+func (p *planner) bytesOfFormat3(n *cluster.Need, sources []DataSource) (bytes int64) {
+	r := p.cluster.Observed.Repository(n.Block.Repository)
+	if r == nil {
+		return 0
+	}
+	at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.Backup == n.Block.Name && b.Kind == state.KindRegular })
+	if at < 0 {
+		return 0
+	}
+	for _, s := range sources {
+		if d := r.Backups[at].Source(s.ID()); d != nil && d.Folder == "" && r.Backups[at].SnapshotOf(*d).ID != "" {
+			bytes += d.Bytes
+		}
+	}
+	return bytes
+}
+
+// hasHealthCheck reports whether a container outside the swarm has a health check.
+func (p *planner) hasHealthCheck(node, name string) bool {
+	n := p.cluster.Node(node)
+	if n == nil || n.Host.Storage == nil {
+		return false
+	}
+	return slices.ContainsFunc(n.Host.Storage.Containers, func(c state.LocalContainer) bool { return c.Name == name && c.HealthCheck })
 }
 
 // filesPauseHazard names what may be paused so that its files are of one moment.
 func (p *planner) filesPauseHazard(s Step) {
-	var users []string
+	var users, routed []string
 	limit := 0
 	for _, d := range s.Data.Sources {
-		if d.PauseSeconds > 0 && d.LeftOut == "" {
-			users, limit = slices.Concat(users, d.Services, d.Containers), d.PauseSeconds
+		if d.LeftOut != "" {
+			continue
 		}
+		checked := lists.Filter(d.Containers, func(name string) bool { return p.hasHealthCheck(d.Node, name) })
+		if slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Method == state.ByPause }) {
+			routed = lists.AppendNew(routed, checked...)
+		}
+		if d.PauseSeconds > 0 {
+			others := lists.Filter(d.Containers, func(name string) bool { return !slices.Contains(checked, name) })
+			users, limit = slices.Concat(users, d.Services, others), d.PauseSeconds
+		}
+	}
+	if len(routed) > 0 {
+		p.hazard(diag.DatabasePaused, s.ID, "", "%s may be paused for a database, and is then unhealthy until its next health check. A proxy such as Traefik drops its route for that time", words.Few(routed, 8))
 	}
 	slices.Sort(users)
 	if users = slices.Compact(users); len(users) > 0 {

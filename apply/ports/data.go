@@ -59,9 +59,11 @@ type DataRequest struct {
 	Direct      bool // its host writes to the storage itself
 	// Pause is how long its containers may be paused so that the copy is of one moment.
 	Pause time.Duration
+	// Moment is the same for those of the requests of one StoreTogether that share a pause.
+	Moment int
 }
 
-// DataTogether is a Data that can read several sources of one node as they are at one moment.
+// DataTogether is a Data that can read several sources of one node at once.
 type DataTogether interface {
 	// StoreTogether is StoreData for each request. progress gets the index of one, and may be called side by side.
 	StoreTogether(ctx context.Context, list []DataRequest, progress func(int, StoreProgress)) []DataResult

@@ -32,6 +32,9 @@ func Main(linkedVersion string) {
 	if slices.Equal(os.Args[1:], []string{"host-helper", "stream"}) {
 		os.Exit(effects.RunStreamHelper(os.Stdin, os.Stdout, os.Stderr))
 	}
+	if len(os.Args) == 4 && slices.Equal(os.Args[1:3], []string{"host-helper", "read"}) {
+		os.Exit(effects.RunReadHelper(os.Args[3], os.Stdin, os.Stdout, os.Stderr))
+	}
 	if len(os.Args) > 1 && os.Args[1] == "host-helper" {
 		os.Exit(host.RunHelper(os.Args[2:], os.Stdin, os.Stdout))
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -131,7 +132,7 @@ func (w *World) RunDataCommand(ctx context.Context, c ports.DataCommand) error {
 func ahead(list []ports.StoredData) []state.StoredObject {
 	var objects []state.StoredObject
 	for _, d := range list {
-		if !d.Data.Missing {
+		if !d.Data.Missing && !slices.Contains(objects, d.Object) { // the sources of a node share theirs
 			objects = append(objects, d.Object)
 		}
 	}

@@ -35,7 +35,7 @@ var ErrNoImage = errors.New("does not have its image, or can't be reached")
 type DatabaseCopy struct {
 	Source   state.BackupData
 	Database state.Database
-	Open     func(ctx context.Context, object string) (io.ReadCloser, error)
+	Open     func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
 	Nodes    []string // it runs on the first that has its image
 }
 
@@ -84,7 +84,7 @@ func (w *World) startDatabase(ctx context.Context, c DatabaseCopy, limit time.Du
 	if err != nil {
 		return err
 	}
-	object, err := c.Open(ctx, c.Source.Object)
+	object, err := c.Open(ctx, c.Source)
 	if err != nil {
 		return err
 	}

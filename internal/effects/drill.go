@@ -53,11 +53,11 @@ func (w *World) Drill(ctx context.Context, b state.Backup, repo, node string, co
 	if closed == nil {
 		defer from.Close()
 	}
-	err = w.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, open: func(ctx context.Context, object string) (io.ReadCloser, error) {
+	err = w.drillData(ctx, &d, dataDrill{backup: b.ID, data: b.Data, commands: commands, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
 		if closed != nil { // which takes nothing back of what the engine said
 			return nil, closed
 		}
-		return from.OpenObject(ctx, b.ID, object)
+		return from.OpenSource(ctx, b.ID, d)
 	}}, progress)
 	return d, err
 }

@@ -24,7 +24,7 @@ type dataDrill struct {
 	backup   string
 	data     []state.BackupData
 	commands []ports.DrillCommand
-	open     func(ctx context.Context, object string) (io.ReadCloser, error)
+	open     func(ctx context.Context, d state.BackupData) (io.ReadCloser, error)
 	limit    time.Duration // of all data together, 0 for none
 }
 
@@ -40,12 +40,14 @@ func (w *World) drillAhead(ctx context.Context, d *state.Drill, req ports.StoreR
 	if closed == nil {
 		defer repo.Close()
 	}
-	q := dataDrill{backup: req.Run.ID, commands: req.DrillCommands, limit: aheadLimit, open: func(ctx context.Context, object string) (io.ReadCloser, error) {
+	q := dataDrill{backup: req.Run.ID, commands: req.DrillCommands, limit: aheadLimit, open: func(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
 		if closed != nil { // which keeps no backup from being stored
 			return nil, closed
 		}
-		at := slices.IndexFunc(req.Data, func(s ports.StoredData) bool { return s.Object.Name == object })
-		return repo.OpenAhead(ctx, req.Run.ID, req.Data[at].Object)
+		at := slices.IndexFunc(req.Data, func(s ports.StoredData) bool { return s.Object.Name == d.Object })
+		object := req.Data[at].Object
+		object.Snapshot = object.Snapshot.Of(d)
+		return repo.OpenAhead(ctx, req.Run.ID, object)
 	}}
 	for _, s := range req.Data {
 		q.data = append(q.data, s.Data)
@@ -106,7 +108,7 @@ func (q dataDrill) source(ctx context.Context, h *host.Host, s state.BackupData,
 		return read.Load()
 	})
 	defer end()
-	object, err := q.open(ctx, s.Object)
+	object, err := q.open(ctx, s)
 	if err != nil {
 		damaged = unread(ctx, &out, err)
 		return out, damaged

@@ -74,7 +74,7 @@ func TestWhatADrillSaysOfData(t *testing.T) {
 			err = New(Options{Pool: pool, Now: time.Now}).drillData(t.Context(), &d, dataDrill{backup: "b1",
 				data:     []state.BackupData{{Kind: state.DataVolume, Name: "gone", Missing: true}, {Kind: state.DataVolume, Name: "app", Files: c.files, Bytes: int64(archive.Len())}},
 				commands: []ports.DrillCommand{{Source: "volume.app", Args: []string{"judge"}, Seconds: 1}},
-				open:     func(context.Context, string) (io.ReadCloser, error) { return c.open() },
+				open:     func(context.Context, state.BackupData) (io.ReadCloser, error) { return c.open() },
 			}, func(ports.StoreProgress) {})
 			if err != nil || len(d.Data) != 1 {
 				t.Fatalf("%+v, %v", d, err)

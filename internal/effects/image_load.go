@@ -53,7 +53,7 @@ func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(
 func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, progress func(ports.StoreProgress)) (id string, err error) {
 	var moved atomic.Int64
 	err = w.sources.MovesImage(ctx, l.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
-		object, err := repo.OpenObject(ctx, l.Backup, held.Object)
+		object, err := repo.OpenSource(ctx, l.Backup, held)
 		if err != nil {
 			return err
 		}

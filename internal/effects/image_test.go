@@ -99,7 +99,7 @@ func TestTagOfALoadedImage(t *testing.T) {
 
 func TestDrillReadsAnImageWithoutItsHost(t *testing.T) {
 	archive := savedImage(t, wholeImage)
-	q := dataDrill{open: func(context.Context, string) (io.ReadCloser, error) {
+	q := dataDrill{open: func(context.Context, state.BackupData) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(archive)), nil
 	}}
 	got, damaged := q.source(t.Context(), nil, state.BackupData{Kind: state.DataImage, Name: "app:1", Files: 3}, func(ports.StoreProgress) {})

@@ -102,12 +102,10 @@ func (w *World) source(ctx context.Context, private *privatedir.Directory, op po
 // swarm serves until then: it is not to be stopped for data that can't be put back. One that is
 // down waits for none of them, for to read them can take hours; their own steps compare them.
 func readFirst(b state.Backup, op ports.Operation, object string) bool {
-	for _, d := range b.Data {
-		if d.Object == object && object != "" {
-			return op.Serves && slices.Contains(op.Withheld.Record.Sources, d.ID())
-		}
+	isWanted := func(d state.BackupData) bool {
+		return d.Object == object && slices.Contains(op.Withheld.Record.Sources, d.ID())
 	}
-	return true
+	return !isData(b, object) || op.Serves && slices.ContainsFunc(b.Data, isWanted)
 }
 
 // swarmSize is the size of the swarm's stored archive: an application's data are never

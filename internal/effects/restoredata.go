@@ -38,9 +38,9 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 		}
 	}
 	if isTree(stored) {
-		return repo.VerifySnapshot(ctx, d.Backup, stored.Name)
+		return repo.VerifySource(ctx, d.Backup, held)
 	}
-	object, err := repo.OpenObject(ctx, d.Backup, stored.Name)
+	object, err := repo.OpenSource(ctx, d.Backup, held)
 	if err != nil {
 		return err
 	}
@@ -169,7 +169,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		return out, err
 	}
 	open := func(ctx context.Context) (io.ReadCloser, error) {
-		object, err := repo.OpenObject(ctx, d.Backup, stored.Name)
+		object, err := repo.OpenSource(ctx, d.Backup, held)
 		if err != nil {
 			return nil, err
 		}
@@ -232,7 +232,9 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 	if i := slices.IndexFunc(all, is); i >= 0 {
 		held.Driver, held.Labels, held.Options = all[i].Driver, all[i].Labels, all[i].Options
 	}
-	return held, b.Stored[in], nil
+	stored = b.Stored[in]
+	stored.Snapshot = stored.Snapshot.Of(held)
+	return held, stored, nil
 }
 
 // mostDataFile bounds the list of a backup's data, in bytes.

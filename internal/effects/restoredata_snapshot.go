@@ -16,7 +16,7 @@ func isTree(o state.StoredObject) bool { return o.InRestic() && !o.Snapshot.Stre
 // servedSnapshot returns the snapshot of a backup's object for a host to restore.
 func servedSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	return &host.ResticSnapshot{ID: o.Snapshot.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, Folder: o.Snapshot.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
 		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, host.ResticLink{Password: password, Conn: conn})
 		})

@@ -28,8 +28,15 @@ func (w *World) StoreTogether(ctx context.Context, list []ports.DataRequest, pro
 
 // RunStreamHelper is source.RunStreamHelper on the host's own engine.
 func RunStreamHelper(stdin io.Reader, stdout, stderr io.Writer) int {
-	return source.RunStreamHelper(func(pool *host.Pool) source.Doors { return doors{New(Options{Pool: pool, Now: time.Now})} }, stdin, stdout, stderr)
+	return source.RunStreamHelper(ownDoors, stdin, stdout, stderr)
 }
+
+// RunReadHelper is source.RunReadHelper on the host's own engine.
+func RunReadHelper(stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
+	return source.RunReadHelper(ownDoors, stateDir, stdin, stdout, stderr)
+}
+
+func ownDoors(pool *host.Pool) source.Doors { return doors{New(Options{Pool: pool, Now: time.Now})} }
 
 // doors are a World's source.Doors.
 type doors struct{ w *World }

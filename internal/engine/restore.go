@@ -132,15 +132,22 @@ func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (
 	return users, err
 }
 
-// Writers returns the IDs of the Users that may write.
-func (c *Client) Writers(ctx context.Context, name, place string, beside Beside) (ids []string, err error) {
+// Writer is a container that may write to a place.
+type Writer struct {
+	ID, Name               string
+	IsTask, HasHealthCheck bool
+}
+
+// Writers returns the Users that may write.
+func (c *Client) Writers(ctx context.Context, name, place string, beside Beside) (writers []Writer, err error) {
 	list, err := c.mounters(ctx, place, beside)
 	for _, s := range list {
 		if slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return m.RW && uses(m, name, place) }) {
-			ids = append(ids, s.ID)
+			writers = append(writers, Writer{ID: s.ID, Name: strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/"),
+				IsTask: s.Labels[labelServiceName] != "", HasHealthCheck: strings.Contains(s.Status, "health")})
 		}
 	}
-	return ids, err
+	return writers, err
 }
 
 // mounters returns the containers that are up, with the sources of their mounts named so that they compare with place.

@@ -7,7 +7,7 @@ import (
 )
 
 // setAsidePatterns match what restores of data have set aside or unpacked, beside a place or inside it,
-// and the clone that a backup reads.
+// and the clone that a backup of an earlier release may have left.
 var setAsidePatterns = []string{"*.requeen-*.volume.*", "*.requeen-*.directory.*", "*.requeen-clone"}
 
 // excludeOptions returns the options of GNU tar that leave out the files which patterns name, and

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/host/scripts"
@@ -33,53 +32,39 @@ func (h *Host) ResticPassword(ctx context.Context, machineID, name, fresh string
 	return strings.TrimSpace(out), h.refused(err)
 }
 
-// ResticBackup is a reading of a source by the host's restic.
+// ResticBackup is a run of the host's restic on what the helper has laid out.
 type ResticBackup struct {
-	DataSource
-	MachineID  string
-	Parent     string // the snapshot from which restic takes unchanged files, or ""
-	Comparison Comparison
-	Lines      func(line string) bool // takes the lines of restic's JSON
-}
-
-// ResticRead is what a host reports of a source that its restic has read.
-type ResticRead struct {
-	File  bool     // as of a DataStream
-	Apart []string // likewise
-	// Incomplete reports that restic has made a snapshot without some files. Its JSON says which, and why.
-	Incomplete bool
+	MachineID string
+	From      string                 // the helper's directory
+	Parent    string                 // the snapshot from which restic takes unchanged files, or ""
+	Lines     func(line string) bool // takes the lines of restic's JSON
 }
 
 const resticIncomplete = 3
 
-// BackUp adds a snapshot of a source to the repository behind link.
-func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (ResticRead, error) {
-	args, err := b.args(b.MachineID)
-	if err != nil {
-		return ResticRead{}, err
-	}
+// BackUp adds a snapshot to the repository behind link. isIncomplete reports that it lacks files, which restic's JSON names.
+func (h *Host) BackUp(ctx context.Context, b ResticBackup, link ResticLink) (isIncomplete bool, _ error) {
 	program, err := h.Restic(ctx)
 	if err != nil {
-		return ResticRead{}, err
+		return false, err
 	}
-	args = slices.Concat([]string{program, h.pool.stateDir(), h.Target().Name, b.Parent}, b.Comparison.args(), args)
-	s, err := h.Start(ctx, link.attach(ssh.Command{Script: scripts.DataRestic, Args: args, Lines: b.Lines, Root: true}))
-	if err != nil {
-		return ResticRead{}, err
-	}
-	err = s.Wait()
-	var said DataStream
-	said.told(s.Stderr())
-	read := ResticRead{File: said.file, Apart: said.apart}
+	args := []string{b.MachineID, program, h.pool.stateDir(), h.Target().Name, b.Parent, b.From}
+	err = h.Run(ctx, link.attach(ssh.Command{Script: scripts.DataRestic, Args: args, Lines: b.Lines, Root: true}))
 	if exit := new(ssh.ExitError); errors.As(err, &exit) && exit.Status == resticIncomplete {
-		read.Incomplete, err = true, nil
+		return true, nil
 	}
-	return read, h.refused(err)
+	return false, h.refused(err)
+}
+
+// RunReadHelper runs "host-helper read" until its input ends.
+func (h *Host) RunReadHelper(ctx context.Context, machineID, helper string, stdin io.Reader, stdout io.Writer) error {
+	return h.refused(h.Run(ctx, ssh.Command{Script: scripts.DataHelper, Args: []string{machineID, h.pool.stateDir(), helper}, Stdin: stdin, Stdout: stdout, Root: true}))
 }
 
 // ResticSnapshot is a snapshot of a directory or a file that is to be restored.
 type ResticSnapshot struct {
-	ID string
+	ID     string
+	Folder string // at its top that holds the data, "" where the top does
 	// Serve calls run with a link to the snapshot's repository.
 	Serve func(ctx context.Context, run func(context.Context, ResticLink) error) error
 }
@@ -90,6 +75,6 @@ func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt strin
 		return err
 	}
 	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
-		return h.refused(h.Run(ctx, link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID))))
+		return h.refused(h.Run(ctx, link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, r.Snapshot.Folder))))
 	})
 }

@@ -69,7 +69,7 @@ func TestAKilledDirectRunLeavesNothingInTheWay(t *testing.T) {
 	if err != nil || len(added.Snapshots) != 1 || added.Bytes == 0 || len(locks()) > 0 {
 		t.Fatalf("%+v, with the locks %q: %v", added, locks(), err)
 	}
-	in := r.repo.Archive(t.Context(), added.Snapshots[0], true, nil)
+	in := r.repo.Archive(t.Context(), added.Snapshots[0], "", true, nil)
 	defer func() { _ = in.Close() }()
 	if got, err := io.ReadAll(in); string(got) != "the order\n" {
 		t.Errorf("the helper has got %q: %v", got, err)

@@ -32,30 +32,41 @@ func newResticHost(t *testing.T) resticHost {
 	if err := repo.Create(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	write(t, d.path("mounts"), "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n", 0o644)
 	return resticHost{d, repo}
 }
 
-func (r resticHost) backUp(source DataSource, parent string) (restic.Added, restic.Report, ResticRead, error) {
-	var report restic.Report
-	var read ResticRead
-	added, err := r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
-		read, err = r.host.BackUp(ctx, ResticBackup{DataSource: source, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{password, conn})
+const testFolder = "volume-test"
+
+// backUp lays a source out as the helper does, and has restic read it.
+func (r resticHost) backUp(source DataSource, parent string) (added restic.Added, report restic.Report, isIncomplete bool, err error) {
+	place, err := FindOwnPlace(r.t.Context(), source, r.path("mounts"))
+	if err != nil {
+		return added, report, false, err
+	}
+	dir, top := r.t.TempDir(), filepath.Join(testFolder, filepath.Base(place.Path))
+	err = errors.Join(os.Symlink(filepath.Dir(place.Path), filepath.Join(dir, testFolder)), WriteResticArguments(dir, place.ResticOptions(filepath.Join(dir, top)), []string{top}))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	added, err = r.repo.Serve(r.t.Context(), restic.Access{MayAdd: true, Snapshots: []string{parent}}, func(ctx context.Context, password string, conn io.ReadWriter) (err error) {
+		isIncomplete, err = r.host.BackUp(ctx, ResticBackup{From: dir, MachineID: "machine1", Parent: parent, Lines: report.Line}, ResticLink{password, conn})
 		return err
 	})
-	return added, report, read, err
+	return added, report, isIncomplete, err
 }
 
 func (r resticHost) mustBackUp(source DataSource, parent string) (restic.Added, restic.Report) {
 	r.t.Helper()
-	added, report, read, err := r.backUp(source, parent)
-	if err != nil || len(added.Snapshots) != 1 || read.Incomplete {
+	added, report, isIncomplete, err := r.backUp(source, parent)
+	if err != nil || len(added.Snapshots) != 1 || isIncomplete {
 		r.t.Fatalf("%+v, %+v: %v", added, report, err)
 	}
 	return added, report
 }
 
 func (r resticHost) restoreSnapshot(id string) error {
-	r.r.Snapshot = &ResticSnapshot{ID: id, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
+	r.r.Snapshot = &ResticSnapshot{ID: id, Folder: testFolder, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
 		_, err := r.repo.Serve(ctx, restic.Access{Snapshots: []string{id}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, ResticLink{password, conn})
 		})
@@ -67,7 +78,7 @@ func (r resticHost) restoreSnapshot(id string) error {
 
 func (r resticHost) names(id string) (names []string) {
 	r.t.Helper()
-	in := r.repo.Archive(r.t.Context(), id, false, nil)
+	in := r.repo.Archive(r.t.Context(), id, testFolder, false, nil)
 	defer func() { _ = in.Close() }()
 	dir := r.t.TempDir()
 	if _, err := archive.ExtractTar(in, filepath.Join(dir, "out")); err != nil {
@@ -86,7 +97,7 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 	r := newResticHost(t)
 	write(t, r.path("from/large"), string(storetest.Content(1, 3<<20)), 0o600)
 	first, report := r.mustBackUp(DataSource{Path: r.path("from")}, "")
-	if report.Bytes < 19<<20 || report.Files < 6 || first.Bytes < 3<<20 {
+	if report.Content < 19<<20 || first.Bytes < 3<<20 {
 		t.Errorf("%+v, %+v", report, first)
 	}
 	write(t, r.path("from/new"), "new", 0o600)
@@ -119,7 +130,7 @@ func TestResticLeavesOutWhatTarWould(t *testing.T) {
 	for _, name := range []string{"keep", "x.tmp", "sub/y.tmp", "cache/1", "sub/cache/1", "d.requeen-1.volume.x/old", "share/far", "log/kept", "log/other", "a/b/deep"} {
 		write(t, top+"/"+name, name, 0o600)
 	}
-	write(t, r.path("mounts"), "1 0 8:1 / / rw\n2 1 0:50 / "+top+"/share rw\n", 0o644)
+	write(t, r.path("mounts"), "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n2 1 0:50 / "+top+"/share rw - nfs nas:/ rw\n", 0o644)
 	added, _ := r.mustBackUp(DataSource{Path: top, Exclude: []string{"*.tmp", "/cache", "log/[!k]*", "**/deep"}}, "")
 	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"a/b/deep", "keep", "log/kept", "sub/cache/1"}) {
 		t.Errorf("stored: %q", got)
@@ -131,14 +142,11 @@ func TestResticStoresAFileAndAnEmptyDirectory(t *testing.T) {
 	if err := os.Mkdir(r.path("empty"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if _, report := r.mustBackUp(DataSource{Path: r.path("empty")}, ""); report.Files != 1 {
-		t.Errorf("an empty directory counts as %d entries", report.Files)
+	if added, _ := r.mustBackUp(DataSource{Path: r.path("empty")}, ""); len(r.names(added.Snapshots[0])) != 0 {
+		t.Error("an empty directory has files")
 	}
 	write(t, r.path("etc2/-acme.json"), "certificates", 0o600)
-	added, _, said, err := r.backUp(DataSource{Path: r.path("etc2/-acme.json")}, "")
-	if err != nil || !said.File {
-		t.Fatal(said, err)
-	}
+	added, _ := r.mustBackUp(DataSource{Path: r.path("etc2/-acme.json")}, "")
 	if got := r.names(added.Snapshots[0]); !slices.Equal(got, []string{"-acme.json"}) {
 		t.Errorf("stored: %q", got)
 	}
@@ -146,7 +154,7 @@ func TestResticStoresAFileAndAnEmptyDirectory(t *testing.T) {
 	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil || read(t, r.r.Place) != "certificates" {
 		t.Error(err)
 	}
-	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); !errors.Is(err, ErrGuard) {
+	if _, _, _, err := r.backUp(DataSource{Path: r.path("missing")}, ""); err == nil || !strings.Contains(err.Error(), "no directory") {
 		t.Errorf("a missing directory: %v", err)
 	}
 }

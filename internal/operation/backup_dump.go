@@ -94,8 +94,8 @@ type heldDatabase struct {
 	db     state.Database
 }
 
-func (h heldDatabase) open(ctx context.Context, object string) (io.ReadCloser, error) {
-	return h.repo.OpenObject(ctx, h.backup, object)
+func (h heldDatabase) open(ctx context.Context, d state.BackupData) (io.ReadCloser, error) {
+	return h.repo.OpenSource(ctx, h.backup, d)
 }
 
 // databasesNamed returns the databases of a backup that a name may mean, and all for "". The label of a dump counts
@@ -206,7 +206,7 @@ func (h heldDatabase) writeDump(ctx context.Context, opts DumpOptions, to io.Wri
 	if opts.Database != "" {
 		return dumpError("-database and -table do not apply to "+h.words(), "Its dump is written as it is.", "leave them out")
 	}
-	archive, err := h.open(ctx, h.source.Object)
+	archive, err := h.open(ctx, h.source)
 	if err != nil {
 		return err
 	}
@@ -219,7 +219,7 @@ func (h heldDatabase) writeDataFile(ctx context.Context, opts DumpOptions, to io
 		return dumpError("-database and -table do not apply to "+h.db.Words(), "Its data file is written as it is.", "leave them out")
 	}
 	read := func(use func(io.Reader) error) error {
-		archive, err := h.open(ctx, h.source.Object)
+		archive, err := h.open(ctx, h.source)
 		if err != nil {
 			return err
 		}

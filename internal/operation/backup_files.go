@@ -43,7 +43,7 @@ func (s *Session) GetFiles(ctx context.Context, id, source string, paths []strin
 	if out == "-" && len(paths) == 0 && !d.File {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-out=- needs a PATH", Detail: "One file goes to the standard output.", Remedy: "name the file behind the volume"}
 	}
-	stream, err := repo.OpenObject(ctx, b.ID, d.Object)
+	stream, err := repo.OpenSource(ctx, b.ID, *d)
 	if err != nil {
 		return err
 	}

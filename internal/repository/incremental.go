@@ -21,9 +21,23 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// An incremental source has a restic repository in <cluster>.restic/, named <source>.<mark of its password>.<ID>.
-// In place of an archive each backup has a small object with that password, and the manifest names the snapshot.
-// The manifests are the only record of who needs a snapshot.
+// Each node has a restic repository in <cluster>.restic/, named node-<name>.<mark of its password>.<ID>. In place of
+// archives a backup has a small object with that password, and the manifest names the snapshot, in which each source
+// has a folder. In format 3 each source had such a repository. The manifests are the only record of who needs a snapshot.
+
+// nodeKind is how the names of nodes' restic repositories begin.
+const nodeKind = "node"
+
+func isOfNode(o state.StoredObject) bool {
+	return strings.HasPrefix(o.Snapshot.Repository, nodeKind+"-")
+}
+
+// Folder returns the name of a source's directory in a snapshot.
+func Folder(d state.BackupData) string {
+	return strings.TrimSuffix(state.DataArchive(d.Kind, d.Name), ".tar")
+}
+
+var isFolder = regexp.MustCompile(`^[a-z]+-[A-Za-z0-9._-]+$`).MatchString
 
 const passwordFile = "password"
 
@@ -39,9 +53,9 @@ func (r *Repository) restic(name, password string) restic.Repository {
 	return restic.Repository{Store: r.store, Prefix: r.resticPrefix() + name + "/", Password: password}
 }
 
-// resticStem returns how the names of a source's restic repositories begin.
-func resticStem(d state.BackupData) string {
-	return strings.TrimSuffix(state.DataArchive(d.Kind, ResticOwner(d)), "tar")
+// resticStem returns how the names of a node's restic repositories begin.
+func resticStem(node string) string {
+	return strings.TrimSuffix(state.DataArchive(nodeKind, node), "tar")
 }
 
 func mark(texts ...string) string {
@@ -49,16 +63,16 @@ func mark(texts ...string) string {
 	return hex.EncodeToString(sum[:4])
 }
 
-// PasswordName returns the name under which a host keeps a source's password. It changes with the recipients:
+// PasswordName returns the name under which a host keeps its node's password. It changes with the recipients:
 // an identity that was replaced knows the old password, and must not open new backups.
-func (r *Repository) PasswordName(d state.BackupData) string {
-	return resticStem(d) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
+func (r *Repository) PasswordName(node string) string {
+	return resticStem(node) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
 }
 
-// Password returns the password for a host that has none: that of the source's newest backup if the identity
-// opens it, as after a move or a recovery; else a new one.
-func (r *Repository) Password(ctx context.Context, d state.BackupData) string {
-	b, o, found := r.newestSnapshot(ctx, func(name string) bool { return isResticOf(name, resticStem(d)) })
+// Password returns the password for a host that has none: that of the node's newest backup if the identity
+// opens it, as after a recovery; else a new one.
+func (r *Repository) Password(ctx context.Context, node string) string {
+	b, o, found := r.newestSnapshot(ctx, func(name string) bool { return isResticOf(name, resticStem(node)) })
 	if found && r.takesAsIs(b) && !r.isForeign(ctx, o) {
 		if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
 			return password
@@ -106,32 +120,31 @@ func (r *Repository) password(ctx context.Context, id string, o state.StoredObje
 	return "", r.refuse(repoerr.ErrDigest, o.Name+" of backup "+id+" holds no password", "Its data can't be read", "use another backup", nil)
 }
 
-// Incremental is the restic repository of one source, opened to add to it.
+// Incremental is the restic repository of one node, opened to add to it.
 type Incremental struct {
-	// Parent is the source's snapshot in its newest backup, or "". restic reads only files that differ from it.
+	// Parent is the node's snapshot in its newest backup, or "". restic reads only files that differ from it.
 	Parent string
 	// IsDirect lets the hosts of Serve write to the storage themselves, with all rights of its credentials.
 	IsDirect bool
 
 	repo   *Repository
-	source state.BackupData
+	node   string
+	stem   string // of its name
 	name   string
 	restic restic.Repository
 }
 
-// OpenIncremental opens the newest restic repository that a source has with a password, or makes one.
-func (r *Repository) OpenIncremental(ctx context.Context, d state.BackupData, password string) (*Incremental, error) {
+// OpenIncremental opens the newest restic repository that a node has with a password, or makes one.
+func (r *Repository) OpenIncremental(ctx context.Context, node, password string) (*Incremental, error) {
 	if !restic.IsPassword(password) {
-		return nil, fmt.Errorf("the password that %s keeps for %s is damaged: remove /var/lib/requeen/restic/%s there", d.Node, d.ID(), r.PasswordName(d))
+		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there", node, r.PasswordName(node))
 	}
-	in := &Incremental{repo: r, source: d, restic: restic.Repository{Password: password}}
+	in := &Incremental{repo: r, node: node, stem: resticStem(node) + mark(password) + ".", restic: restic.Repository{Password: password}}
 	if err := in.open(ctx); err != nil {
-		return nil, r.resticFailed("opening the restic repository of "+d.ID(), err)
+		return nil, r.resticFailed("opening the restic repository of "+node, err)
 	}
 	return in, nil
 }
-
-func (in *Incremental) stem() string { return resticStem(in.source) + mark(in.restic.Password) + "." }
 
 func (in *Incremental) open(ctx context.Context) error {
 	r := in.repo
@@ -140,7 +153,7 @@ func (in *Incremental) open(ctx context.Context) error {
 		return err
 	}
 	for _, name := range slices.Backward(names) {
-		if id, is := strings.CutPrefix(name, in.stem()); !is || !layout.IsBackup(id) {
+		if id, is := strings.CutPrefix(name, in.stem); !is || !layout.IsBackup(id) {
 			continue
 		}
 		in.name, in.restic = name, r.restic(name, in.restic.Password)
@@ -151,14 +164,14 @@ func (in *Incremental) open(ctx context.Context) error {
 	return in.create(ctx, r.clock.Now())
 }
 
-// create makes a new restic repository, which the source uses from now on.
+// create makes a new restic repository, which the node uses from now on.
 func (in *Incremental) create(ctx context.Context, at time.Time) error {
-	in.name, in.Parent = in.stem()+layout.NewID(at, rand.Reader), ""
+	in.name, in.Parent = in.stem+layout.NewID(at, rand.Reader), ""
 	in.restic = in.repo.restic(in.name, in.restic.Password)
 	if err := in.restic.Create(ctx); err != nil {
 		return err
 	}
-	return in.restic.Set(ctx, restic.Uploading, in.source.Node)
+	return in.restic.Set(ctx, restic.Uploading, in.node)
 }
 
 // Serve lets the restic that run starts on a host add one snapshot. It sees no other than parent, and can remove nothing.
@@ -188,17 +201,10 @@ func StreamFile(d state.BackupData) string {
 	return restic.StreamName
 }
 
-// PutStream stores a stream by this machine's restic.
-func (in *Incremental) PutStream(ctx context.Context, src io.Reader, progress func(int64)) (state.Snapshot, error) {
-	if in.source.Dump == nil {
-		src = restic.SwapReader{Reader: src}
-	}
-	from := &source{r: &counting{ctx: ctx, r: src, tell: progress}}
-	added, err := in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: from,
-		Args: []string{"backup", "--quiet", "--host=" + in.source.Node, "--stdin", "--stdin-filename=" + StreamFile(in.source)}})
-	s, err := in.snapshot(added, err) // a stream that fails is an error of Run, though restic takes it for ended
-	s.Stream, s.Dump = true, in.source.Dump != nil
-	return s, err
+// Compose makes a snapshot of parts of others.
+func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
+	added, err := in.restic.Compose(ctx, c)
+	return in.snapshot(added, in.noteDamage(ctx, err))
 }
 
 func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, error) {
@@ -206,7 +212,7 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 		err = fmt.Errorf("restic has stored %d snapshots in place of one", len(added.Snapshots))
 	}
 	if err != nil {
-		return state.Snapshot{}, in.repo.resticFailed("storing "+in.source.ID(), err)
+		return state.Snapshot{}, in.repo.resticFailed("storing the data of "+in.node, err)
 	}
 	return state.Snapshot{Repository: in.name, ID: added.Snapshots[0], Added: added.Bytes}, nil
 }
@@ -214,7 +220,7 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 // PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
 	if err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID)); err != nil {
-		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.source.ID(), err)
+		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.node, err)
 	}
 	var small bytes.Buffer
 	err := archive.WriteTar(&small, []archive.File{
@@ -225,7 +231,8 @@ func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot
 	if err != nil {
 		return state.StoredObject{}, err
 	}
-	stored, err := in.repo.PutAhead(ctx, id, "password-"+state.DataArchive(in.source.Kind, in.source.Name), &small, nil)
+	stem, _ := stemOf(in.name)
+	stored, err := in.repo.PutAhead(ctx, id, "password-"+stem+s.ID[:8]+".tar", &small, nil)
 	stored.Snapshot = s
 	return stored, err
 }
@@ -266,9 +273,9 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	repo := r.restic(o.Snapshot.Repository, password)
 	if o.Snapshot.Dump {
 		at, _ := layout.ParseID(id) // the backup was found by it
-		in = repo.Dump(ctx, o.Snapshot.ID, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
+		in = repo.Dump(ctx, o.Snapshot.ID, o.Snapshot.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
 	} else {
-		in = repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Stream, r.opts.Reads)
+		in = repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Folder, o.Snapshot.Stream, r.opts.Reads)
 	}
 	return snapshotReader{in, func(err error) error {
 		return r.resticFailed(doing, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
@@ -295,7 +302,7 @@ func (r *Repository) resticFailed(doing string, err error) error {
 		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine", "requeen reads and checks incremental backups with it",
 			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
-		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this source may share the damage. Its next backup begins a new restic repository", "use another copy, and find out what changed the repository", err)
+		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this node may share the damage. The next one begins a new restic repository", "use another copy, and find out what changed the repository", err)
 	}
 	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are", "fix what the message names, then run it again", err)
 }

@@ -32,7 +32,7 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 			err = r.copySnapshot(ctx, source, target, h, reads)
 		}
 		if errors.Is(err, restic.ErrDamaged) {
-			if own := source.NoteDamage(ctx, source.ReadAll(ctx, o.Snapshot.ID, reads)); own != nil {
+			if own := source.NoteDamage(ctx, source.ReadAll(ctx, o.Snapshot.ID, "", reads)); own != nil {
 				from.doubtNewest(ctx, name, own)
 				return from.resticFailed("reading "+name+" for backup "+b.ID, own)
 			}

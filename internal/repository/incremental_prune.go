@@ -44,7 +44,7 @@ func (n need) named() (snapshots []string) {
 	return snapshots
 }
 
-// kept returns those, and the parent of the next backup.
+// kept returns those, and the parent that a backup of format 3 names for the next one.
 func (n need) kept() []string { return append(n.named(), n.holders[0].object.Snapshot.Parent) }
 
 // holder is a backup's object that stands for a snapshot.
@@ -166,7 +166,7 @@ func (p *pruning) prune(ctx context.Context, name string) error {
 		err = p.pruneNamed(ctx, name, c)
 	}
 	if errors.Is(err, restic.ErrDamaged) {
-		p.notef("%s: %v. Its source begins a new one, and it goes with the last of its backups. Check the newest of them: requeen backup verify -repository %s %s",
+		p.notef("%s: %v. The next backup begins a new one, and it goes with the last of its backups. Check the newest of them: requeen backup verify -repository %s %s",
 			name, err, p.name, n.holders[0].backup.ID)
 		return nil
 	}
@@ -181,7 +181,7 @@ func (p *pruning) isInUse(name string, c restic.Contents) bool {
 	}
 	stem, _ := stemOf(name)
 	isUploading := c.Marks.Has(restic.Uploading) && !c.Marks.IsClosed() && p.now.Sub(c.Written) < patience
-	object := "password-" + stem + "tar"
+	object := "password-" + stem
 	if strings.HasPrefix(stem, state.DataImage+"-") { // an image's object goes by its tag, so any may be of this repository
 		object = "password-" + state.DataImage + "-"
 	}

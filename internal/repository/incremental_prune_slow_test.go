@@ -60,7 +60,7 @@ func (n *nights) begin() {
 	if len(n.files("")) == 0 {
 		empty, err := emptyRestic()
 		succeeds(n.t, err)
-		succeeds(n.t, n.restic(resticStem(ordersDump)+mark(n.password)+"."+testID, "").BeginLike(ctx, empty))
+		succeeds(n.t, n.restic(resticStem("w1")+mark(n.password)+"."+testID, "").BeginLike(ctx, empty))
 	}
 }
 
@@ -75,9 +75,9 @@ func (n *nights) backUp(i int) state.StoredObject {
 func (n *nights) upload(i int) (*Incremental, state.Snapshot) {
 	n.t.Helper()
 	n.begin()
-	in, err := n.OpenIncremental(ctx, ordersDump, n.password)
+	in, err := n.OpenIncremental(ctx, "w1", n.password)
 	succeeds(n.t, err)
-	s, err := in.PutStream(ctx, bytes.NewReader(rowsOf(i)), nil)
+	s, err := putStream(in, ordersDump, bytes.NewReader(rowsOf(i)))
 	succeeds(n.t, err)
 	return in, s
 }
@@ -147,7 +147,7 @@ func TestPruneRemovesWhatNoManifestNames(t *testing.T) {
 	}
 	n.holdsNights(2)
 	n.opts.HostPasswords = func(_ context.Context, node, prefix string) []string {
-		if node != "w1" || !strings.HasPrefix(n.PasswordName(ordersDump), prefix) {
+		if node != "w1" || !strings.HasPrefix(n.PasswordName("w1"), prefix) {
 			return nil
 		}
 		return []string{restic.NewPassword(), n.password}
@@ -235,8 +235,8 @@ func TestPruneKeepsTheNextParent(t *testing.T) {
 	succeeds(t, err)
 	succeeds(t, w.Commit(ctx, manifest()))
 	n.prune()
-	if in, _ := n.upload(2); in.Parent != parent.ID {
-		t.Errorf("the parent is %q", in.Parent)
+	if len(n.files("snapshots/"+parent.ID)) != 1 {
+		t.Error("the parent that a backup of format 3 names is gone")
 	}
 }
 

@@ -2,7 +2,6 @@ package repository
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -10,7 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/iotest"
 
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -20,21 +18,29 @@ import (
 
 var ordersDump = state.BackupData{Kind: state.DataDatabase, Name: "orders", Node: "w1"}
 
+// putStream stores a stream at the top of a snapshot, as format 3 has it, by this machine's restic.
+func putStream(in *Incremental, d state.BackupData, src io.Reader) (state.Snapshot, error) {
+	if d.Dump == nil {
+		src = restic.SwapReader{Reader: src}
+	}
+	s, err := in.snapshot(in.restic.Run(ctx, restic.Access{MayAdd: true}, restic.Command{Stdin: src,
+		Args: []string{"backup", "--quiet", "--stdin", "--stdin-filename=" + StreamFile(d)}}))
+	s.Stream, s.Dump = true, d.Dump != nil
+	return s, err
+}
+
 // backUpOrders makes a backup whose one source is a stream in restic.
 func backUpOrders(t *testing.T, r *Repository, id, password string, content []byte) state.StoredObject {
 	t.Helper()
-	in, err := r.OpenIncremental(ctx, ordersDump, password)
+	in, err := r.OpenIncremental(ctx, "w1", password)
 	succeeds(t, err)
-	s, err := in.PutStream(ctx, bytes.NewReader(content), nil)
+	s, err := putStream(in, ordersDump, bytes.NewReader(content))
 	succeeds(t, err)
 	o, err := in.PutAhead(ctx, id, s)
 	succeeds(t, err)
-	w, err := r.Continue(ctx, id, []state.StoredObject{o})
-	succeeds(t, err)
-	m, d := manifest(), ordersDump
+	d := ordersDump
 	d.Object = o.Name
-	m.Data = []state.BackupData{d}
-	succeeds(t, w.Commit(ctx, m))
+	commit(t, r, id, o, d)
 	return o
 }
 
@@ -42,7 +48,7 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	t.Parallel()
 	r, _ := newRepository(t)
 	const secondID = "20260302T040506Z-0a1b2d"
-	password, rows := r.Password(ctx, ordersDump), storetest.Content(1, 24<<20)
+	password, rows := r.Password(ctx, "w1"), storetest.Content(1, 24<<20)
 	first := backUpOrders(t, r, testID, password, rows)
 	more := append(bytes.Clone(rows), "one more row"...)
 	second := backUpOrders(t, r, secondID, password, more)
@@ -52,43 +58,57 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	if !bytes.Equal(readObject(t, r, testID, first.Name), rows) || !bytes.Equal(readObject(t, r, secondID, second.Name), more) {
 		t.Error("a backup has other bytes than were stored")
 	}
-	if b, err := r.Get(ctx, secondID); err != nil || b.FormatVersion != layout.ResticFormat {
+	if b, err := r.Get(ctx, secondID); err != nil || b.FormatVersion != layout.NodeFormat {
 		t.Errorf("an earlier release would read format %d, and take the password for the data: %v", b.FormatVersion, err)
 	}
 
-	if r.Password(ctx, ordersDump) != password {
-		t.Error("a host that takes the source over does not get its password")
+	if r.Password(ctx, "w1") != password {
+		t.Error("a host that takes the node's place does not get its password")
 	}
-	other := ordersDump
-	other.Name = "order"
-	if r.Password(ctx, other) == password {
-		t.Error("another source gets the password")
+	if r.Password(ctx, "w") == password {
+		t.Error("another node gets the password")
 	}
 	o := r.opts
 	_, o.Recipients[0] = keyPair(t)
-	name := r.PasswordName(ordersDump)
+	name := r.PasswordName("w1")
 	replaced, err := Open(ctx, o)
 	succeeds(t, err)
-	if replaced.Password(ctx, ordersDump) == password || replaced.PasswordName(ordersDump) == name {
+	if replaced.Password(ctx, "w1") == password || replaced.PasswordName("w1") == name {
 		t.Error("a replaced identity knows the password of new backups")
 	}
 }
 
-func TestAStreamThatFailsIsNoSnapshot(t *testing.T) {
+// A backup of format 3 has a restic repository for each source, which no backup of today adds to.
+func TestABackupOfFormat3StaysWhole(t *testing.T) {
 	t.Parallel()
-	r, _ := newRepository(t)
-	in, err := r.OpenIncremental(ctx, ordersDump, restic.NewPassword())
+	r, root := newRepository(t)
+	password, d := restic.NewPassword(), ordersDump
+	in := &Incremental{repo: r, node: "w1", stem: "database-orders." + mark(password) + ".", restic: restic.Repository{Password: password}}
+	succeeds(t, in.open(ctx))
+	s, err := putStream(in, d, strings.NewReader("old rows"))
 	succeeds(t, err)
-	lost := errors.New("the container has ended")
-	if s, err := in.PutStream(ctx, io.MultiReader(strings.NewReader("half a dump"), iotest.ErrReader(lost)), nil); !errors.Is(err, lost) || s.ID != "" {
-		t.Errorf("%+v, %v", s, err)
+	o, err := in.PutAhead(ctx, testID, s)
+	succeeds(t, err)
+	d.Object = o.Name
+	commit(t, r, testID, o, d)
+	backUpStream(t, r, "20260302T040506Z-0a1b2d", restic.NewPassword(), ordersDump, []byte("new rows"))
+	_, err = r.PruneSnapshots(ctx, true)
+	succeeds(t, err)
+	succeeds(t, r.VerifySource(ctx, testID, d))
+	if b, err := r.Get(ctx, testID); err != nil || b.FormatVersion != layout.ResticFormat || string(readSource(t, r, testID)) != "old rows" {
+		t.Errorf("format %d: %v", b.FormatVersion, err)
+	}
+	succeeds(t, r.Remove(ctx, testID))
+	_, err = r.PruneSnapshots(ctx, true)
+	if left, _ := filepath.Glob(filepath.Join(root, "prod.restic", "*")); err != nil || len(left) != 1 || !strings.Contains(left[0], "node-w1.") {
+		t.Errorf("after its removal there are %q: %v", left, err)
 	}
 }
 
 func TestPageRestoresASnapshot(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
-	backUpOrders(t, r, testID, restic.NewPassword(), []byte("all\x00rows\xf5"))
+	backUpStream(t, r, testID, restic.NewPassword(), ordersDump, []byte("all\x00rows\xf5"))
 	target := filepath.Join(t.TempDir(), "new")
 	cmd := exec.Command("sh", "-c", fmt.Sprintf("set -eu\ncluster='%s' identity='%s' backup=%s source=database-orders target='%s'\n",
 		filepath.Join(root, "prod"), r.identity, testID, target)+pageBlock(t, "check")+pageBlock(t, "restic")+pageBlock(t, "swapped"))

@@ -3,16 +3,19 @@ package repository
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Backups of a source share the files of its restic repository, so damage would pass from each to the next.
-// Whoever finds some marks the restic repository, and the source's next backup begins a new one.
+// Backups of a node share the files of its restic repository, so damage would pass from each to the next.
+// Whoever finds some marks the restic repository, and the node's next backup begins a new one.
 
 const (
 	// A check reads a restic repository of up to smallRestic bytes in full, and a larger one in checkShares days.
@@ -41,7 +44,7 @@ func sharesOfNight(bytes int64) int64 {
 
 // SnapshotCheck is what a check has proved of a source that restic holds.
 type SnapshotCheck struct {
-	Source string `json:"source"` // such as volume.pgdata
+	Source string `json:"source"` // such as volume.pgdata, or "12 sources of m1"
 	// Share is which of Shares parts of its restic repository was read back. Each day has the next.
 	Share  int64 `json:"share"`
 	Shares int64 `json:"shares"`
@@ -73,21 +76,42 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 				return nil, err
 			}
 		}
+		held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
 		check, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, all)
 		if err != nil {
-			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err))
+			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)))
 		}
-		if at := slices.IndexFunc(b.Data, func(d state.BackupData) bool { return d.Object == o.Name }); at >= 0 {
-			check.Source = b.Data[at].ID()
+		if len(held) == 1 {
+			check.Source = held[0].ID()
+		} else if len(held) > 1 {
+			check.Source = fmt.Sprintf("%d sources of %s", len(held), held[0].Node)
 		}
 		checks = append(checks, check)
 	}
 	return checks, errors.Join(faults...)
 }
 
-// VerifySnapshot is VerifySnapshots of one object, with the identity and the day's share.
-func (r *Repository) VerifySnapshot(ctx context.Context, id, name string) error {
-	b, o, err := r.object(ctx, id, name)
+// withDamagedSources adds to the damage of a node's snapshot which of its sources can't be read.
+func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Repository, o state.StoredObject, held []state.BackupData, found error) error {
+	if !errors.Is(found, restic.ErrDamaged) || repo.Password == "" || !isOfNode(o) {
+		return found
+	}
+	var names []string
+	for _, d := range held {
+		if repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, nil) != nil {
+			names = append(names, d.ID())
+		}
+	}
+	if ctx.Err() != nil || len(names) == 0 {
+		return found
+	}
+	return fmt.Errorf("%w. %d of its %d sources can't be read: %s", found, len(names), len(held), strings.Join(names, ", "))
+}
+
+// VerifySource checks one source before it is restored, with the identity. It reads a small source to its end. Of a
+// large one it checks the structure, unless damage is known: the day's share would be that of the whole node.
+func (r *Repository) VerifySource(ctx context.Context, id string, d state.BackupData) error {
+	b, o, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return err
 	}
@@ -95,8 +119,14 @@ func (r *Repository) VerifySnapshot(ctx context.Context, id, name string) error 
 	if err != nil {
 		return err
 	}
-	if _, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, false); err != nil {
-		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, err)
+	switch repo := r.restic(o.Snapshot.Repository, password); {
+	case d.Folder == "":
+		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
+	case d.Bytes <= smallRestic || repo.Damage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
+		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
+	}
+	if err != nil {
+		return r.resticFailed("checking "+d.ID()+" in "+o.Snapshot.Repository+" for backup "+id, err)
 	}
 	return nil
 }
@@ -119,7 +149,7 @@ func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository,
 		check.Damage, all, err = err.Error(), true, nil
 	}
 	if check.Decrypted = all; all && err == nil {
-		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, snapshot, r.opts.Reads))
+		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, snapshot, "", r.opts.Reads))
 	}
 	return check, err
 }
@@ -185,7 +215,7 @@ func (r *Repository) noteUnreadable(ctx context.Context, id, name string, found 
 	return found
 }
 
-// resume reports whether the source can go on with its restic repository, and marks the start of an upload.
+// resume reports whether the node can go on with its restic repository, and marks the start of an upload.
 // After a try that has not ended in a backup restic checks it first: damage may have been the cause.
 func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	marks, err := in.restic.Marks(ctx)
@@ -196,11 +226,8 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	if in.Parent = o.Snapshot.ID; hasParent {
 		err = in.restic.Holds(ctx, in.Parent)
 	}
-	if o.Snapshot.Parent != "" && in.restic.Holds(ctx, o.Snapshot.Parent) == nil { // a copy has none, nor an older backup
-		in.Parent = o.Snapshot.Parent
-	}
 	if err == nil && marks.Has(restic.Uploading) {
-		err = in.restic.CheckAll(ctx, []string{o.Snapshot.ID, in.Parent})
+		err = in.restic.CheckAll(ctx, []string{in.Parent})
 	}
 	if errors.Is(in.noteDamage(ctx, err), restic.ErrDamaged) {
 		return false, nil
@@ -208,7 +235,7 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, in.restic.Set(ctx, restic.Uploading, in.source.Node)
+	return true, in.restic.Set(ctx, restic.Uploading, in.node)
 }
 
 // noteDamage records err if it is damage, and returns it.

@@ -103,9 +103,9 @@ func TestNoDamageFailsTwoNights(t *testing.T) {
 			for _, path := range n.files(file) {
 				flipByte(t, path)
 			}
-			in, err := n.OpenIncremental(ctx, ordersDump, n.password)
+			in, err := n.OpenIncremental(ctx, "w1", n.password)
 			succeeds(t, err)
-			_, _ = in.PutStream(ctx, bytes.NewReader(rowsOf(1)), nil) // the night ends here, whatever came of it
+			_, _ = putStream(in, ordersDump, bytes.NewReader(rowsOf(1))) // the night ends here, whatever came of it
 			if n.backUp(3).Snapshot.Repository == first {
 				t.Errorf("with a damaged %s the source does not begin anew", file)
 			}
@@ -166,7 +166,7 @@ func TestACopyAddsOnlyNewChunksAndIsPrunedByItself(t *testing.T) {
 	to.restores(3, rowsOf(2))
 	succeeds(t, to.copyFrom(from, 1))
 	to.restores(1, rowsOf(1))
-	if to.Password(ctx, ordersDump) != from.password {
+	if to.Password(ctx, "w1") != from.password {
 		t.Error("a backup into the copy's repository would upload everything")
 	}
 }
@@ -179,7 +179,7 @@ func TestACopyForOtherRecipients(t *testing.T) {
 	to.restores(1, rowsOf(1))
 	onward := to.elsewhere(true)
 	succeeds(t, onward.copyFrom(to, 1))
-	if to.Password(ctx, ordersDump) == from.password || onward.Password(ctx, ordersDump) == from.password {
+	if to.Password(ctx, "w1") == from.password || onward.Password(ctx, "w1") == from.password {
 		t.Error("the old identity would open new backups")
 	}
 }

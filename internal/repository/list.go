@@ -212,8 +212,8 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 // lead elsewhere, another backup's manifest, a newer format.
 func checkManifest(b state.Backup, id, cluster string) error {
 	switch {
-	case b.FormatVersion > layout.ResticFormat:
-		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.ResticFormat)
+	case b.FormatVersion > layout.NodeFormat:
+		return fmt.Errorf("its format is %d and this program reads up to %d: use a newer requeen", b.FormatVersion, layout.NodeFormat)
 	case b.FormatVersion < 1:
 		return fmt.Errorf("it is no backup's manifest: format version %d", b.FormatVersion)
 	case b.ID != id:
@@ -240,6 +240,11 @@ func checkManifest(b state.Backup, id, cluster string) error {
 			return fmt.Errorf("it names a snapshot that can't be one: %q in %q", o.Snapshot.ID, o.Snapshot.Repository)
 		}
 		seen[layout.PlainName(o.Name)] = true
+	}
+	for _, d := range b.Data {
+		if d.Folder != "" && !isFolder(d.Folder) {
+			return fmt.Errorf("it names a folder that can't be one: %q", d.Folder)
+		}
 	}
 	return nil
 }

@@ -35,6 +35,16 @@ func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCl
 	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
 }
 
+// OpenSource is OpenObject of the archive of one of a backup's sources.
+func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
+	b, object, err := r.object(ctx, id, d.Object)
+	if err != nil {
+		return nil, err
+	}
+	object.Snapshot = object.Snapshot.Of(d)
+	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
+}
+
 // OpenOwn is OpenObject of the object's own bytes. Where restic holds its data, these are the password.
 func (r *Repository) OpenOwn(ctx context.Context, id, name string) (io.ReadCloser, error) {
 	b, object, err := r.object(ctx, id, name)

@@ -59,6 +59,9 @@ func sharedOf(stored []state.StoredObject) []state.StoredObject {
 
 // formatOf returns the lowest version of a manifest that can name these objects.
 func formatOf(stored []state.StoredObject) int {
+	if slices.ContainsFunc(stored, isOfNode) {
+		return layout.NodeFormat
+	}
 	if slices.ContainsFunc(stored, state.StoredObject.InRestic) {
 		return layout.ResticFormat
 	}

@@ -58,36 +58,49 @@ func causeOf(err error) string {
 	return err.Error()
 }
 
-// storeWithDatabases is storePlace for a found source. Where a database's own tools fail, it is paused. Where
-// that fails too, its files are read as they are, and the copy is marked as disturbed.
-func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+// storeWithDatabases is storePlace for a source that may hold databases.
+func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
+	find := func() ([]foundDatabase, bool, error) { return r.databasesIn(ctx, req, place) }
+	for range 2 { // a database that has started meanwhile, as after a crash, can now be copied by its method
+		out = ports.StoredData{Data: req.Source}
+		err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
+			if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
+				err = r.stayedIdle(ctx, req, place)
+			}
+			return err
+		})
+		if !errors.Is(err, errStarted) {
+			break
+		}
+	}
+	return out, err
+}
+
+// byMethods calls store with the databases of a source, and describes them in out. Where a database's own tools
+// fail, it is paused. Where that fails too, its files are read as they are, and the copy is marked as disturbed.
+func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredData, find func() (_ []foundDatabase, isIdle bool, _ error),
+	store func(_ []foundDatabase, isIdle bool) error) error {
 	var failures []*copyError
-	hasStarted := false
 	for {
-		list, isIdle, err := r.databasesIn(ctx, req, place)
+		list, isIdle, err := find()
 		if err != nil {
-			return ports.StoredData{Data: req.Source}, err
+			return err
 		}
 		for i := range list {
 			for _, failure := range failures {
 				list[i].giveUp(failure.db)
 			}
 		}
-		out, err := r.storeOnce(ctx, req, place, list, progress)
+		if err = r.readyDatabases(ctx, node, list); err == nil {
+			err = store(list, isIdle)
+		}
 		var failure *copyError
 		if errors.As(err, &failure) && ctx.Err() == nil && len(failures) <= 2*len(list) {
 			failures = append(failures, failure)
 			continue
 		}
-		if err == nil && isIdle {
-			err = r.stayedIdle(ctx, req, place)
-		}
-		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
-			hasStarted = true
-			continue
-		}
-		describeDatabases(&out, list, failures)
-		return out, err
+		describeDatabases(out, list, failures)
+		return err
 	}
 }
 
@@ -99,6 +112,7 @@ func (db *foundDatabase) giveUp(failed foundDatabase) {
 }
 
 func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
+	out.Data.Databases = nil
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
@@ -133,10 +147,16 @@ func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place d
 	if err != nil {
 		return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
 	}
-	servers := slices.DeleteFunc(found.Servers, func(s state.LocalDatabase) bool {
+	return r.databasesOf(ctx, req, place, found)
+}
+
+// databasesOf is databasesIn for what a host has found.
+func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place dataPlace, found host.Databases) (list []foundDatabase, isIdle bool, err error) {
+	d := req.Source
+	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
 		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
 	})
-	files := slices.DeleteFunc(found.SQLite, func(file string) bool { return host.IsExcluded(file, d.Exclude) })
+	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return host.IsExcluded(file, d.Exclude) })
 	isIdle = found.HasServerFiles && len(servers) == 0
 	if len(servers)+len(files) == 0 {
 		return nil, isIdle, nil
@@ -183,37 +203,39 @@ func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabas
 	return db
 }
 
-// storeOnce stores a place with each database copied by its method.
-func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	var copied []foundDatabase
+// readyDatabases does what their methods need before the files are read.
+func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDatabase) error {
 	for i := range list {
 		db := &list[i]
 		if db.server.Spread && db.Method != state.ByReading {
-			return ports.StoredData{}, &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
+			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
 		}
 		if db.Method == state.BySnapshot {
-			if usesLog, err := r.snapshot(ctx, req.Source.Node, *db); err != nil {
-				return ports.StoredData{}, &copyError{*db, err}
+			if usesLog, err := r.snapshot(ctx, node, *db); err != nil {
+				return &copyError{*db, err}
 			} else if usesLog {
 				db.Method = state.ByPause
 			}
 		}
+	}
+	return nil
+}
+
+// copiedApart returns the databases that come first in a source's archive, and the patterns of their files.
+func copiedApart(list []foundDatabase) (copied []foundDatabase, patterns []string) {
+	for _, db := range list {
 		if db.IsByTool() || db.Method == state.ByPause {
-			copied = append(copied, *db)
+			copied, patterns = append(copied, db), append(patterns, db.patterns()...)
 		}
 	}
-	if req.Incremental && !slices.ContainsFunc(copied, foundDatabase.IsByTool) {
-		return r.storeTreeWith(ctx, req, place, list, progress)
-	}
-	for _, db := range copied {
-		place.copied = append(place.copied, db.patterns()...)
-	}
-	if len(copied) == 0 {
+	return copied, patterns
+}
+
+// storeOnce stores a place as a full archive, with each database copied by its method.
+func (r *Reader) storeOnce(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
+	var copied []foundDatabase
+	if copied, place.copied = copiedApart(list); len(copied) == 0 {
 		return r.storePlace(ctx, req, place, progress)
-	}
-	if req.Incremental {
-		rest := host.DataSource{Path: place.path, Exclude: slices.Concat(req.Source.Exclude, place.copied), Witness: place.mounted.Witness, IsSteady: true}
-		return r.storeStream(ctx, stream{Request: req, Rest: rest, Databases: copied}, progress)
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -20,9 +20,6 @@ import (
 
 // storeDump streams the output of a database's command into the repository.
 func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	if req.Incremental {
-		return r.storeStream(ctx, stream{Request: req}, progress)
-	}
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
 	repo, err := r.doors.Repository(ctx, req.Repository, func(o *repository.Options) { o.SideBySide = req.SideBySide })

@@ -32,20 +32,7 @@ const (
 func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	if d.Image == nil || !state.IsImageID(d.Image.ID) {
-		return out, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
-	}
-	image := *d.Image
-	d.Image, d.TakenAt = &image, r.doors.Now().UTC()
-	var there engine.Image
-	err := r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
-		if there, err = c.Image(ctx, image.ID); err != nil {
-			return err
-		}
-		image.Platform = there.Platform
-		image.Store, err = c.ImageStore(ctx)
-		return err
-	})
+	there, err := r.describeImage(ctx, d)
 	if err != nil {
 		return out, err
 	}
@@ -64,10 +51,6 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	if req.Incremental {
-		req.Source = *d
-		return r.storeImageByRestic(ctx, repo, req, there.ID != "", progress)
-	}
 	var found bool
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
 		return out, err
@@ -76,7 +59,7 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 		return out, imageGone(*d)
 	}
 	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
-		saved, err := c.SaveImage(ctx, image.ID)
+		saved, err := c.SaveImage(ctx, d.Image.ID)
 		if err != nil {
 			return err
 		}
@@ -84,6 +67,38 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 		return putImage(ctx, repo, req.ID, &out, saved, report(StageData))
 	})
 	return out, err
+}
+
+// describeImage adds to an image what its engine knows, and returns that. Its ID is "" where the engine lacks the image.
+func (r *Reader) describeImage(ctx context.Context, d *state.BackupData) (there engine.Image, err error) {
+	if d.Image == nil || !state.IsImageID(d.Image.ID) {
+		return there, fmt.Errorf("%s: the ID of %s is not known", d.Node, d.ID())
+	}
+	image := *d.Image
+	d.Image, d.TakenAt = &image, r.doors.Now().UTC()
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		if there, err = c.Image(ctx, image.ID); err != nil {
+			return err
+		}
+		image.Platform = there.Platform
+		image.Store, err = r.imageStore(ctx, c, d.Node)
+		return err
+	})
+	return there, err
+}
+
+// imageStore asks each node once: the engine takes long to answer.
+func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) (store string, err error) {
+	r.mu.Lock()
+	store = r.stores[node]
+	r.mu.Unlock()
+	if store == "" {
+		store, err = c.ImageStore(ctx)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.stores[node] = store
+	return store, err
 }
 
 func imageGone(d state.BackupData) error {

@@ -5,322 +5,181 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"sync"
 	"time"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
-// A tree is read while its application runs. If it has changed meanwhile, its containers are paused: for a clone
-// where the file system can make one, else for a second pass that reads only the changes.
+// A tree is read while its application runs. The helper then sets aside the files that have changed. If none changes
+// again during that, the copy is of one moment. Else the containers are paused, and the rest is set aside.
 
-const (
-	// treesAtOnce is how many trees are read side by side in a pause. Each takes an ssh session.
-	treesAtOnce = 4
-	// fastestRead is the most bytes per second with which a pause could read all of a tree.
-	fastestRead = 300 << 20
-)
+// triesWithoutPause is how often the changes are set aside where a container that writes must not be paused.
+const triesWithoutPause = 4
 
-// StoreTogether stores sources of one node. Each tree, after its first pass, has the remaining sources read. So
-// all are open at the end of the list, where one pause serves them.
-func (r *Reader) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
-	results := make([]ports.DataResult, len(list))
-	var trees []*tree
-	var storeFrom func(int)
-	storeFrom = func(i int) {
-		if i == len(list) {
-			r.readMoment(ctx, trees)
-			return
-		}
-		hasJoined := false
-		join := func(t *tree) {
-			if hasJoined { // it is read anew, and the others are stored
-				r.readMoment(ctx, []*tree{t})
-				return
-			}
-			hasJoined, trees = true, append(trees, t)
-			storeFrom(i + 1)
-		}
-		result := &results[i]
-		result.Stored, result.Err = r.storeData(ctx, list[i], join, func(p ports.StoreProgress) { progress(i, p) })
-		if d := &result.Stored.Data; d.Consistency == state.DataPaused && !isTree(result.Stored.Object) {
-			d.Consistency = state.DataLive // only its databases are of one moment
-		}
-		if !hasJoined {
-			storeFrom(i + 1)
-		}
-	}
-	storeFrom(0)
-	return results
-}
-
-// tree is a source that the host's restic is reading.
-type tree struct {
-	r        *Reader
-	in       *repository.Incremental
-	req      ports.DataRequest
-	place    dataPlace
-	progress func(ports.StoreProgress)
-
-	changes    *host.Changes
-	hasChanged bool
-	method     host.CloneMethod // by which a clone is prepared
-	clone      string
-	heldAt     time.Time // when it had no more need of the pause
-	flaw       error     // why it is not of one moment
-
-	// Of its last pass.
-
-	out      ports.StoredData
-	snapshot state.Snapshot
-}
-
-// limit returns how long the tree's containers may be paused, 0 for not at all.
-func (t *tree) limit() time.Duration {
-	if t.req.Pause == 0 && t.place.hasDatabase {
+// limit returns how long the item's containers may be paused, 0 where it need not be of one moment.
+func (it *item) limit() time.Duration {
+	if it.req.Pause == 0 && (it.hasDatabase || it.mayHaveDatabase) {
 		return pauseLimit
 	}
-	return t.req.Pause
+	return it.req.Pause
 }
 
-// read makes the tree's snapshot.
-func (t *tree) read(ctx context.Context) error {
-	d := t.req.Source
-	t.out.Data = d
-	if d.Consistency == state.DataQuiesced {
-		return t.pass(ctx, t.in.Parent, t.place)
-	}
-	h, err := t.r.doors.Host(d.Node)
-	if err != nil {
-		return err
-	}
-	if t.changes, err = h.Flush(ctx, t.req.Host.MachineID, host.DataSource{Path: t.place.path, Exclude: d.Exclude}); err != nil {
-		return fmt.Errorf("%s: %s: %w", d.Node, d.ID(), err)
-	}
-	if err := t.pass(ctx, t.in.Parent, t.place); err != nil {
-		return err
-	}
-	t.changes.Apart, t.hasChanged = t.out.Apart, true
-	if t.limit() > 0 {
-		t.place.join(t)
-	}
-	if t.flaw != nil {
-		t.markFlawed()
-	}
-	// Pages that are still dirty take further writes unnoticed. The next backup has to read their files.
-	if t.hasChanged {
-		if err := t.changes.Renew(ctx); err != nil {
-			t.note("the next backup may miss writes through mmap to %s: %s", d.ID(), causeOf(err))
+// settle brings the trees to their moments: one after the other, so that no pause waits for another.
+func (b *batch) settle(ctx context.Context) {
+	moments := map[int][]*item{}
+	var live []*item
+	for _, it := range b.trees() {
+		if it.limit() > 0 {
+			moments[it.req.Moment] = append(moments[it.req.Moment], it)
+		} else {
+			live = append(live, it)
 		}
 	}
-	return context.Cause(ctx)
-}
-
-// pass reads a place once. The result of the last good pass is the tree's.
-func (t *tree) pass(ctx context.Context, parent string, place dataPlace) error {
-	out, snapshot, err := t.r.readTree(ctx, t.in, parent, t.req, place, t.progress)
-	if err == nil {
-		snapshot.Added += t.snapshot.Added
-		t.out, t.snapshot = out, snapshot
+	for _, number := range slices.Sorted(maps.Keys(moments)) {
+		m := &moment{batch: b, items: moments[number]}
+		m.settle(ctx)
 	}
-	return err
-}
-
-func (t *tree) note(format string, a ...any) {
-	t.out.Fallbacks = append(t.out.Fallbacks, fmt.Sprintf(format, a...))
-}
-
-func (t *tree) markFlawed() {
-	why, d := causeOf(t.flaw), &t.out.Data
-	if errors.Is(t.flaw, host.ErrPauseLimit) {
-		why = fmt.Sprintf(`its changes can't be read in a pause of %s. Raise pause_max, exclude files, or set consistency = "live"`, t.limit())
-	}
-	d.Consistency, d.Disturbed, d.Busy, d.Failure = state.DataLive, true, !t.place.hasDatabase, why
-	d.Changed = false // its note would say the same
-	t.note("%s is not of one moment: %s", d.ID(), why)
-}
-
-// readMoment brings trees that have had their first pass to one moment.
-func (r *Reader) readMoment(ctx context.Context, trees []*tree) {
-	each(trees, func(t *tree) {
-		sum, err := t.changes.Sum(ctx)
-		t.hasChanged = sum != "" || err != nil
-		if t.hasChanged && t.changes.HasUnreliableTimes && t.out.Data.Bytes > int64(t.limit().Seconds())*fastestRead {
-			t.flaw = host.ErrPauseLimit
+	(&moment{batch: b, items: live}).step(ctx, settleRequest{}) // the next backup has to know what has changed
+	for _, it := range live {
+		if d := &it.out.Data; it.vanished != "" {
+			d.Changed, d.Failure = true, it.vanished+" was removed before it was read"
 		}
-	})
-	trees = slices.DeleteFunc(slices.Clone(trees), func(t *tree) bool { return t.flaw != nil })
-	if !slices.ContainsFunc(trees, func(t *tree) bool { return t.hasChanged }) {
+	}
+}
+
+// moment is trees that share a pause.
+type moment struct {
+	*batch
+	items  []*item // without those that have failed, or can't be of that moment
+	moving []*item // those that the last step has found changed
+}
+
+func (m *moment) limit() time.Duration {
+	return slices.Min(lists.Map(m.items, (*item).limit))
+}
+
+func (m *moment) settle(ctx context.Context) {
+	aside := settleRequest{SetsAside: true, Limit: m.limit()}
+	if m.step(ctx, aside) || m.step(ctx, settleRequest{}) {
 		return
 	}
-	defer each(trees, func(t *tree) { t.removeClone(ctx) })
-	each(trees, func(t *tree) { t.prepareClone(ctx) })
-	asked := time.Now()
-	took, err := r.pause(ctx, trees, func() {
-		each(trees, func(t *tree) { t.hold(ctx) }) // all first: two trees may share a file
-		each(trees, func(t *tree) {
-			if t.clone == "" {
-				t.flaw = t.readChanges(ctx)
-				t.heldAt = time.Now()
+	containers, spared, err := m.writers(ctx)
+	if len(spared) > 0 || len(containers) == 0 { // a writer goes on anyway, so a quiet instant has to do
+		for range triesWithoutPause {
+			if m.step(ctx, aside) {
+				return
 			}
-		})
-	})
-	each(trees, func(t *tree) {
-		if t.clone != "" {
-			t.flaw = t.readClone(ctx)
-		}
-		wasInTime := errors.Is(err, host.ErrPauseLimit) && t.heldAt.Sub(asked) < took // though another tree was not
-		if t.hasChanged && !wasInTime {
-			t.flaw = cmp.Or(err, t.flaw)
-		}
-		t.out.Paused = took
-	})
-}
-
-// pause calls work while the containers are paused that may write to the trees, and returns how long they were.
-func (r *Reader) pause(ctx context.Context, trees []*tree, work func()) (took time.Duration, err error) {
-	req, limit := trees[0].req, trees[0].limit()
-	h, err := r.doors.Host(req.Source.Node)
-	if err != nil {
-		return 0, err
-	}
-	var containers []string
-	beside := r.beside(req)
-	for _, t := range trees {
-		err := r.doors.OnEngine(ctx, req.Source.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
-			writers, err := c.Writers(ctx, t.req.Source.Volume, t.place.path, beside)
-			containers = append(containers, writers...)
-			return err
-		})
-		if err != nil {
-			return 0, err
-		}
-		limit = min(limit, t.limit())
-	}
-	slices.Sort(containers)
-	var began time.Time
-	err = h.WhilePaused(ctx, req.Host.MachineID, slices.Compact(containers), limit, func() {
-		began = time.Now()
-		work()
-	})
-	if len(containers) > 0 && !began.IsZero() {
-		took = min(time.Since(began), limit)
-	}
-	return took, err
-}
-
-func (t *tree) prepareClone(ctx context.Context) {
-	if t.method = t.changes.PrepareClone(ctx); t.method == host.ByReflink && !t.hasChanged { // to see that it still has not is quicker
-		t.removeClone(ctx)
-	}
-}
-
-func (t *tree) removeClone(ctx context.Context) {
-	if t.method == host.NoClone {
-		return
-	}
-	t.method = host.NoClone
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-	defer cancel()
-	if err := t.changes.RemoveClone(ctx); err != nil {
-		t.note("a clone of %s stays beside it until the next backup: %s", t.req.Source.ID(), causeOf(err))
-	}
-}
-
-// hold makes the clone, or else readies the tree for its second pass.
-func (t *tree) hold(ctx context.Context) {
-	t.hasChanged = true // for all that is known
-	if t.method != host.NoClone {
-		if t.clone = t.cloneOfOneMoment(ctx); t.clone != "" {
-			t.heldAt = time.Now()
-			return
 		}
 	}
-	t.place.comparison.ReadsAll = t.changes.Renew(ctx) != nil || t.changes.HasUnreliableTimes
-}
-
-// cloneOfOneMoment returns the path of a new clone, or "". A reflink copy is made file by file, and does not
-// serve if something that is not paused has written meanwhile.
-func (t *tree) cloneOfOneMoment(ctx context.Context) string {
-	if t.method != host.ByReflink {
-		clone, _ := t.changes.Clone(ctx) // without one the tree is read again
-		return clone
+	if err == nil {
+		err = m.pause(ctx, containers, aside)
 	}
-	before, err := t.changes.Sum(ctx)
-	clone, _ := t.changes.Clone(ctx)
-	if after, failed := t.changes.Sum(ctx); cmp.Or(err, failed) != nil || after != before {
-		return ""
+	if err == nil && len(spared) > 0 {
+		err = fmt.Errorf("it changes all the time, and %s is not paused: with its health check a proxy would drop its route", words.List(spared))
 	}
-	return clone
+	for _, it := range m.moving {
+		it.markFlawed(cmp.Or(err, errUnpausedWriter))
+	}
 }
 
 var errUnpausedWriter = errors.New("it has changed while its containers on this node were paused. If a program of the host or of " +
 	"another node writes to it, exclude those files, or stop that program by a command before the backup")
 
-// readChanges is the second pass.
-func (t *tree) readChanges(ctx context.Context) error {
-	before, err := t.changes.Sum(ctx)
-	if err != nil || before == "" {
-		t.hasChanged = err != nil
-		return err
+// step has the helper compare the trees once, and reports whether none has changed.
+func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
+	if q.Folders = folders(m.items); len(q.Folders) == 0 {
+		return true
 	}
-	if err := t.pass(ctx, t.snapshot.ID, t.place); err != nil {
-		return err
+	a, err := m.helper.call(ctx, request{Settle: &q})
+	list := m.items
+	m.items, m.moving = nil, nil
+	for i, it := range list {
+		switch {
+		case err != nil:
+			it.err = err
+		case a.Trees[i].IsTooSlow:
+			it.markFlawed(host.ErrPauseLimit)
+		case a.Trees[i].CopyError != "":
+			it.markFlawed(errors.New(a.Trees[i].CopyError))
+		case a.Trees[i].Error != "":
+			it.err = it.failed(errors.New(a.Trees[i].Error))
+		case a.Trees[i].IsStill:
+			m.items = append(m.items, it)
+		default:
+			m.items, m.moving = append(m.items, it), append(m.moving, it)
+		}
 	}
-	after, err := t.changes.Sum(ctx)
-	if err == nil && after != before {
-		err = errUnpausedWriter
+	m.moved(1)
+	return len(m.moving) == 0
+}
+
+// writers returns the IDs of the containers to pause, and the names of those that are spared. Docker calls a
+// container unhealthy from a pause until its next probe. The swarm keeps such a task, but a proxy drops the route of
+// any other container, so only a database is worth that.
+func (m *moment) writers(ctx context.Context) (containers, spared []string, err error) {
+	names := map[string]string{}
+	for _, it := range m.items {
+		err := m.doors.OnEngine(ctx, m.node, askLimit, func(ctx context.Context, c *engine.Client) error {
+			writers, err := c.Writers(ctx, it.req.Source.Volume, it.place.path, m.beside(it.req))
+			for _, w := range writers {
+				if names[w.ID] = w.Name; it.hasDatabase || w.IsTask || !w.HasHealthCheck {
+					containers = lists.AppendNew(containers, w.ID)
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(names)) {
+		if !slices.Contains(containers, id) {
+			spared = append(spared, names[id])
+		}
+	}
+	return containers, spared, nil
+}
+
+// pause makes the last step while containers are paused. After an error every tree that had changed counts as moving.
+func (m *moment) pause(ctx context.Context, containers []string, aside settleRequest) error {
+	all, hadChanged := m.items, m.moving
+	aside.IsPaused = len(containers) > 0
+	var began time.Time
+	err := m.host.WhilePaused(ctx, m.machineID, containers, aside.Limit, func() {
+		began = time.Now()
+		m.step(ctx, aside)
+	})
+	if aside.IsPaused && !began.IsZero() {
+		took := min(time.Since(began), aside.Limit)
+		for _, it := range all {
+			it.out.Paused = took
+		}
+	}
+	if err != nil {
+		m.moving = lists.Filter(m.items, func(it *item) bool {
+			return it.hasDatabase || slices.Contains(hadChanged, it) || slices.Contains(m.moving, it)
+		})
 	}
 	return err
 }
 
-// readClone reads the changes from the clone. There restic can compare only mtimes and sizes, so it is given a
-// parent that lacks the changed files.
-func (t *tree) readClone(ctx context.Context) error {
-	first, clone := t.snapshot.ID, dataPlace{path: t.clone, comparison: host.Comparison{IsClone: true}}
-	unchanged := clone
-	var err error
-	if unchanged.comparison.Skip, err = t.changes.List(ctx, t.clone); err != nil {
-		return err
+// markFlawed notes why a tree is not of one moment.
+func (it *item) markFlawed(cause error) {
+	why, d := causeOf(cause), &it.out.Data
+	if errors.Is(cause, host.ErrPauseLimit) {
+		why = fmt.Sprintf(`its changes can't be read in a pause of %s. Raise pause_max, exclude files, or set consistency = "live" in applications`, it.limit())
 	}
-	_, parent, err := t.r.readTree(ctx, t.in, first, t.req, unchanged, t.progress)
-	if err != nil {
-		return err
-	}
-	if err := t.pass(ctx, parent.ID, clone); err != nil {
-		return err
-	}
-	t.snapshot.Parent, t.snapshot.Added = first, t.snapshot.Added+parent.Added
-	return nil
-}
-
-// each calls f for the trees side by side.
-func each(trees []*tree, f func(*tree)) {
-	free := make(chan struct{}, treesAtOnce)
-	var running sync.WaitGroup
-	for _, t := range trees {
-		free <- struct{}{}
-		running.Go(func() {
-			defer func() { <-free }()
-			f(t)
-		})
-	}
-	running.Wait()
-}
-
-// storeTreeWith stores a tree whose databases need no tool: the tree's pause is theirs.
-func (r *Reader) storeTreeWith(ctx context.Context, req ports.DataRequest, place dataPlace, list []foundDatabase, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	place.hasDatabase = slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
-	out, err := r.storeTree(ctx, req, place, progress)
-	for i := range list {
-		if out.Data.Disturbed && list[i].Method == state.ByPause {
-			list[i].Method = state.ByReading
+	d.Consistency, d.Disturbed, d.Busy, d.Failure = state.DataLive, true, !it.hasDatabase, why
+	for i := range d.Databases {
+		if d.Databases[i].Method == state.ByPause {
+			d.Databases[i].Method = state.ByReading
 		}
 	}
-	return out, err
+	it.out.Fallbacks = append(it.out.Fallbacks, d.ID()+" is not of one moment: "+why)
 }

@@ -24,39 +24,50 @@ type dataPlace struct {
 
 	head   io.Reader // the beginning of its archive, with the copies of the databases
 	copied []string  // patterns of the files that head stands for
-
-	// Of a place that is read as a tree.
-
-	join        func(*tree) // brings it, after its first pass, to one moment with the other sources of its containers
-	hasDatabase bool        // which needs that moment, whatever the configuration says
-	comparison  host.Comparison
 }
 
-func (r *Reader) storeData(ctx context.Context, req ports.DataRequest, join func(*tree), progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	if req.Source.Kind == state.DataImage {
-		return r.storeImage(ctx, req, progress)
+// volumeOf inspects the volume of a request. It returns the zero value for any other source.
+func (r *Reader) volumeOf(ctx context.Context, req ports.DataRequest) (v state.Volume, err error) {
+	if d := req.Source; d.Kind == state.DataVolume {
+		if v, err = r.doors.Volume(ctx, d.Node, d.Volume); err == nil && v.Looked == state.Absent {
+			err = fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
+		}
 	}
-	if req.Source.Dump != nil {
-		return r.storeDump(ctx, req, progress)
-	}
-	d, store := &req.Source, r.storePlace
-	if d.Found {
-		store = r.storeWithDatabases
-	}
+	return v, err
+}
+
+// inPlace calls use with the place of a volume or directory, and with the request as the volume completes it.
+func (r *Reader) inPlace(ctx context.Context, req ports.DataRequest, v state.Volume, use func(ports.DataRequest, dataPlace) error) error {
+	d := &req.Source
 	if d.Kind != state.DataVolume {
-		return store(ctx, req, dataPlace{path: d.Path, join: join}, progress)
+		return use(req, dataPlace{path: d.Path})
 	}
-	out := ports.StoredData{Data: *d}
-	v, err := r.doors.Volume(ctx, d.Node, d.Volume)
+	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, r.doors.WithholdOptions(d.Node, v)
+	return r.doors.InVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) error {
+		return use(req, dataPlace{path: path, mounted: mounted})
+	})
+}
+
+// usesDatabaseMethods reports whether the databases in a volume or directory are copied by their methods.
+func usesDatabaseMethods(req ports.DataRequest) bool {
+	d := req.Source
+	hasOwnWay := d.Consistency == state.DataQuiesced || d.Consistency == state.DataCommands
+	return d.Found || d.Application != "" && !hasOwnWay
+}
+
+// storeFiles stores a volume or directory as a full archive.
+func (r *Reader) storeFiles(ctx context.Context, req ports.DataRequest, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
+	out.Data = req.Source
+	v, err := r.volumeOf(ctx, req)
 	if err != nil {
 		return out, err
 	}
-	if v.Looked == state.Absent {
-		return out, fmt.Errorf("%s: the engine has no volume %s", d.Node, d.Volume)
-	}
-	d.Driver, d.Labels, d.Options = v.Driver, v.Labels, r.doors.WithholdOptions(d.Node, v)
-	err = r.doors.InVolume(ctx, d.Node, v, func(path string, mounted host.MountedVolume) (err error) {
-		out, err = store(ctx, req, dataPlace{path: path, mounted: mounted, join: join}, progress)
+	err = r.inPlace(ctx, req, v, func(req ports.DataRequest, place dataPlace) (err error) {
+		if usesDatabaseMethods(req) {
+			out, err = r.storeWithDatabases(ctx, req, place, progress)
+		} else {
+			out, err = r.storePlace(ctx, req, place, progress)
+		}
 		return err
 	})
 	return out, err
@@ -65,9 +76,6 @@ func (r *Reader) storeData(ctx context.Context, req ports.DataRequest, join func
 func (r *Reader) storePlace(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (ports.StoredData, error) {
 	out := ports.StoredData{Data: req.Source}
 	d := &out.Data
-	if req.Incremental {
-		return r.storeTree(ctx, req, place, progress)
-	}
 	h, err := r.doors.Host(d.Node)
 	if err != nil {
 		return out, err

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -28,12 +29,14 @@ type Doors interface {
 
 // Reader reads sources. Its methods may be called from several goroutines.
 type Reader struct {
-	doors  Doors
-	images turns // by the owner of their restic repository
+	doors Doors
+
+	mu     sync.Mutex
+	stores map[string]string // of images, by node
 }
 
 // New returns a Reader. Nothing is contacted.
-func New(doors Doors) *Reader { return &Reader{doors: doors} }
+func New(doors Doors) *Reader { return &Reader{doors: doors, stores: map[string]string{}} }
 
 const (
 	// askLimit bounds a question to an engine.

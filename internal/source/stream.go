@@ -3,7 +3,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"sync/atomic"
@@ -11,13 +10,12 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // stream is an incremental source that restic gets as one file: an image, a dump, or the archive of a place that
-// begins with the copies of its databases. The helper writes it on the host, and else this machine does.
+// begins with the copies of its databases. The helper writes it on the host.
 type stream struct {
 	Request   ports.DataRequest
 	Rest      host.DataSource // of a place: all but the files of its databases
@@ -30,66 +28,6 @@ type streamed struct {
 	Files, Bytes int64 // of its archive
 	Changed      string
 	Apart        []string
-}
-
-// storeStream stores a stream ahead of its backup.
-func (r *Reader) storeStream(ctx context.Context, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	repo, err := r.repository(ctx, s.Request.Repository)
-	if err != nil {
-		return ports.StoredData{Data: s.Request.Source}, err
-	}
-	defer func() { _ = repo.Close() }()
-	in, err := r.openIncremental(ctx, repo, s.Request)
-	if err != nil {
-		return ports.StoredData{Data: s.Request.Source}, err
-	}
-	return r.putStream(ctx, in, s, progress)
-}
-
-func (r *Reader) putStream(ctx context.Context, in *repository.Incremental, s stream, progress func(ports.StoreProgress)) (ports.StoredData, error) {
-	out := ports.StoredData{Data: s.Request.Source}
-	d := &out.Data
-	d.TakenAt = r.doors.Now().UTC()
-	moved := func(n int64) { progress(ports.StoreProgress{Stage: StageData, Bytes: n}) }
-	snapshot, read, err := r.streamOnHost(ctx, in, s, moved)
-	if unfit := new(host.HelperError); errors.As(err, &unfit) {
-		out.Fallbacks = []string{fmt.Sprintf("all of %s travels to this machine, since requeen can't run on %s: %s", d.ID(), d.Node, unfit.Reason())}
-		snapshot, read, err = r.streamHere(ctx, in, s, moved)
-	}
-	if err != nil {
-		return out, err
-	}
-	d.Files, d.Bytes, out.Apart = read.Files, read.Bytes, read.Apart
-	if read.Changed != "" {
-		d.Changed, d.Failure = true, read.Changed
-	}
-	out.Object, err = in.PutAhead(ctx, s.Request.ID, snapshot)
-	d.Object = out.Object.Name
-	return out, err
-}
-
-// streamHere feeds this machine's restic.
-func (r *Reader) streamHere(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	from, to := io.Pipe()
-	var read streamed
-	ended := make(chan error, 1)
-	go func() {
-		var err error
-		read, err = r.writeStream(ctx, s, to)
-		ended <- err
-		_ = to.CloseWithError(err)
-	}()
-	snapshot, err := in.PutStream(ctx, from, progress)
-	select {
-	case failed := <-ended:
-		return snapshot, read, cmp.Or(failed, err)
-	default: // the repository has failed
-		cancel()
-		_ = from.Close()
-		return snapshot, streamed{}, cmp.Or(err, <-ended)
-	}
 }
 
 // writeStream writes a stream, and lists its archive on the way. What it wrote is whole only if it returns no error.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -44,23 +45,39 @@ const outcomeWord = "requeen-streamed "
 // reports the outcome on stderr. It returns the exit status.
 func RunStreamHelper(doors func(*host.Pool) Doors, stdin io.Reader, stdout, stderr io.Writer) int {
 	var order streamOrder
-	var outcome streamOutcome
 	err := json.NewDecoder(stdin).Decode(&order)
+	outcome := order.outcome(streamed{}, err)
 	if err == nil {
-		outcome.Read, err = order.write(context.Background(), doors, stdout)
+		outcome = order.outcome(order.write(context.Background(), doors, stdout))
 	}
+	line, _ := json.Marshal(outcome) // of texts and numbers
+	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomeWord, line)
+	if outcome.Error != "" {
+		return 1
+	}
+	return 0
+}
+
+func (o streamOrder) outcome(read streamed, err error) streamOutcome {
+	outcome := streamOutcome{Read: read}
 	if failure := new(copyError); errors.As(err, &failure) {
-		at := slices.IndexFunc(order.Databases, func(db orderedDatabase) bool { return slices.Equal(db.Paths, failure.db.paths) })
+		at := slices.IndexFunc(o.Databases, func(db orderedDatabase) bool { return slices.Equal(db.Paths, failure.db.paths) })
 		outcome.Error, outcome.Database = causeOf(failure.err), &at
 	} else if err != nil {
 		outcome.Error = err.Error()
 	}
-	line, _ := json.Marshal(outcome) // of texts and numbers
-	_, _ = fmt.Fprintf(stderr, "%s%s\n", outcomeWord, line)
-	if err != nil {
-		return 1
+	return outcome
+}
+
+// failure returns the error of a stream that the helper could not write.
+func (o streamOutcome) failure(s stream) error {
+	if at := o.Database; at != nil && *at >= 0 && *at < len(s.Databases) {
+		return &copyError{s.Databases[*at], errors.New(o.Error)}
 	}
-	return 0
+	if o.Error != "" {
+		return errors.New(o.Error)
+	}
+	return nil
 }
 
 func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to io.Writer) (streamed, error) {
@@ -88,29 +105,65 @@ func (s stream) order(socket string) ([]byte, error) {
 	return json.Marshal(o)
 }
 
-// streamOnHost has the helper feed the host's restic. The error is a *host.HelperError where that can't run there.
-func (r *Reader) streamOnHost(ctx context.Context, in *repository.Incremental, s stream, progress func(int64)) (state.Snapshot, streamed, error) {
-	d := s.Request.Source
-	h, err := r.doors.Host(d.Node)
+// spoolLimit is how many bytes of streams may wait on a host's disk for the restic that reads its files.
+const spoolLimit = 2 << 30
+
+// addStream makes a stream a part of the batch. One of a known, small size waits on the host's disk, which spares
+// it a restic of its own. size is 0 where it is not known.
+func (b *batch) addStream(ctx context.Context, it *item, s stream, size int64) error {
+	socket, err := b.doors.EngineSocket(ctx, b.node)
 	if err != nil {
-		return state.Snapshot{}, streamed{}, err
+		return err
 	}
-	report := streamReport{restic: restic.Report{Progress: progress}}
-	run := host.ResticStream{MachineID: s.Request.Host.MachineID, File: repository.StreamFile(d), Lines: report.line}
-	socket, err := r.doors.EngineSocket(ctx, d.Node)
-	if err == nil {
-		run.Helper, err = h.EnsureHelper(ctx)
+	order, err := s.order(socket)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		run.Order, err = s.order(socket)
+	d, file := &it.out.Data, repository.StreamFile(it.out.Data)
+	d.TakenAt = b.doors.Now().UTC()
+	var read streamed
+	if size > 0 && b.takeRoom(size) {
+		read, err = b.spool(ctx, s, spoolRequest{Folder: it.folder.Name, File: file, Order: order})
+	} else {
+		it.folder.From = ""
+		it.folder.Snapshot, read, err = b.feedRestic(ctx, s, host.ResticStream{MachineID: b.machineID, Helper: b.program, Order: order, File: file})
 	}
 	if err != nil {
-		return state.Snapshot{}, streamed{}, err
+		it.folder.Snapshot, it.folder.From = "", it.folder.Name
+		return err
 	}
-	snapshot, err := in.Serve(ctx, "", func(ctx context.Context, password string, conn io.ReadWriter) error {
-		return h.BackUpStream(ctx, run, host.ResticLink{Password: password, Conn: conn})
-	})
-	snapshot.Stream, snapshot.Dump = true, d.Dump != nil
+	it.folder.Holds, d.Stream, d.Files, d.Bytes, it.out.Apart = file, true, read.Files, read.Bytes, read.Apart
+	if read.Changed != "" {
+		d.Changed, d.Failure = true, read.Changed
+	}
+	return nil
+}
+
+func (b *batch) takeRoom(bytes int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if bytes > b.room {
+		return false
+	}
+	b.room -= bytes
+	return true
+}
+
+func (b *batch) spool(ctx context.Context, s stream, q spoolRequest) (streamed, error) {
+	spooled, err := b.helper.call(ctx, request{Spool: &q})
+	var outcome streamOutcome
+	if err == nil {
+		err = json.Unmarshal(spooled.Outcome, &outcome)
+	}
+	b.moved(outcome.Read.Size)
+	return outcome.Read, cmp.Or(err, outcome.failure(s))
+}
+
+// feedRestic has the helper feed a restic of the stream's own, and returns the snapshot.
+func (b *batch) feedRestic(ctx context.Context, s stream, run host.ResticStream) (string, streamed, error) {
+	report := streamReport{restic: restic.Report{Progress: b.counter()}}
+	run.Lines = report.line
+	snapshot, err := b.serve(ctx, "", func(ctx context.Context, link host.ResticLink) error { return b.host.BackUpStream(ctx, run, link) })
 	read, err := report.result(s, err)
 	return snapshot, read, err
 }
@@ -140,10 +193,7 @@ func (r *streamReport) result(s stream, failed error) (streamed, error) {
 	o, d := r.outcome, s.Request.Source
 	switch {
 	case o != nil && o.Error != "":
-		if at := o.Database; at != nil && *at >= 0 && *at < len(s.Databases) {
-			return streamed{}, &copyError{s.Databases[*at], errors.New(o.Error)}
-		}
-		return streamed{}, errors.New(o.Error)
+		return streamed{}, o.failure(s)
 	case failed != nil && r.restic.Failure != "":
 		return streamed{}, fmt.Errorf("%w: %s", failed, r.restic.Failure)
 	case failed != nil:

@@ -220,8 +220,8 @@ type Snapshot struct {
 	// Dump reports that this stream is no archive, but the output of a database's command.
 	Dump  bool  `json:"dump,omitempty"`
 	Added int64 `json:"added"` // bytes by which its backup made the restic repository grow
-	// Parent is the snapshot with which the next backup compares the files, where that is not this one: this one
-	// was read from a copy of them. Pruning keeps it for the newest backup. No restore needs it.
+	// Parent is, in format 3, the snapshot with which the next backup of that format compares the files. Pruning
+	// keeps it for the newest backup. No restore needs it.
 	Parent string `json:"parent,omitempty"`
 	// Folder is the directory at its top that holds one source. SnapshotOf sets it; it is in no manifest.
 	Folder string `json:"-"`

@@ -122,7 +122,9 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 			files = "-"
 		}
 		cells := []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files}
-		if snapshot := b.SnapshotOf(d); snapshot.ID != "" {
+		if snapshot := b.SnapshotOf(d); snapshot.Folder != "" { // restic counts what all sources of the snapshot have added
+			cells = append(cells, "-", plain(fmt.Sprintf("%.8s", snapshot.ID)))
+		} else if snapshot.ID != "" {
 			cells = append(cells, words.Size(snapshot.Added), plain(fmt.Sprintf("%.8s", snapshot.ID)))
 		} else if isIncremental {
 			cells = append(cells, "-", "-")

@@ -216,7 +216,7 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 		row("does NOT hold", text)
 	}
 	for _, o := range b.Stored {
-		if o.InRestic() && (s.All || !ofFound[o.Name]) {
+		if o.InRestic() && (s.All || !ofFound[o.Name] || b.FormatVersion > 3) {
 			row("snapshot", fmt.Sprintf("%s in %s.restic/%s, added %s", o.Snapshot.ID, b.Cluster, o.Snapshot.Repository, words.Size(o.Snapshot.Added)))
 		}
 		if s.All || !ofFound[o.Name] && !o.InRestic() {

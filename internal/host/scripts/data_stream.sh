@@ -4,6 +4,7 @@
 guard_machine "$1"
 restic_session "$2" "$3"
 IFS= read -r order <&3 || refuse 101 "no order has arrived for the helper"
+yield_to_applications
 (
 	unset RESTIC_PASSWORD
 	exec 3<&- 4>&-

@@ -4,6 +4,7 @@ restic_session() { # PROGRAM DIR; the first line of the standard input is the pa
 	restic=$1 restic_cache=$2/restic/cache
 	need "$restic" cat
 	IFS=' ' read -r RESTIC_PASSWORD restic_direct || refuse 101 "no password has arrived for restic"
+	unset RESTIC_PASSWORD_FILE RESTIC_PASSWORD_COMMAND RESTIC_REPOSITORY_FILE RESTIC_KEY_HINT # root may use restic too
 	export RESTIC_PASSWORD
 	exec 3<&0 4>&1 </dev/null >&2
 	[ -z "$restic_direct" ] || restic_reaches
@@ -52,4 +53,10 @@ run_restic() { # ARGUMENT…; once in a session
 restic_has() { # COMMAND OPTION
 	case $("$restic" "$1" --help) in *" $2"*) return 0 ;; esac
 	return 1
+}
+
+yield_to_applications() { # at the processor and the disk
+	renice -n 10 -p $$ >/dev/null 2>&1
+	ionice -c 2 -n 7 -p $$ >/dev/null 2>&1
+	return 0
 }

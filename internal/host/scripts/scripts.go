@@ -47,14 +47,15 @@ var (
 
 	// Application data.
 	Data            = Guard + Join("mounts", "tar_options", "data_tar", "data")
-	DataRestic      = Guard + Join("mounts", "restic", "data_restic", "data")
+	DataRestic      = Guard + Join("restic", "data_restic")
 	DataStream      = Guard + Join("restic", "data_stream")
 	ResticPassword  = Guard + Join("restic_password")
 	ResticPasswords = Guard + Join("restic_passwords")
 	DataCommand     = Guard + Join("data_command")
 	DataPaused      = Guard + Join("tar_options", "data_paused")
 	DataPause       = Guard + Join("data_pause")
-	DataChanges     = Guard + Join("data_changes", "data_clone")
+	DataHelper      = Guard + Join("data_helper")
+	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
 	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")

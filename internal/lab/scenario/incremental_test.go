@@ -38,7 +38,7 @@ func (s *shop) storesOnlyChanges() {
 			s.t.Errorf("%s has the snapshot %q", o.Name, o.Snapshot.ID)
 		}
 	}
-	if kept := s.on(s.worker, "ls /var/lib/requeen/restic"); !strings.Contains(kept, "volume-shop_pgdata.") || strings.Contains(kept, "shop_uploads") {
+	if kept := s.on(s.worker, "ls /var/lib/requeen/restic"); !strings.Contains(kept, "node-"+s.worker+".") || strings.Contains(kept, "node-"+s.manager) {
 		s.t.Errorf("the worker has to keep the passwords of its own data alone, and keeps:\n%s", kept)
 	}
 	s.nothingToDo()

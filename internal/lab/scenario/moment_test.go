@@ -25,7 +25,7 @@ type counter struct {
 // counterSources are in the order in which they are written to. A schedule's unit may not write to /home.
 var counterSources = []string{"volume.first", "/home/app", "/srv/btrfs/data", "directory./srv/xfs/the%20$data", "volume.last"}
 
-// counterService has its program in /etc, which is read before /home/app: a later flush would hide a missed write there.
+// counterService has its program in /etc.
 const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/shared' && chmod 2775 '/srv/xfs/the $data/shared'
 	cp /var/lib/docker/instep /etc/instep
 	docker service create -q -d --no-resolve-image --no-healthcheck --name counter --user 0 --entrypoint /instep \
@@ -33,11 +33,12 @@ const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/s
 		--mount type=bind,src=/srv/btrfs/data,dst=/c --mount 'type=bind,src=/srv/xfs/the $data,dst=/d' --mount src=last,dst=/e \
 		` + lab.Image + ` /a /b /c /d /e`
 
-// slowRestic does not begin in a pause while /run/slow exists.
-const slowRestic = `restic=$(command -v restic) && mv "$restic" "$restic.real" && cat >"$restic" <<-'END' && chmod +x "$restic"
+// slowPause keeps the helper from its work in a pause while /run/slow exists.
+const slowPause = `docker=$(command -v docker) && mv "$docker" "$docker.real" && cat >"$docker" <<-'END' && chmod +x "$docker"
 	#!/bin/sh
-	while [ -e /run/slow ] && [ -n "$(docker ps -q -f status=paused)" ]; do sleep 0.1; done
-	exec "$0.real" "$@"
+	"$0.real" "$@" || exit
+	helpers=$(grep -l '^helper-' /proc/[0-9]*/comm 2>/dev/null | cut -d/ -f3)
+	case " $* " in *' pause '*) ! [ -e /run/slow ] || kill -STOP $helpers ;; *' unpause '*) [ -z "$helpers" ] || kill -CONT $helpers ;; esac
 	END`
 
 // TestOneMoment backs up an application that never rests, on a plain file system, on btrfs and on XFS.
@@ -55,6 +56,7 @@ func TestOneMoment(t *testing.T) {
 	c.endsThePauseWhenKilled()
 	c.storesWhatWasTooSlow()
 	c.pausesOnlyForADatabaseWhenLive()
+	c.sparesAContainerWithAHealthCheck()
 }
 
 func (c *counter) starts() {
@@ -73,17 +75,17 @@ func (c *counter) starts() {
 	build := exec.Command("go", "build", "-o", c.lab.Disk("m1", "instep"), "./testdata/instep")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	must(c.t, build.Run())
-	c.on("m1", slowRestic)
+	c.on("m1", slowPause)
 	c.on("m1", counterService)
 	c.succeeds("m1", "test -s /var/lib/docker/volumes/last/_data/counter")
 	c.container = c.on("m1", "docker ps -q -f name=counter")
 }
 
-// countsOn expects the same task to be at work, and no clone to be left.
+// countsOn expects the same task to be at work, and no copy to be left.
 func (c *counter) countsOn() {
 	c.t.Helper()
 	c.succeeds("m1", `[ "$(cksum </home/app/counter; sleep 0.1)" != "$(cksum </home/app/counter)" ]`)
-	if now := c.on("m1", "docker ps -q -f name=counter; ls -d /srv/*/*.requeen-clone 2>/dev/null; true"); now != c.container {
+	if now := c.on("m1", "docker ps -q -f name=counter; ls /var/lib/requeen/reading"); now != c.container {
 		c.t.Errorf("want the container %s alone, got:\n%s", c.container, now)
 	}
 }
@@ -98,8 +100,8 @@ func (c *counter) isOfOneMoment() {
 	if !slices.IsSorted(counts) || counts[len(counts)-1] > counts[0]+1 {
 		c.t.Errorf("the counters are of several moments: %v", counts)
 	}
-	if text := c.does("backup", "list", "-json").stdout; strings.Count(text, `"parent"`) != 2*len(c.backups()) || strings.Contains(text, `"disturbed"`) {
-		c.t.Error("each backup has to be undisturbed, with two sources that were read from clones")
+	if text := c.does("backup", "list", "-json").stdout; strings.Contains(text, `"disturbed"`) {
+		c.t.Error("each backup has to be undisturbed")
 	}
 	c.countsOn()
 }
@@ -116,9 +118,7 @@ func (c *counter) isOfOneMomentByASchedule() {
 		must(c.t, os.RemoveAll(dir))
 	}
 	log := c.on("m1", "systemctl start "+c.scheduleUnit()+".service; journalctl -o cat -u "+c.scheduleUnit()+".service")
-	if c.t.Log(log); strings.Contains(log, "mmap") {
-		c.t.Error("the unit could not renew a ctime")
-	}
+	c.t.Log(log)
 	c.isOfOneMoment()
 	c.edit(scheduleBlock("m1"), "")
 }
@@ -140,7 +140,7 @@ func (c *counter) endsThePauseWhenKilled() {
 	c.t.Helper()
 	run := c.command(nil, "apply", "-auto-approve", "-backup")
 	must(c.t, run.Start())
-	c.succeeds("m1", `[ -n "$(docker ps -q -f status=paused)" ] && [ -d /srv/xfs/*.requeen-clone/copy ]`)
+	c.succeeds("m1", `[ -n "$(docker ps -q -f status=paused)" ]`)
 	must(c.t, run.Process.Kill())
 	_ = run.Wait()
 	killed := time.Now()
@@ -157,9 +157,7 @@ func (c *counter) storesWhatWasTooSlow() {
 	c.on("m1", "touch /run/slow")
 	c.edit(`"30s"`, `"5s"`)
 	slow := c.does("apply", "-auto-approve", "-backup")
-	if c.prints(slow, "volume.first is not of one moment", "Raise pause_max"); strings.Contains(slow.both(), "btrfs/data is not") {
-		c.t.Error("the snapshot was taken in time")
-	}
+	c.prints(slow, "volume.first is not of one moment", "Raise pause_max")
 	c.countsOn()
 	c.nothingToDo()
 	planned := c.run("plan", "-restore=latest", "-only=volume.first")
@@ -172,4 +170,17 @@ func (c *counter) pausesOnlyForADatabaseWhenLive() {
 	c.edit(`pause_max = "5s"`, `consistency = "live"`)
 	c.prints(c.does("apply", "-auto-approve", "-backup"), " s for directory./home/app ", "SQLite of counter in directory./home/app was copied in a short pause")
 	c.countsOn()
+}
+
+// A proxy drops the route of such a container from a pause until its next probe.
+func (c *counter) sparesAContainerWithAHealthCheck() {
+	c.t.Helper()
+	c.edit(`consistency = "live"`, `pause_max = "5s"`)
+	c.on("m1", "docker run -d --name site --health-cmd true --user 0 --entrypoint /instep -v /etc/instep:/instep:ro -v site:/a "+lab.Image+" /a")
+	c.succeeds("m1", "test -s /var/lib/docker/volumes/site/_data/counter")
+	since := c.on("m1", "date +%s")
+	c.prints(c.does("apply", "-auto-approve", "-backup"), "volume.site is not of one moment", "site is not paused")
+	if events := c.on("m1", "docker events --since "+since+" --until $(date +%s) -f container=site -f event=pause"); events != "" {
+		c.t.Errorf("the container was paused: %s", events)
+	}
 }

@@ -33,8 +33,10 @@ const (
 	// SharedFormat is the version of those that do. An
 	// earlier release would miss their objects, and remove such a backup as a damaged one.
 	SharedFormat = 2
-	// ResticFormat is the version of those that name a snapshot, and the highest that this program reads.
+	// ResticFormat is the version of those that name a snapshot for each source, which earlier releases wrote.
 	ResticFormat = 3
+	// NodeFormat is the version of those that name a snapshot of a node's sources, and the highest that this program reads.
+	NodeFormat = 4
 	// ResticSuffix follows a cluster's label in the name of the directory that holds its restic repositories.
 	ResticSuffix = ".restic"
 )

@@ -118,23 +118,30 @@ type keyFile struct {
 // unstretched returns a key file that opens at once. restic stretches a password for half a second at each start,
 // which a paused application would wait for, and which adds nothing to 256 random bits. It has no option for that.
 func unstretched(file []byte, password string) ([]byte, error) {
-	const nonce, tag = aes.BlockSize, poly1305.TagSize
-	var k keyFile
-	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
-		return nil, errors.Join(errors.New("restic init has made a key of an unknown form"), err)
-	}
-	master, _, err := k.crypt(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag])
-	if err != nil || !json.Valid(master) {
-		return nil, errors.Join(errors.New("the key of restic init does not open"), err)
+	k, master, err := openKey(file, password)
+	if err != nil {
+		return nil, err
 	}
 	k.N, k.R, k.P, k.Salt = 1024, 8, 1, random(len(k.Salt))
-	iv := random(nonce)
+	iv := random(aes.BlockSize)
 	sealed, sum, err := k.crypt(password, iv, master)
 	if err != nil {
 		return nil, err
 	}
 	k.Data = slices.Concat(iv, sealed, sum[:])
 	return json.Marshal(k)
+}
+
+// openKey returns a key file, and the master key in it as JSON.
+func openKey(file []byte, password string) (k keyFile, master []byte, err error) {
+	const nonce, tag = aes.BlockSize, poly1305.TagSize
+	if err := json.Unmarshal(file, &k); err != nil || len(k.Data) <= nonce+tag {
+		return k, nil, errors.Join(errors.New("restic's key has an unknown form"), err)
+	}
+	if master, _, err = k.crypt(password, k.Data[:nonce], k.Data[nonce:len(k.Data)-tag]); err != nil || !json.Valid(master) {
+		return k, nil, errors.Join(errors.New("restic's key does not open"), err)
+	}
+	return k, master, nil
 }
 
 // crypt applies AES-256-CTR, and returns the result with its Poly1305-AES tag, as restic's design document describes.

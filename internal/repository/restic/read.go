@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"strings"
 )
@@ -50,22 +51,22 @@ func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(
 	return asDamage(err)
 }
 
-// Archive returns a snapshot as a tar archive from ./ on. Of a tree it has the files, directories and
-// symbolic links. It is whole only if it ends with io.EOF.
-func (r Repository) Archive(ctx context.Context, snapshot string, isStream bool, reads func(int64)) io.ReadCloser {
+// Archive returns a folder of a snapshot, or with "" all of it, as a tar archive from ./ on. Of a tree it has the
+// files, directories and symbolic links. It is whole only if it ends with io.EOF.
+func (r Repository) Archive(ctx context.Context, snapshot, folder string, isStream bool, reads func(int64)) io.ReadCloser {
 	if isStream {
-		in := r.file(ctx, snapshot, "/"+StreamName, reads)
+		in := r.file(ctx, snapshot, path.Join("/", folder, StreamName), reads)
 		return struct {
 			io.Reader
 			io.Closer
 		}{SwapReader{in}, in}
 	}
-	return converted(ctx, r.file(ctx, snapshot, "/", reads), withoutTop)
+	return converted(ctx, r.file(ctx, snapshot, "/"+folder, reads), func(to io.Writer, archive io.Reader) error { return withoutTop(to, archive, folder) })
 }
 
-// Dump returns what convert makes of the snapshot of a dump. It is whole only if it ends with io.EOF.
-func (r Repository) Dump(ctx context.Context, snapshot string, reads func(int64), convert func(io.Writer, io.Reader) error) io.ReadCloser {
-	return converted(ctx, r.file(ctx, snapshot, "/"+DumpName, reads), convert)
+// Dump returns what convert makes of a dump in a snapshot. It is whole only if it ends with io.EOF.
+func (r Repository) Dump(ctx context.Context, snapshot, folder string, reads func(int64), convert func(io.Writer, io.Reader) error) io.ReadCloser {
+	return converted(ctx, r.file(ctx, snapshot, path.Join("/", folder, DumpName), reads), convert)
 }
 
 func (r Repository) file(ctx context.Context, snapshot, name string, reads func(int64)) io.ReadCloser {
@@ -79,8 +80,8 @@ func converted(ctx context.Context, from io.ReadCloser, convert func(io.Writer, 
 	})
 }
 
-// withoutTop copies an archive of one directory or file, with "." in place of that directory's name.
-func withoutTop(to io.Writer, archive io.Reader) error {
+// withoutTop copies an archive of one directory or file in a folder, with "." in place of that directory's name.
+func withoutTop(to io.Writer, archive io.Reader, folder string) error {
 	in, out, buffer := tar.NewReader(archive), tar.NewWriter(to), make([]byte, copyBuffer)
 	for {
 		header, err := in.Next()
@@ -93,7 +94,11 @@ func withoutTop(to io.Writer, archive io.Reader) error {
 		if err != nil {
 			return err
 		}
-		top, below, isInside := strings.Cut(strings.TrimPrefix(header.Name, "/"), "/")
+		name := strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(header.Name, "/"), folder), "/")
+		if name == "" {
+			continue
+		}
+		top, below, isInside := strings.Cut(name, "/")
 		if header.Name, header.Format = "./"+below, tar.FormatPAX; !isInside && header.Typeflag != tar.TypeDir {
 			header.Name = "./" + top
 		}

@@ -21,6 +21,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
@@ -89,10 +90,11 @@ var silent = log.New(io.Discard, "", 0)
 
 // Command is a run of this machine's restic.
 type Command struct {
-	Args   []string
-	Stdin  io.Reader
-	Stdout io.Writer
-	From   *Repository // for restic copy
+	Args       []string
+	Stdin      io.Reader
+	Stdout     io.Writer
+	From       *Repository // for restic copy
+	HasNoCache bool
 }
 
 // Run runs this machine's restic on the repository.
@@ -141,6 +143,9 @@ type ExitError struct {
 
 func (e *ExitError) Error() string { return "restic " + e.Command + " has failed: " + e.Said }
 
+// cacheRoom is what has to be free for a cache. Where that runs full, restic tries for a quarter of an hour.
+const cacheRoom = 256 << 20
+
 func run(ctx context.Context, c Command, env []string) error {
 	program, err := Program()
 	if err != nil {
@@ -151,20 +156,35 @@ func run(ctx context.Context, c Command, env []string) error {
 	cache := "--no-cache"
 	if dir, err := os.MkdirTemp("", "requeen-restic-"); err == nil {
 		defer func() { _ = os.RemoveAll(dir) }()
-		if c.From == nil {
+		if c.From == nil && !c.HasNoCache && changes.Free(dir) >= cacheRoom {
 			cache = "--cache-dir=" + dir
 		}
 	}
 	cmd := exec.CommandContext(ctx, program, append([]string{cache}, c.Args...)...)
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
 	var said lastLines
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(inherited, env...), c.Stdin, c.Stdout, &said
+	cmd.Env, cmd.Stdin, cmd.Stderr = append(inherited, env...), c.Stdin, &said
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second // an interrupt at the terminal is for requeen
-	err = cmd.Run()
+	err = runTo(cmd, cmp.Or(c.Stdout, io.Discard))
 	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
 		return &ExitError{Command: c.Args[0], Said: cmp.Or(said.sentences(), exit.Error())}
 	}
 	return cmp.Or(context.Cause(ctx), err)
+}
+
+// runTo is cmd.Run for an output whose reader may stall: WaitDelay would end the copy a second after the program.
+func runTo(cmd *exec.Cmd, to io.Writer) error {
+	out, err := cmd.StdoutPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(to, out); err != nil {
+		_ = cmd.Process.Kill()
+	}
+	return cmp.Or(err, cmd.Wait())
 }
 
 // lastLines keeps the end of what is written to it.

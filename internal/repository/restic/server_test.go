@@ -88,7 +88,7 @@ func TestOnlyVanishedFilesMayBeMissing(t *testing.T) {
 	} {
 		var r Report
 		r.Line(`{"message_type":"error","error":` + cause + `,"during":"archival","item":"/a"}`)
-		if (r.Vanished != "") != hasVanished || (r.Failure == "") != hasVanished {
+		if len(r.Unread) != 1 || r.Unread[0].HasVanished() != hasVanished {
 			t.Errorf("%s: %+v", cause, r)
 		}
 	}

@@ -29,7 +29,13 @@ func (r Repository) CheckAll(ctx context.Context, snapshots []string) error {
 		return err
 	}
 	defer release()
-	_, err = r.Run(ctx, Access{Snapshots: snapshots}, Command{Args: []string{"check", "--no-lock", "--quiet"}})
+	check := func(hasNoCache bool) error {
+		_, err := r.Run(ctx, Access{Snapshots: snapshots}, Command{Args: []string{"check", "--no-lock", "--quiet"}, HasNoCache: hasNoCache})
+		return err
+	}
+	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports a cache that it can't write as damage
+		err = check(true)
+	}
 	return asDamage(err)
 }
 
@@ -87,7 +93,7 @@ func (r Repository) compareUnlessPruned(ctx context.Context, dir string, f entry
 	return err
 }
 
-// ReadAll reads and decrypts all data of a snapshot.
-func (r Repository) ReadAll(ctx context.Context, snapshot string, reads func(int64)) error {
-	return r.dump(ctx, snapshot, "/", reads, io.Discard)
+// ReadAll reads and decrypts all data of a snapshot's folder, or with "" of the snapshot.
+func (r Repository) ReadAll(ctx context.Context, snapshot, folder string, reads func(int64)) error {
+	return r.dump(ctx, snapshot, "/"+folder, reads, io.Discard)
 }

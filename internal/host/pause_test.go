@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -70,64 +69,5 @@ func TestAPauseEnds(t *testing.T) {
 				t.Errorf("%v after %q", err, calls())
 			}
 		})
-	}
-}
-
-func TestChangesThroughMmap(t *testing.T) {
-	succeeds := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	h, _ := pausingHost(t)
-	dir, err := os.MkdirTemp("/var/tmp", "requeen-test") // on a disk
-	succeeds(err)
-	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	succeeds(os.MkdirAll(filepath.Join(dir, "logs/deep"), 0o700))
-	for _, name := range []string{"mapped", "logs/a.log", "logs/deep/b.log"} {
-		succeeds(os.WriteFile(filepath.Join(dir, name), make([]byte, 4096), 0o600))
-	}
-	file, err := os.OpenFile(filepath.Join(dir, "mapped"), os.O_RDWR, 0)
-	succeeds(err)
-	defer func() { _ = file.Close() }()
-	page, err := syscall.Mmap(int(file.Fd()), 0, 4096, syscall.PROT_WRITE, syscall.MAP_SHARED)
-	succeeds(err)
-	defer func() { _ = syscall.Munmap(page) }()
-	var changes *Changes
-	sum := func() string {
-		s, err := changes.Sum(t.Context())
-		succeeds(err)
-		return s
-	}
-	flush := func() {
-		changes, err = h.Flush(t.Context(), pausingMachine, DataSource{Path: dir, Exclude: []string{"logs/*.log"}})
-		succeeds(err)
-	}
-
-	page[0]++
-	flush()
-	succeeds(os.WriteFile(filepath.Join(dir, "logs/a.log"), nil, 0o600))
-	if sum() != "" {
-		t.Error("an excluded file counts as a change")
-	}
-	page[0]++
-	read := sum() // it has the ctime by which restic would know the file
-	if read == "" {
-		t.Fatal("a write to a page that was dirty before the flush is no change")
-	}
-	page[0]++
-	succeeds(changes.Renew(t.Context()))
-	if sum() == read {
-		t.Error("restic would not read the file again")
-	}
-
-	flush()
-	if sum() != "" {
-		t.Error("the renewal counts as a change for the next backup")
-	}
-	succeeds(os.WriteFile(filepath.Join(dir, "logs/deep/b.log"), nil, 0o600))
-	if sum() == "" {
-		t.Error("a wildcard has matched a slash")
 	}
 }

@@ -1,0 +1,64 @@
+package changes
+
+import (
+	"errors"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// The numbers of file systems that x/sys does not name.
+const (
+	zfsMagic      = 0x2fc12fc1
+	bcachefsMagic = 0xca451a4e
+)
+
+func clockOf(path string) clock {
+	var st unix.Statfs_t
+	if unix.Statfs(path, &st) != nil {
+		return unknownClock
+	}
+	switch uint32(st.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC, unix.F2FS_SUPER_MAGIC, unix.OVERLAYFS_SUPER_MAGIC, unix.TMPFS_MAGIC, zfsMagic, bcachefsMagic:
+		return ownClock
+	case unix.NFS_SUPER_MAGIC, unix.CEPH_SUPER_MAGIC:
+		return serverClock
+	}
+	return unknownClock
+}
+
+// IsSubvolume reports whether a directory is the top of a btrfs subvolume.
+func IsSubvolume(dir string) bool {
+	var system unix.Statfs_t
+	var st unix.Stat_t
+	return unix.Lstat(dir, &st) == nil && st.Ino == 256 && unix.Statfs(dir, &system) == nil && uint32(system.Type) == unix.BTRFS_SUPER_MAGIC
+}
+
+// flushFileSystem ignores errors: they are those of any file on that disk.
+func flushFileSystem(dir *os.File) { _ = unix.Syncfs(int(dir.Fd())) }
+
+// cloneFile reports whether the file system has shared the data of one file with another.
+func cloneFile(to, from *os.File) bool {
+	return unix.IoctlFileClone(int(to.Fd()), int(from.Fd())) == nil
+}
+
+// attributes returns the extended attributes of a file, access lists among them.
+func attributes(path string) (map[string][]byte, error) {
+	const most = 64 << 10 // the kernel's limit for the list, and for a value
+	if n, err := unix.Llistxattr(path, nil); n == 0 || errors.Is(err, unix.ENOTSUP) {
+		return nil, nil
+	}
+	buffer := make([]byte, most)
+	n, err := unix.Llistxattr(path, buffer)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string][]byte{}
+	for name := range strings.FieldsFuncSeq(string(buffer[:n]), func(r rune) bool { return r == 0 }) {
+		if n, err := unix.Lgetxattr(path, name, buffer); err == nil {
+			all[name] = append([]byte{}, buffer[:n]...)
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,263 @@
+package restic
+
+import (
+	"bytes"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"golang.org/x/crypto/poly1305" //nolint:staticcheck // restic's format uses it
+
+	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// restic has no command that puts a file into a snapshot. So this file reads and writes the directories of a
+// repository ("trees"), as restic's design document describes them. The content of files is restic's alone, and
+// restic checks every snapshot that is made here.
+
+// masterKey encrypts all files of a repository but its keys.
+type masterKey struct {
+	MAC     struct{ K, R []byte } `json:"mac"`
+	Encrypt []byte                `json:"encrypt"`
+}
+
+func (k masterKey) apply(nonce, in []byte) (out []byte, once [32]byte) {
+	forData, _ := aes.NewCipher(k.Encrypt) // the sizes were checked
+	forTag, _ := aes.NewCipher(k.MAC.K)
+	out = make([]byte, len(in))
+	cipher.NewCTR(forData, nonce).XORKeyStream(out, in)
+	copy(once[:16], k.MAC.R)
+	forTag.Encrypt(once[16:], nonce)
+	return out, once
+}
+
+func (k masterKey) seal(plain []byte) []byte {
+	nonce := random(aes.BlockSize)
+	sealed, once := k.apply(nonce, plain)
+	var tag [poly1305.TagSize]byte
+	poly1305.Sum(&tag, sealed, &once)
+	return slices.Concat(nonce, sealed, tag[:])
+}
+
+var errSeal = fmt.Errorf("%w: a file does not decrypt", ErrDamaged)
+
+func (k masterKey) open(sealed []byte) ([]byte, error) {
+	end := len(sealed) - poly1305.TagSize
+	if end < aes.BlockSize {
+		return nil, errSeal
+	}
+	plain, once := k.apply(sealed[:aes.BlockSize], sealed[aes.BlockSize:end])
+	if !poly1305.Verify((*[poly1305.TagSize]byte)(sealed[end:]), sealed[aes.BlockSize:end], &once) {
+		return nil, errSeal
+	}
+	return plain, nil
+}
+
+// indexFile says where blobs lie.
+type indexFile struct {
+	Packs []indexPack `json:"packs"`
+}
+
+type indexPack struct {
+	ID    string      `json:"id"`
+	Blobs []indexBlob `json:"blobs"`
+}
+
+type indexBlob struct {
+	ID           string `json:"id"`
+	Type         string `json:"type"`
+	Offset       int64  `json:"offset"`
+	Length       int64  `json:"length"`
+	Uncompressed int64  `json:"uncompressed_length,omitempty"`
+}
+
+const (
+	treeBlob = "tree"
+	// compressedTree is the type of such a blob in a pack's header, and compressedFile the first byte of such a file.
+	compressedTree, compressedFile = 3, 2
+	// packSize is the size at which a pack is written.
+	packSize = 16 << 20
+	// mostFile bounds a file that is read as a whole.
+	mostFile = 1 << 30
+)
+
+// trees reads and adds the trees of a repository.
+type trees struct {
+	Repository
+	key    masterKey
+	places map[string]place // by a tree's ID
+
+	packs  map[string][]byte // that were read: trees that belong together lie together
+	cached int               // their bytes
+
+	pack, header []byte // of the pack that is being filled
+	blobs        []indexBlob
+	index        indexFile
+	server       *server // stores the new files
+}
+
+type place struct {
+	pack string
+	indexBlob
+}
+
+func (r Repository) readFile(ctx context.Context, dir, id string) ([]byte, error) {
+	content, err := store.ReadAll(ctx, r.Store, r.key(dir, id), mostFile)
+	if err == nil && idOf(content) != id {
+		err = fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
+	}
+	return content, err
+}
+
+func (t *trees) readKey(ctx context.Context) error {
+	keys, err := t.files(ctx, keysDir)
+	for _, key := range keys {
+		var file, plain []byte
+		if file, err = t.readFile(ctx, keysDir, key.Name); err == nil {
+			_, plain, err = openKey(file, t.Password)
+		}
+		hasSizes := func() bool { return len(t.key.Encrypt) == 32 && len(t.key.MAC.K) == 16 && len(t.key.MAC.R) == 16 }
+		if err == nil && json.Unmarshal(plain, &t.key) == nil && hasSizes() {
+			return nil
+		}
+	}
+	return errors.Join(errors.New("no key of the restic repository opens"), err)
+}
+
+// readJSON returns the text of an index or a snapshot.
+func (t *trees) readJSON(ctx context.Context, dir, id string) (text []byte, err error) {
+	if text, err = t.readFile(ctx, dir, id); err == nil {
+		text, err = t.key.open(text)
+	}
+	if err == nil && bytes.HasPrefix(text, []byte{compressedFile}) {
+		return archive.DecompressAll(text[1:])
+	}
+	return text, err
+}
+
+// readIndex finds out where the trees lie.
+func (t *trees) readIndex(ctx context.Context) error {
+	files, err := t.files(ctx, indexDir)
+	t.places = map[string]place{}
+	var mu sync.Mutex
+	for some := range slices.Chunk(files, 4) {
+		var reading sync.WaitGroup
+		for _, f := range some {
+			reading.Go(func() {
+				text, failed := t.readJSON(ctx, indexDir, f.Name)
+				mu.Lock()
+				defer mu.Unlock()
+				if failed == nil {
+					failed = t.notePlaces(text)
+				}
+				err = errors.Join(err, failed)
+			})
+		}
+		if reading.Wait(); err != nil {
+			break
+		}
+	}
+	return err
+}
+
+func (t *trees) notePlaces(text []byte) error {
+	var index indexFile
+	err := json.Unmarshal(text, &index)
+	for _, p := range index.Packs {
+		for _, b := range p.Blobs {
+			if b.Type == treeBlob {
+				t.places[b.ID] = place{p.ID, b}
+			}
+		}
+	}
+	return err
+}
+
+// readTree returns the text of a tree that restic has stored.
+func (t *trees) readTree(ctx context.Context, id string) (text []byte, err error) {
+	at, isKnown := t.places[id]
+	if !isKnown || !IsID(at.pack) {
+		return nil, fmt.Errorf("%w: no index has the tree %.8s", ErrDamaged, id)
+	}
+	pack, isCached := t.packs[at.pack]
+	if !isCached {
+		if pack, err = t.readFile(ctx, dataDir, at.pack); err != nil {
+			return nil, err
+		}
+		if t.cached += len(pack); t.packs == nil || t.cached > 3*packSize {
+			t.packs, t.cached = map[string][]byte{}, len(pack)
+		}
+		t.packs[at.pack] = pack
+	}
+	if text, err = io.ReadAll(io.NewSectionReader(bytes.NewReader(pack), at.Offset, at.Length)); err == nil {
+		text, err = t.key.open(text)
+	}
+	if err == nil && at.Uncompressed > 0 {
+		text, err = archive.DecompressAll(text)
+	}
+	if err == nil && idOf(text) != id {
+		err = fmt.Errorf("%w: the tree %.8s has other bytes than its name says", ErrDamaged, id)
+	}
+	return text, err
+}
+
+func idOf(content []byte) string {
+	sum := sha256.Sum256(content)
+	return hex.EncodeToString(sum[:])
+}
+
+// addTree stores a tree unless the repository has it, and returns its ID.
+func (t *trees) addTree(ctx context.Context, text []byte) (string, error) {
+	sum := sha256.Sum256(text)
+	id := hex.EncodeToString(sum[:])
+	if _, isKnown := t.places[id]; isKnown {
+		return id, nil
+	}
+	sealed := t.key.seal(archive.CompressAll(text))
+	t.places[id] = place{}
+	t.blobs = append(t.blobs, indexBlob{id, treeBlob, int64(len(t.pack)), int64(len(sealed)), int64(len(text))})
+	t.pack = append(t.pack, sealed...)
+	t.header = binary.LittleEndian.AppendUint32(append(t.header, compressedTree), uint32(len(sealed)))
+	t.header = append(binary.LittleEndian.AppendUint32(t.header, uint32(len(text))), sum[:]...)
+	if len(t.pack) < packSize {
+		return id, nil
+	}
+	return id, t.writePack(ctx)
+}
+
+func (t *trees) writePack(ctx context.Context) error {
+	if len(t.blobs) == 0 {
+		return nil
+	}
+	header := t.key.seal(t.header)
+	pack := binary.LittleEndian.AppendUint32(append(t.pack, header...), uint32(len(header)))
+	id := idOf(pack)
+	t.index.Packs = append(t.index.Packs, indexPack{id, t.blobs})
+	t.pack, t.header, t.blobs = nil, nil, nil
+	return t.server.add(ctx, dataDir, id, bytes.NewReader(pack))
+}
+
+// writeJSON stores the text of an index or a snapshot.
+func (t *trees) writeJSON(ctx context.Context, dir string, text []byte) error {
+	file := t.key.seal(append([]byte{compressedFile}, archive.CompressAll(text)...))
+	return t.server.add(ctx, dir, idOf(file), bytes.NewReader(file))
+}
+
+// finish stores the trees that were added, with their index.
+func (t *trees) finish(ctx context.Context) error {
+	if err := t.writePack(ctx); err != nil || len(t.index.Packs) == 0 {
+		return err
+	}
+	text, _ := json.Marshal(t.index) // of texts and numbers
+	return t.writeJSON(ctx, indexDir, text)
+}

@@ -1,0 +1,213 @@
+package restic
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/changes"
+)
+
+// Folder is a directory at the top of a composed snapshot.
+type Folder struct {
+	Name string
+	// Snapshot has its content: in the directory From at its top, or with "" at the top itself.
+	Snapshot, From string
+	// Holds is the name of the directory or file that it must have.
+	Holds string
+	// Changes replace what that snapshot has. Their paths are relative to the folder.
+	Changes []changes.Entry
+
+	// Lacks is set by Compose to a path that neither the snapshot nor the changes have.
+	Lacks string
+	// IsAbsent is set by Compose where the folder could not be made.
+	IsAbsent bool
+}
+
+// Composition is a snapshot that is made of parts of others. No file's content is read or written for it.
+type Composition struct {
+	Host    string
+	Time    time.Time
+	Folders []Folder
+	// Copies is the snapshot whose directory CopiesDir has the copies that the changes name, "" for none.
+	Copies string
+}
+
+// CopiesDir is the directory with the files that were set aside.
+const CopiesDir = "changed"
+
+// Compose adds the snapshot of a composition.
+func (r Repository) Compose(ctx context.Context, c *Composition) (Added, error) {
+	return r.serve(ctx, Access{MayAdd: true}, func(ctx context.Context, s *server) error {
+		w := &composer{trees: trees{Repository: r, server: s}, tops: map[string]directory{}}
+		if err := w.readKey(ctx); err != nil {
+			return err
+		}
+		if err := w.readIndex(ctx); err != nil {
+			return err
+		}
+		return w.compose(ctx, c)
+	})
+}
+
+type composer struct {
+	trees
+	tops   map[string]directory // by snapshot
+	copies directory
+}
+
+func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
+	if c.Copies != "" {
+		if w.copies, err = w.directoryOf(ctx, c.Copies, CopiesDir); err != nil {
+			return err
+		}
+	}
+	top := directory{}
+	for i := range c.Folders {
+		f := &c.Folders[i]
+		content, err := w.directoryOf(ctx, f.Snapshot, f.From)
+		if err == nil {
+			content, err = w.merge(ctx, f, content, changeTree(f.Changes))
+		}
+		if err != nil {
+			return err
+		}
+		if f.IsAbsent = content[f.Holds] == nil; f.IsAbsent {
+			continue
+		}
+		id, err := w.addTree(ctx, content.text())
+		if err != nil {
+			return err
+		}
+		top[f.Name] = folderNode(f.Name).with("subtree", quoted(id))
+	}
+	id, err := w.addTree(ctx, top.text())
+	if err == nil {
+		err = w.finish(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host}) // of texts and a time
+	return w.writeJSON(ctx, snapshotsDir, text)
+}
+
+type snapshotFile struct {
+	Time     time.Time `json:"time"`
+	Tree     string    `json:"tree"`
+	Paths    []string  `json:"paths"`
+	Hostname string    `json:"hostname,omitempty"`
+}
+
+// directoryOf returns a directory at the top of a snapshot, or with "" the top. One that is not there is empty.
+func (w *composer) directoryOf(ctx context.Context, snapshot, name string) (directory, error) {
+	if w.tops[snapshot] == nil {
+		var file snapshotFile
+		text, err := w.readJSON(ctx, snapshotsDir, snapshot)
+		if err == nil {
+			err = json.Unmarshal(text, &file)
+		}
+		if err == nil {
+			w.tops[snapshot], err = w.directory(ctx, file.Tree)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if name == "" {
+		return maps.Clone(w.tops[snapshot]), nil
+	}
+	return w.directory(ctx, w.tops[snapshot][name].fields().Subtree)
+}
+
+func (w *composer) directory(ctx context.Context, id string) (directory, error) {
+	if id == "" {
+		return directory{}, nil
+	}
+	text, err := w.readTree(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return parseDirectory(text)
+}
+
+// change is a changed entry, or a directory on the way to one.
+type change struct {
+	path  string
+	entry *changes.Entry
+	below map[string]*change
+}
+
+func changeTree(list []changes.Entry) *change {
+	top := &change{below: map[string]*change{}}
+	for i := range list {
+		at := top
+		for name := range strings.SplitSeq(list[i].Path, "/") {
+			if at.below[name] == nil {
+				at.below[name] = &change{path: path.Join(at.path, name), below: map[string]*change{}}
+			}
+			at = at.below[name]
+		}
+		at.entry = &list[i]
+	}
+	return top
+}
+
+// merge applies the changes of one directory to its content.
+func (w *composer) merge(ctx context.Context, f *Folder, content directory, c *change) (directory, error) {
+	for _, name := range slices.Sorted(maps.Keys(c.below)) {
+		n, err := w.changed(ctx, f, content[name], c.below[name])
+		if err != nil {
+			return nil, err
+		}
+		if n != nil {
+			content[name] = n
+		}
+	}
+	if c.entry == nil {
+		return content, nil
+	}
+	listed := directory{}
+	for _, name := range c.entry.Names {
+		if content[name] == nil {
+			f.Lacks = path.Join(c.path, name)
+		} else {
+			listed[name] = content[name]
+		}
+	}
+	return listed, nil
+}
+
+// changed returns the node that takes the place of one that restic has made, nil for none. old may be nil.
+func (w *composer) changed(ctx context.Context, f *Folder, old node, c *change) (node, error) {
+	e, subtree := c.entry, old.fields().Subtree
+	switch {
+	case e != nil && e.IsStale: // with another ctime the next backup reads the file again
+		return old.with("ctime", quoted(time.Time{}.Format(time.RFC3339))), nil
+	case e != nil && e.Mode.IsRegular():
+		if w.copies[e.Copy] == nil {
+			return nil, fmt.Errorf("restic has not stored the copy of %s/%s", f.Name, e.Path)
+		}
+		return newNode(e, w.copies[e.Copy].fields()), nil
+	case e != nil && !e.Mode.IsDir():
+		return newNode(e, nodeFields{}), nil
+	case e != nil:
+		old = newNode(e, nodeFields{})
+	case subtree == "":
+		f.Lacks = c.path
+		return nil, nil
+	}
+	content, err := w.directory(ctx, subtree)
+	if err == nil {
+		content, err = w.merge(ctx, f, content, c)
+	}
+	if err == nil {
+		subtree, err = w.addTree(ctx, content.text())
+	}
+	return old.with("subtree", quoted(subtree)), err
+}

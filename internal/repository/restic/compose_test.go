@@ -1,0 +1,80 @@
+package restic
+
+import (
+	"os/exec"
+	"path"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/repository/store/file"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func shell(t *testing.T, dir, script string) string {
+	t.Helper()
+	cmd := exec.Command("sh", "-ec", script)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v: %s", script, err, out)
+	}
+	return string(out)
+}
+
+// A directory changes in every way after restic has read it. The composed snapshot has it as it was set aside.
+func TestAComposedSnapshotIsOfOneMoment(t *testing.T) {
+	ctx, root := t.Context(), t.TempDir()
+	repo := Repository{Store: file.Open(storetest.At(t, "file://"+root+"/repo")), Prefix: "node/", Password: NewPassword()}
+	must(t, repo.Create(ctx))
+	backUp := func(args ...string) string {
+		t.Chdir(root)
+		added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: append([]string{"backup"}, args...)})
+		must(t, err)
+		return added.Snapshots[0]
+	}
+	shell(t, root, `mkdir -p changed volume-a/_data && cd volume-a/_data && mkdir -p a/deep b/deep gone same
+		for f in a/deep/x b/deep/x gone/x same/x rewritten removed private becomes-dir; do echo "$f" >$f; done; ln -s old link`)
+	live := root + "/volume-a/_data"
+	tree, err := changes.Observe(changes.Source{Path: live})
+	must(t, err)
+	defer tree.Close()
+	must(t, changes.Flush([]*changes.Tree{tree}))
+	first := backUp("volume-a/_data")
+
+	shell(t, live, `mv a c && mv b a && mv c b; rm -r gone removed becomes-dir link; echo REWRITTEN >rewritten; chmod 600 private; ln -s new link
+		mkdir -p becomes-dir/empty; : >none; echo odd >"$(printf 'o"d\377\nd')"; ln rewritten hard; mkfifo pipe; chmod 711 .`)
+	for _, want := range []bool{false, true} {
+		if isStill, err := tree.Settle(ctx, changes.Step{Into: root + "/changed"}); err != nil || isStill != want {
+			t.Fatalf("still: %v, want %v: %v", isStill, want, err)
+		}
+	}
+	const describe = `find . -printf '%p %y %m %l %T@\n' | sort; find . -type f -printf '%p %n ' -exec cksum {} \; | sort`
+	want := shell(t, live, describe)
+	shell(t, live, "echo later >rewritten; echo later >late")
+
+	folder := Folder{Name: "volume-a", Snapshot: first, From: "volume-a", Holds: "_data", Changes: tree.Changes()}
+	for i := range folder.Changes {
+		folder.Changes[i].Path = path.Join("_data", folder.Changes[i].Path)
+	}
+	c := Composition{Time: time.Now(), Copies: backUp(CopiesDir), Folders: []Folder{folder, {Name: "volume-b", Snapshot: first, From: "volume-b", Holds: "_data"}}}
+	added, err := repo.Compose(ctx, &c)
+	must(t, err)
+	if c.Folders[0].Lacks != "" || c.Folders[0].IsAbsent || !c.Folders[1].IsAbsent {
+		t.Errorf("%+v", c.Folders)
+	}
+	for _, args := range [][]string{{"check", "--read-data"}, {"restore", added.Snapshots[0], "--target=back"}} {
+		_, err = repo.Run(ctx, Access{Snapshots: added.Snapshots}, Command{Args: args})
+		must(t, err)
+	}
+	if got := shell(t, root+"/back/volume-a/_data", describe); got != want {
+		t.Errorf("restored:\n%s\nwant:\n%s", got, want)
+	}
+}

@@ -1,0 +1,282 @@
+package source
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"encoding/gob"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"os/signal"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository/restic"
+)
+
+// hostHelper is the side of the helper that runs on the host. It lays the sources out in a directory, each in its
+// folder: that of a tree is a link to the directory around the source, which restic follows on its way to a path.
+type hostHelper struct {
+	doors func(*host.Pool) Doors
+	dir   string
+
+	mu      sync.Mutex
+	trees   map[string]*hostTree // by folder
+	streams map[string]string    // the name of each one's file, by folder
+}
+
+type hostTree struct {
+	*changes.Tree
+	place host.OwnPlace
+}
+
+// RunReadHelper is what "requeen host-helper read DIR" does on a host: it answers requests until its input ends, and
+// then removes its files. It returns the exit status.
+func RunReadHelper(doors func(*host.Pool) Doors, stateDir string, stdin io.Reader, stdout, stderr io.Writer) int {
+	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
+	dir, remove, err := newWorkDirectory(stateDir)
+	if err != nil {
+		_, _ = fmt.Fprintln(stderr, "requeen host-helper:", err)
+		return 1
+	}
+	defer remove()
+	h := &hostHelper{doors: doors, dir: dir, trees: map[string]*hostTree{}, streams: map[string]string{}}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var sending sync.Mutex
+	_, _ = io.WriteString(stdout, greeting)
+	answers := gob.NewEncoder(stdout)
+	send := func(a answer) {
+		sending.Lock()
+		defer sending.Unlock()
+		_ = answers.Encode(a) // where nobody listens, the input ends too
+	}
+	send(answer{Dir: dir, Free: changes.Free(dir)})
+	for requests := gob.NewDecoder(stdin); ; {
+		var q request
+		if requests.Decode(&q) != nil {
+			return 0
+		}
+		go func() {
+			a, err := h.answer(ctx, q)
+			if a.ID = q.ID; err != nil {
+				a.Error = err.Error()
+			}
+			send(a)
+		}()
+	}
+}
+
+// newWorkDirectory makes a directory that is locked while this process lives, and removes those of dead ones.
+func newWorkDirectory(stateDir string) (dir string, remove func(), err error) {
+	all := path.Join(stateDir, "reading")
+	if err = os.MkdirAll(all, 0o700); err == nil {
+		all, err = filepath.EvalSymlinks(all)
+	}
+	if err != nil {
+		return "", nil, err
+	}
+	turn, err := lockDirectory(all, 0)
+	if err != nil {
+		return "", nil, err
+	}
+	defer func() { _ = turn.Close() }()
+	others, _ := os.ReadDir(all)
+	for _, other := range others {
+		if dead, err := lockDirectory(path.Join(all, other.Name()), syscall.LOCK_NB); err == nil {
+			_, _ = os.RemoveAll(dead.Name()), dead.Close()
+		}
+	}
+	if dir, err = os.MkdirTemp(all, ""); err != nil {
+		return "", nil, err
+	}
+	own, err := lockDirectory(dir, 0)
+	if err != nil {
+		return "", nil, err
+	}
+	return dir, func() { _, _ = os.RemoveAll(dir), own.Close() }, os.Mkdir(path.Join(dir, restic.CopiesDir), 0o700)
+}
+
+func lockDirectory(dir string, how int) (*os.File, error) {
+	f, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|how); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return f, nil
+}
+
+func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error) {
+	switch {
+	case q.Observe != nil:
+		a.Observed, err = h.observe(ctx, *q.Observe)
+	case q.Spool != nil:
+		a.Outcome, err = h.spool(ctx, *q.Spool)
+	case q.LayOut != nil:
+		err = h.layOut(q.LayOut)
+	case q.Locate != nil:
+		a.Located = lists.Map(q.Locate, h.locate)
+	case q.Settle != nil:
+		a.Trees = h.settle(ctx, *q.Settle)
+	case q.Changes != nil:
+		for _, folder := range q.Changes {
+			a.Trees = append(a.Trees, treeAnswer{Size: h.tree(folder).Size, Changes: h.tree(folder).Changes()})
+		}
+		err = host.WriteResticArguments(h.dir, nil, []string{restic.CopiesDir})
+	}
+	return a, err
+}
+
+func (h *hostHelper) tree(folder string) *hostTree {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.trees[folder]
+}
+
+func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed, _ error) {
+	place, err := host.FindOwnPlace(ctx, q.Source, "/proc/self/mountinfo")
+	if err != nil {
+		return o, err
+	}
+	if own, isInside := strings.CutPrefix(path.Dir(h.dir), place.Path+"/"); isInside {
+		place.Exclude = append(place.Exclude, "/"+host.LiteralPattern(own))
+	}
+	var mu sync.Mutex
+	candidates := map[string]bool{}
+	s := place.Source()
+	s.Visit = func(relative string) {
+		file, mayBe := database.MayBeSQLite(relative)
+		if isServers := database.IsServerFile(path.Base(relative)); mayBe || isServers {
+			mu.Lock()
+			defer mu.Unlock()
+			o.HasServerFiles, candidates[file] = o.HasServerFiles || isServers, candidates[file] || mayBe
+		}
+	}
+	t, err := changes.Observe(s)
+	if err != nil {
+		return o, err
+	}
+	for _, file := range slices.Sorted(maps.Keys(candidates)) {
+		if candidates[file] && !t.IsFile() && isSQLite(path.Join(place.Path, file)) {
+			o.SQLite = append(o.SQLite, "./"+file)
+		}
+	}
+	o.Path, o.IsFile, o.Apart, o.Size = place.Path, t.IsFile(), place.Apart, t.Size
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.trees[q.Folder] = &hostTree{t, place}
+	return o, nil
+}
+
+func isSQLite(file string) bool {
+	f, err := os.OpenFile(file, os.O_RDONLY|syscall.O_NONBLOCK|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	head := make([]byte, 16)
+	_, err = f.ReadAt(head, 0)
+	return err == nil && database.IsSQLite(head)
+}
+
+// spool writes a stream into its folder. It takes the place of the source's tree.
+func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) {
+	var order streamOrder
+	dir := path.Join(h.dir, q.Folder)
+	if err := errors.Join(json.Unmarshal(q.Order, &order), os.Mkdir(dir, 0o700)); err != nil {
+		return nil, err
+	}
+	file, err := os.OpenFile(path.Join(dir, q.File), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	buffered := bufio.NewWriterSize(file, 256<<10)
+	read, err := order.write(ctx, h.doors, buffered)
+	if err = cmp.Or(err, buffered.Flush(), file.Close()); err != nil {
+		_ = os.RemoveAll(dir) // the next method may need its name
+		return json.Marshal(order.outcome(read, err))
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.streams[q.Folder] = q.File
+	return json.Marshal(order.outcome(read, nil))
+}
+
+// layOut makes the folders ready for restic.
+func (h *hostHelper) layOut(folders []string) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	var options, paths []string
+	var trees []*changes.Tree
+	for _, folder := range folders {
+		if file, isStream := h.streams[folder]; isStream {
+			paths = append(paths, path.Join(folder, file))
+			continue
+		}
+		t := h.trees[folder]
+		if err := os.Symlink(path.Dir(t.Path), path.Join(h.dir, folder)); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		top := path.Join(folder, path.Base(t.Path)) // by its name: of "." restic would not keep the owner and the mode
+		options, paths, trees = append(options, t.place.ResticOptions(path.Join(h.dir, top))...), append(paths, top), append(trees, t.Tree)
+	}
+	return cmp.Or(changes.Flush(trees), host.WriteResticArguments(h.dir, options, paths))
+}
+
+// locate finds the source of a path that restic names: from the top of the snapshot, or in the helper's directory.
+func (h *hostHelper) locate(named string) located {
+	folder, below, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(named, h.dir), "/"), "/")
+	t := h.tree(folder)
+	if t == nil {
+		return located{Folder: folder, Path: named}
+	}
+	relative := below
+	if !t.IsFile() {
+		_, inside, _ := strings.Cut(below, "/")
+		relative = cmp.Or(inside, ".")
+	}
+	return located{Folder: folder, Path: path.Join(path.Dir(t.Path), below), HasChanged: t.NoteUnread(relative)}
+}
+
+func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
+	step := changes.Step{IsPaused: q.IsPaused}
+	if q.SetsAside {
+		step.Into = path.Join(h.dir, restic.CopiesDir)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, q.Limit)
+		defer cancel()
+	}
+	answers := make([]treeAnswer, len(q.Folders))
+	var settling sync.WaitGroup
+	for i, folder := range q.Folders {
+		settling.Go(func() {
+			a := &answers[i]
+			var err error
+			switch a.IsStill, err = h.tree(folder).Settle(ctx, step); {
+			case errors.Is(err, context.DeadlineExceeded):
+				a.IsTooSlow = true
+			case errors.Is(err, changes.ErrCopy):
+				a.CopyError = err.Error()
+			case err != nil:
+				a.Error = err.Error()
+			}
+		})
+	}
+	settling.Wait()
+	return answers
+}
