@@ -250,6 +250,9 @@ const usedPatience = 3 * time.Minute
 // restoreVolume puts one volume or directory back, once no task uses it any more.
 func restoreVolume(ctx context.Context, t *task) (err error) {
 	what := t.step.DataRestore.Kind + "." + t.step.DataRestore.Name
+	if err := t.startEarly(ctx); err != nil {
+		return err
+	}
 	t.restored, err = unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (DataRestored, error) {
 		reporter := func(what string) func(StoreProgress) {
 			tell := t.tellRestore(what)

@@ -69,11 +69,16 @@ func (p *planner) dataOf(c *lineage.Candidate, wanted func(id string) bool) ([]r
 // depthIn counts the directories of a list that the data lie in. A volume with options may lie in any on its node.
 func (d restoredData) depthIn(list []restoredData) (depth int) {
 	for _, o := range list {
-		if o.node == d.node && o.cfg.Path != "" && (d.held.Mounted || o.holds(d.cfg)) {
+		if o.mayHold(d) {
 			depth++
 		}
 	}
 	return depth
+}
+
+// mayHold reports whether other data may lie in a directory.
+func (d restoredData) mayHold(inner restoredData) bool {
+	return d.node == inner.node && d.cfg.Path != "" && (inner.held.Mounted || d.holds(inner.cfg))
 }
 
 // holds reports whether a directory has another one in it.

@@ -60,14 +60,17 @@ type dataRestore struct {
 }
 
 // restoreDataSteps plan a restore of data: its services are without tasks from before the
-// first of them is touched until all are in their places.
+// first of them is touched until all are in their places. In a recovery apply starts an application as soon as
+// its own data are back.
 func (p *planner) restoreDataSteps(r dataRestore) {
 	services := slices.Clone(r.withheld)
-	var dumps []restoredData
+	var files, dumps []restoredData
 	for _, d := range r.list {
 		if d.isDump() {
 			d.cfg.Quiesce = clientsOf(d.cfg.Dump, r.to.services)
 			dumps = append(dumps, d)
+		} else {
+			files = append(files, d)
 		}
 		services = append(services, d.cfg.Quiesce...)
 	}
@@ -89,8 +92,16 @@ func (p *planner) restoreDataSteps(r dataRestore) {
 	if !r.withObjects {
 		p.adaptStep(r, nil)
 	}
-	for _, d := range slices.DeleteFunc(slices.Clone(r.list), restoredData.isDump) {
-		p.restoreVolumeStep(r, d)
+	first := files
+	if r.recovers {
+		first, dumps = startOrder(slices.Concat(files, dumps), r.to.services)
+	}
+	for _, d := range first {
+		if d.isDump() {
+			p.restoreDumpStep(r, d)
+		} else {
+			p.restoreVolumeStep(r, d)
+		}
 	}
 	if len(dumps) > 0 && r.beforeDumps != nil {
 		r.beforeDumps()

@@ -14,7 +14,7 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// A dump is fed to a server that runs. So it is restored after all volumes, and while its clients still wait.
+// A dump is fed to a server that runs. So it is restored after the volumes of that server, and while its clients still wait.
 
 func dumpOf(d *schema.Dump) *state.Dump {
 	return &state.Dump{Service: d.Service, Kind: d.Kind, Command: slices.Clone(d.Command), Restore: slices.Clone(d.Restore), SkipsAside: !d.SetAside}

@@ -135,7 +135,7 @@ func dataRestoreCases() []golden {
 		}).want("", "RQ203"),
 		heldCase("data-restore-no-swarm", "No manager answers: who uses the volume can't be kept from it.", volume, func(st *state.State, _ *state.Backup) { lost(st) }).want("", "RQ209"),
 		lostAll("data-restore-lost", "Every manager's disk is empty: swarm and data are restored, the data where nothing is.", nil).
-			want(restored+", restore-volume w1, restore-volume m1, resume m2, await-services m2", "RQ209", "RQ125", "RQ134", "RQ136", "RQ136"),
+			want(restored+", restore-volume m1, restore-volume w1, resume m2, await-services m2", "RQ209", "RQ125", "RQ134", "RQ136", "RQ136"),
 		lostAll("data-restore-lost-missing", "Every manager's disk is empty, and the backup was made without the volume: the swarm does not stay down for it.", func(_ *state.State, b *state.Backup) {
 			b.Data[0].Missing, b.Data[0].Object = true, ""
 		}).want(restored+", restore-volume m1, resume m2, await-services m2", "RQ209", "RQ137", "RQ125", "RQ134", "RQ136"),
@@ -143,7 +143,7 @@ func dataRestoreCases() []golden {
 			want("", "RQ236", "RQ301"),
 		without(lostAll("data-restore-lost-without", "The same, and the volume is left out by name.", func(st *state.State, _ *state.Backup) { lose(st, "w1") }), "volume.pgdata").
 			want(restored[:len(restored)-len(", await w1")]+", restore-volume m1, resume m2, await-services m2", "RQ209", "RQ301", "RQ125", "RQ134", "RQ136"),
-		whole.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume w1, restore-volume m1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
+		whole.want("prepare m2, hold m2, fence m3, hold m1, save m1, fence m1, restore m2, start m2, init m2, join m3, join m1, rotate-join-tokens m2, await w1, restore-volume m1, restore-volume w1, resume m2, await-services m2, stop m1, archive m1, start m1, verify m1",
 			"RQ125", "RQ134", "RQ135", "RQ135", "RQ103"),
 		waiting("data-restore-cut", "A restore of data was cut: its services wait, and it is gone on with under its own name.", "volume.pgdata", nil).
 			want("quiesce m1, restore-volume w1, resume m1", "RQ135"),

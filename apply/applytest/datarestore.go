@@ -282,15 +282,50 @@ func (p *Process) Release(_ context.Context, d ports.DataRestore) error {
 				continue
 			}
 			a.remember(recorded)
-			waitsForData := a.Uses != "" || a.Image == "" // else for its image alone
-			if place := w.Places[a.Uses]; waitsForData && (place == nil || place.Holds == "") {
-				w.violate("%s is released, and its data are not back", name)
-			}
-			a.resume()
+			w.release(name, a)
 		}
 		delete(w.records, d.RestoreID)
 		return nil
 	})
+}
+
+// Aliases knows no links.
+func (p *Process) Aliases(context.Context, []ports.DataRestore, []string) (map[string][]string, error) {
+	return map[string][]string{}, nil
+}
+
+// ReleaseEarly scales some services back. It can be interrupted once they have left the record.
+func (p *Process) ReleaseEarly(_ context.Context, d ports.DataRestore, sources []string) error {
+	w := p.w
+	err := p.through("LeaveRestore", d.Shape, true, func() error {
+		if record, there := w.records[d.RestoreID]; there {
+			record.Services = maps.Clone(record.Services)
+			maps.DeleteFunc(record.Services, func(name, _ string) bool { return slices.Contains(d.Services, name) })
+			record.Sources = slices.DeleteFunc(slices.Clone(record.Sources), func(source string) bool { return slices.Contains(sources, source) })
+			w.records[d.RestoreID] = record
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return p.through("ReleaseEarly", d.Shape, true, func() error {
+		for _, name := range d.Services {
+			if a := w.Apps[name]; a != nil {
+				w.release(name, a)
+			}
+		}
+		return nil
+	})
+}
+
+// release scales a service back, which must find its data.
+func (w *World) release(name string, a *App) {
+	waitsForData := a.Uses != "" || a.Image == "" // else for its image alone
+	if place := w.Places[a.Uses]; waitsForData && (place == nil || place.Holds == "") {
+		w.violate("%s is released, and its data are not back", name)
+	}
+	a.resume()
 }
 
 // Released tells whether nobody waits any more.

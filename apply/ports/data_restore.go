@@ -99,6 +99,16 @@ type DataRestorer interface {
 	Released(ctx context.Context, d DataRestore) (all bool, seen string, err error)
 }
 
+// EarlyStarter is a DataRestorer that can let applications run while others still wait for their data.
+type EarlyStarter interface {
+	// Aliases returns the other names of directories that services mount: those by which they compare as text with
+	// the path of one of the places, whatever links and mounts lead to them.
+	Aliases(ctx context.Context, places []DataRestore, dirs []string) (map[string][]string, error)
+	// ReleaseEarly takes d.Services and the sources out of the restore's record, and then gives those services their
+	// scale back. The restore continues for the others.
+	ReleaseEarly(ctx context.Context, d DataRestore, sources []string) error
+}
+
 // DataUsedError says that containers which are up use a volume or a directory.
 type DataUsedError struct {
 	Node, Source string

@@ -93,13 +93,3 @@ func notSetAside(d ports.DataRestore, err error) error {
 		Detail: words.Sentence(err.Error()),
 		Remedy: "Fix that, and apply again. If there is nothing to keep, write set_aside = false into database \"" + d.Name + "\", and plan the restore again."}
 }
-
-// releaseEarly lets the service of a dump run while the other services of its restore wait.
-func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore) error {
-	service := d.Dump.Service
-	scale, err := c.LeaveRestore(ctx, d.RestoreID, service)
-	if err != nil || scale == "" {
-		return err
-	}
-	return c.ReleaseService(ctx, service, scale, d.Homes[service], append([]string{d.RestoreID}, d.InPlaceOf...)...)
-}

@@ -98,7 +98,7 @@ func (w *World) Withheld(ctx context.Context, d ports.DataRestore) (all bool, se
 func (w *World) Release(ctx context.Context, d ports.DataRestore) error {
 	return w.tells(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
 		if d.Dump != nil {
-			return releaseEarly(ctx, c, d)
+			return releaseEarly(ctx, c, d, []string{d.Dump.Service}, nil)
 		}
 		if err := c.RestoreEnding(ctx, d.RestoreID); err != nil {
 			return err
@@ -120,10 +120,8 @@ func (w *World) Release(ctx context.Context, d ports.DataRestore) error {
 		over := append(slices.Clone(d.InPlaceOf), d.RestoreID)
 		names = append(names, d.Services...)
 		slices.Sort(names)
-		for _, name := range slices.Compact(names) {
-			if err := c.ReleaseService(ctx, name, scales[name], d.Homes[name], over...); err != nil && !errors.Is(err, engine.ErrNoSuchService) {
-				return err
-			}
+		if err := releaseAll(ctx, c, d, slices.Compact(names), scales); err != nil {
+			return err
 		}
 		return c.ForgetRestores(ctx, over...)
 	})

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -137,19 +136,32 @@ func recordOf(labels map[string]string, id string) *state.RestoreRecord {
 	return nil
 }
 
-// LeaveRestore takes a service out of a restore's record, so that it may run before that has ended. It returns
-// the scale that the service is to have, "" where it does not wait.
-func (c *Client) LeaveRestore(ctx context.Context, id, service string) (scale string, err error) {
-	found, err := c.service(ctx, recordRestore, service)
+// LeaveRestore takes services out of a restore's record, so that they may run before the restore has ended, and with
+// them sources that are back. It returns the scales of those services that wait.
+func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources []string) (scales map[string]string, err error) {
+	list, err := call(ctx, c, recordRestore, func(ctx context.Context) ([]swarm.Service, error) {
+		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
+	})
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	if waits, _ := state.ParsePendingRestore(found.Spec.Labels[state.ScaleWaitsLabel]); waits.ID == id {
-		scale = scaleToHave(found, nil)
+	scales = map[string]string{}
+	for _, s := range list {
+		if waits, _ := state.ParsePendingRestore(s.Spec.Labels[state.ScaleWaitsLabel]); waits.ID == id && slices.Contains(services, s.Spec.Name) {
+			scales[s.Spec.Name] = scaleToHave(s, nil)
+		}
 	}
 	err = c.changeRestore(ctx, id, func(r *state.RestoreRecord) {
-		scale = cmp.Or(r.Services[service], scale)
-		delete(r.Services, service)
+		for _, name := range services {
+			if scale := r.Services[name]; scale != "" {
+				scales[name] = scale
+			}
+			delete(r.Services, name)
+		}
+		isBack := func(source string) bool { return slices.Contains(sources, source) }
+		if left := slices.DeleteFunc(slices.Clone(r.Sources), isBack); len(left) > 0 { // a record without sources can't be read
+			r.Sources, r.Gone = left, slices.DeleteFunc(r.Gone, isBack)
+		}
 	})
-	return scale, err
+	return scales, err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/host/scripts"
@@ -14,7 +15,13 @@ import (
 // one that is the place, lies in it or holds it, by its device and inode, is called so,
 // whatever links and mounts lead to it. The names of others are without links.
 func (h *Host) Beside(ctx context.Context, machineID, place string, dirs []string) (map[string]string, error) {
-	all := append([]string{place}, dirs...)
+	names, err := h.BesideEach(ctx, machineID, []string{place}, dirs)
+	return names[place], err
+}
+
+// BesideEach is Beside for several places, by place.
+func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []string) (map[string]map[string]string, error) {
+	all := slices.Concat(places, dirs)
 	for _, p := range all {
 		if machineID == "" || !path.IsAbs(p) || strings.ContainsAny(p, "\x00\n\r") {
 			return nil, fmt.Errorf("host: %q is no absolute path without line breaks, or no machine ID was given", p)
@@ -30,9 +37,12 @@ func (h *Host) Beside(ctx context.Context, machineID, place string, dirs []strin
 			return nil, fmt.Errorf("%s: nothing is told of where %s leads", h.Target().Name, p)
 		}
 	}
-	names := map[string]string{}
-	for _, dir := range dirs {
-		names[dir] = beside(place, chains[place], chains[dir])
+	names := map[string]map[string]string{}
+	for _, place := range places {
+		names[place] = map[string]string{}
+		for _, dir := range dirs {
+			names[place][dir] = beside(place, chains[place], chains[dir])
+		}
 	}
 	return names, nil
 }

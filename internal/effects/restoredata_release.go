@@ -1,0 +1,87 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+)
+
+var _ ports.EarlyStarter = (*World)(nil)
+
+// releasesAtOnce is how many services get their scale back side by side. Each takes several updates of the swarm.
+const releasesAtOnce = 4
+
+// ReleaseEarly lets some services run while the other services of their restore wait.
+func (w *World) ReleaseEarly(ctx context.Context, d ports.DataRestore, sources []string) error {
+	return w.tells(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error { return releaseEarly(ctx, c, d, d.Services, sources) })
+}
+
+// releaseEarly changes the record first: a service that runs while the record has it counts as started by somebody
+// else. If the run is interrupted in between, the services' own labels still say that they wait.
+func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
+	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources)
+	if err != nil {
+		return err
+	}
+	waiting := slices.DeleteFunc(slices.Clone(services), func(name string) bool { return scales[name] == "" })
+	return releaseAll(ctx, c, d, waiting, scales)
+}
+
+// releaseAll gives services their scale back. A service that the swarm does not have is passed over.
+func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string) error {
+	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
+	return cmp.Or(eachAtOnce(services, releasesAtOnce, func(name string) error {
+		if err := c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...); !errors.Is(err, engine.ErrNoSuchService) {
+			return err
+		}
+		return nil
+	})...)
+}
+
+// eachAtOnce calls f for each item, for at most limit at once, and returns the errors in the items' order.
+func eachAtOnce[T any](items []T, limit int, f func(T) error) []error {
+	errs, free := make([]error, len(items)), make(chan struct{}, limit)
+	var wg sync.WaitGroup
+	for i, item := range items {
+		free <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-free }()
+			errs[i] = f(item)
+		})
+	}
+	wg.Wait()
+	return errs
+}
+
+// Aliases asks each host of the places once.
+func (w *World) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
+	paths, machines := map[string][]string{}, map[string]string{}
+	for _, d := range places {
+		paths[d.Node], machines[d.Node] = append(paths[d.Node], d.Path), d.Host.MachineID
+	}
+	aliases := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(paths)) {
+		h, err := w.host(node)
+		if err != nil {
+			return nil, err
+		}
+		byPlace, err := h.BesideEach(ctx, machines[node], paths[node], dirs)
+		if err != nil {
+			return nil, err
+		}
+		for _, names := range byPlace {
+			for dir, name := range names {
+				if name != dir && !slices.Contains(aliases[dir], name) {
+					aliases[dir] = append(aliases[dir], name)
+				}
+			}
+		}
+	}
+	return aliases, nil
+}
