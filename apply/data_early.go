@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/restoring"
@@ -14,7 +15,7 @@ import (
 // A restore into a living swarm starts none early: it can be given up as a whole.
 func (t *task) startEarly(ctx context.Context) error {
 	starter, can := t.Recoverer.(ports.EarlyStarter)
-	if !can || !t.opens(t.step.DataRestore.ID) {
+	if !can || !t.opens(t.step.DataRestore.ID) || t.awaitsDatabase() {
 		return nil
 	}
 	standing, directories := t.restoreStanding()
@@ -37,11 +38,29 @@ func (t *task) startEarly(ctx context.Context) error {
 		d.Services = services
 		return starter.ReleaseEarly(ctx, d, sources)
 	})
-	if err == nil {
+	switch {
+	case err == nil:
 		t.services.tied = append(t.services.tied, services...)
 		t.note(t.step, "starts the services whose data are back: %s", words.Some(services))
+	case t.ends(ctx, err):
+		return err
+	default: // the other data need not wait for that, and the resume step tries again
+		t.note(t.step, "%s could not be started early: %s", words.Some(services), whatHappened(err))
 	}
-	return err
+	return nil
+}
+
+// awaitsDatabase reports whether the step's restore has still to bring a database back. Nothing shows which
+// applications use one. A dump's server runs while it is fed, so a restore with a dump counts until its end.
+func (t *task) awaitsDatabase() bool {
+	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+		if !s.RestoresSource() || s.DataRestore.ID != t.step.DataRestore.ID {
+			return false
+		}
+		isBack := t.journal.Done(s.ID) && !t.journal.Outcomes[s.ID].LeftOut
+		isServer := func(db state.Database) bool { return db.Kind != state.SQLite }
+		return s.DataRestore.Dump != nil || !isBack && slices.ContainsFunc(t.heldSource(s.DataRestore.Backup, sourceOf(s)).Databases, isServer)
+	})
 }
 
 // restoreStanding returns how far the step's restore has come, and its directories. A source that was left out counts

@@ -96,20 +96,17 @@ func (p *planner) helperHazards(s Step) {
 		case !p.isKnownToLackHelper(n):
 		case s.Drill == name && p.isUnrelayed(n):
 			warn(n, "The drill can't run on "+name)
-		case s.Kind == ArchiveData && hasStreamOn(s, name):
-			warn(n, "Databases and images travel to this machine whole from "+name)
+		case s.Kind == ArchiveData && isIncrementalOn(s, name):
+			warn(n, "The data of "+name+" are stored as full archives")
 		case s.Kind == PutSchedule:
-			warn(n, "Scheduled runs can't use sudo, unlock a manager or make a stream on "+name)
+			warn(n, "Scheduled runs can't use sudo, unlock a manager or store only changes on "+name)
 		}
 	}
 }
 
-// hasStreamOn reports whether a step stores a stream of the node with restic.
-func hasStreamOn(s Step, node string) bool {
-	return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d DataSource) bool {
-		isStream := d.Image != nil || d.Dump != nil || slices.ContainsFunc(d.Databases, state.Database.IsByTool)
-		return isStream && d.Node == node && d.Incremental && d.LeftOut == ""
-	})
+// isIncrementalOn reports whether a step stores data of the node with restic.
+func isIncrementalOn(s Step, node string) bool {
+	return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d DataSource) bool { return d.Node == node && d.Incremental && d.LeftOut == "" })
 }
 
 // carriedHelpers are the other systems whose programs a schedule on the node takes along: those of the declared

@@ -63,7 +63,7 @@ func (t *Tree) compare() (isSame bool, _ error) {
 			}
 			if e := (&entry{Entry{Path: path.Join(l.path, f.name)}, f.stat, now}); !t.hasOnlyGrown(d, f) {
 				note(found, e)
-			} else if !forPeople.MatchString(path.Join(t.root.Name(), e.Path)) {
+			} else if f.stat.Size <= mostJournal && !forPeople.MatchString(path.Join(t.root.Name(), e.Path)) {
 				note(journals, e)
 			}
 		}

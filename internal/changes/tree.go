@@ -145,6 +145,9 @@ func isLog(name string) bool {
 // forPeople matches the paths of logs that no other file depends on. Any other may be the journal of a database.
 var forPeople = regexp.MustCompile(`(^|[/_.-])logs?/|(access|error|debug)[^/]*$`)
 
+// mostJournal is the size above which a log counts as one for people too: databases begin a new journal before that.
+const mostJournal = 256 << 20
+
 // hasOnlyGrown reports whether a file is a log of which restic has read a beginning.
 func (t *Tree) hasOnlyGrown(d *directory, f *file) bool {
 	was, isLog := d.logs[f.name]

@@ -26,7 +26,7 @@ func (d *AnonymousDatabase) Reason() string {
 
 // Remedy returns the sentences that say how to go on.
 func (d *AnonymousDatabase) Remedy() string {
-	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. If it may start empty, give the service the label %s=false",
+	return fmt.Sprintf("Dump the database, mount a named volume at %s, and load the dump. If none of its data need a backup, give the service the label %s=false",
 		d.Server.Directory, state.BackupLabel)
 }
 

@@ -80,9 +80,15 @@ func (c *Client) keepVolumesOf(ctx context.Context, task container.Summary, keep
 		config.Labels[labelExpiring] = service
 	}
 	// A volume that the service mounts by its name outlasts the container, whatever that name looks like.
+	isGone := false // the swarm removes the old containers of a service that restarts
 	found, err := call(ctx, c, "inspect "+nameOf(task), func(ctx context.Context) (container.InspectResponse, error) {
-		return c.api.ContainerInspect(ctx, task.ID)
+		found, err := c.api.ContainerInspect(ctx, task.ID)
+		isGone = errdefs.IsNotFound(err)
+		return found, err
 	})
+	if isGone {
+		return nil, nil
+	}
 	isNamed := func(volume string) bool {
 		return err == nil && slices.ContainsFunc(found.HostConfig.Mounts, func(m mount.Mount) bool { return m.Source == volume })
 	}

@@ -114,7 +114,7 @@ func (n *nights) prune() string {
 
 func (n *nights) restores(i int, want []byte) {
 	n.t.Helper()
-	if !bytes.Equal(readObject(n.t, n.Repository, night(i), n.last.Name), want) {
+	if !bytes.Equal(readSource(n.t, n.Repository, night(i)), want) {
 		n.t.Errorf("night %d has other bytes than were stored", i)
 	}
 }
@@ -168,7 +168,7 @@ func TestPruneWaitsForAManifestThatMayNameAnything(t *testing.T) {
 	path := filepath.Join(n.root, "prod", night(1), layout.ManifestName)
 	whole, err := os.ReadFile(path)
 	succeeds(t, err)
-	for _, content := range [][]byte{whole[:50], bytes.Replace(whole, []byte(`"format_version": 3`), []byte(`"format_version": 4`), 1)} {
+	for _, content := range [][]byte{whole[:50], bytes.Replace(whole, []byte(`"format_version": 4`), []byte(`"format_version": 5`), 1)} {
 		succeeds(t, os.WriteFile(path, content, 0o600))
 		if notes := n.prune(); !strings.Contains(notes, night(1)) {
 			t.Errorf("the notes are %q", notes)

@@ -115,10 +115,10 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 	servers := b.servers
 	find := func() ([]foundDatabase, bool, error) {
 		found, err := servers()
+		servers = func() (host.Databases, error) { return b.host.Databases(ctx, "") } // after a failure another task may run
 		if err != nil {
 			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", b.node, it.req.Source.ID(), err)
 		}
-		servers = func() (host.Databases, error) { return b.host.Databases(ctx, "") } // after a failure another task may run
 		found.Directory, found.SQLite, found.HasServerFiles = seen.Path, seen.SQLite, seen.HasServerFiles
 		return b.databasesOf(ctx, it.req, it.place, found)
 	}

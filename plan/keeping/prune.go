@@ -108,7 +108,7 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 				newest, at = copies[i], it.At
 			}
 		}
-		if newest == nil || newest.Kind == state.DataImage || newest.Dump != nil { // these belong to no machine
+		if newest == nil || newest.Kind == state.DataImage {
 			continue
 		}
 		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
@@ -123,7 +123,7 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 				continue
 			}
 			of[i] = retention.Held{Source: source}
-			if !d.SamePlace(newest) {
+			if newest.Dump == nil && !d.SamePlace(newest) { // a dump belongs to no machine
 				of[i] = former(source, d, newest, len(marks[d.Node]) > 1)
 				items[i].Holds = append(slices.Clone(it.Holds), of[i])
 			}
