@@ -32,6 +32,9 @@ func (h *Host) BesideEach(ctx context.Context, machineID string, places, dirs []
 		return nil, h.refused(err)
 	}
 	chains := parseChains(out)
+	if len(chains) == 0 {
+		chains = parseAtOnce(out, all)
+	}
 	for _, p := range all {
 		if len(chains[p]) == 0 {
 			return nil, fmt.Errorf("%s: nothing is told of where %s leads", h.Target().Name, p)
@@ -73,6 +76,35 @@ func parseChains(text string) map[string][]rung {
 				chains[of] = append(chain, rung{id, p})
 			}
 		}
+	}
+	return chains
+}
+
+// parseAtOnce is parseChains where beside.sh has answered for all paths at once: the directories that are there, and
+// then each path without links, in their order.
+func parseAtOnce(text string, paths []string) map[string][]rung {
+	ids, chains := map[string]string{}, map[string][]rung{}
+	var places []string
+	for line := range strings.SplitSeq(text, "\n") {
+		switch word, rest, _ := strings.Cut(line, " "); word {
+		case "known":
+			id, p, _ := strings.Cut(rest, " ")
+			ids[p] = id
+		case "real":
+			places = append(places, rest)
+		}
+	}
+	if len(places) != len(paths) {
+		return nil
+	}
+	for i, p := range places {
+		chain := []rung{{ids[p], p}}
+		for ; p != path.Dir(p); p = path.Dir(p) {
+			if above := path.Dir(p); ids[above] != "" {
+				chain = append(chain, rung{ids[above], above})
+			}
+		}
+		chains[paths[i]] = chain
 	}
 	return chains
 }

@@ -43,7 +43,29 @@ gone() { # PATH: gave no answer
 $mount"
 }
 
-while IFS= read -r path; do
+# Two commands for all paths, where none hangs: a server with many containers has hundreds.
+at_once() { # PATH…
+	ask readlink -m -- "$@" || return
+	places=$said
+	set --
+	while IFS= read -r up; do
+		while [ -n "$up" ]; do
+			set -- "$@" "$up"
+			up=${up%/*}
+		done
+	done <<-EOF
+		$places
+	EOF
+	ask stat -L -c 'known %d:%i %n' -- "$@" /
+	case $? in 0 | 1) ;; *) return 1 ;; esac # 1: some are not there
+	printf '%s\n' "$said"
+	printf '%s\n' "$places" | while IFS= read -r at; do printf 'real %s\n' "$at"; done
+}
+
+set --
+while IFS= read -r path; do set -- "$@" "$path"; done
+[ $# -le 8 ] || ! at_once "$@" || exit 0
+for path; do
 	at=$path chain=
 	if ! hangs "$path"; then
 		ask readlink -m -- "$path"
