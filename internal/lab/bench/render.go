@@ -81,10 +81,10 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 		"a whole `apply`, which also plans and backs up the swarm. By hand, restic runs on the same host and writes to the same\n" +
 		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
 		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
-		"and the restic that it starts on its own machine, sampled every 20 ms."},
+		"and the restic that it starts on its own machine, sampled every 20 ms." + ofFormat3},
 	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n" +
-		"The night with a writing application follows the restore, so it reads all files again."},
-	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
+		"The night with a writing application follows the restore, so it reads all files again." + ofFormat3},
+	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device." + ofFormat3},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
 containers and images, and measures the sources that no backup lists.`},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
@@ -188,3 +188,6 @@ func (s *Series) middle() string {
 		return fmt.Sprintf("%.0f KB", m/1e3)
 	}
 }
+
+// ofFormat3 marks the sections whose stored results are older than the storage by node. Remove it where one is measured again.
+const ofFormat3 = "\n**These figures are of backup format 3**, whose pause read the changes by restic or from a clone."
