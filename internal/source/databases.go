@@ -61,18 +61,13 @@ func causeOf(err error) string {
 // storeWithDatabases is storePlace for a source that may hold databases.
 func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
 	find := func() ([]foundDatabase, bool, error) { return r.databasesIn(ctx, req, place) }
-	for range 2 { // a database that has started meanwhile, as after a crash, can now be copied by its method
-		out = ports.StoredData{Data: req.Source}
-		err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
-			if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
-				err = r.stayedIdle(ctx, req, place)
-			}
-			return err
-		})
-		if !errors.Is(err, errStarted) {
-			break
+	out.Data = req.Source
+	err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
+		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
+			err = r.stayedIdle(ctx, req, place)
 		}
-	}
+		return err
+	})
 	return out, err
 }
 
@@ -81,6 +76,7 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredData, find func() (_ []foundDatabase, isIdle bool, _ error),
 	store func(_ []foundDatabase, isIdle bool) error) error {
 	var failures []*copyError
+	hasStarted := false
 	for {
 		list, isIdle, err := find()
 		if err != nil {
@@ -99,6 +95,10 @@ func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredDa
 			failures = append(failures, failure)
 			continue
 		}
+		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
+			hasStarted = true
+			continue
+		}
 		describeDatabases(out, list, failures)
 		return err
 	}
@@ -112,7 +112,6 @@ func (db *foundDatabase) giveUp(failed foundDatabase) {
 }
 
 func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*copyError) {
-	out.Data.Databases = nil
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
