@@ -34,7 +34,7 @@ const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/s
 		` + lab.Image + ` /a /b /c /d /e`
 
 // slowPause keeps the helper from its work in a pause while /run/slow exists.
-const slowPause = `docker=$(command -v docker) && mv "$docker" "$docker.real" && cat >"$docker" <<-'END' && chmod +x "$docker"
+const slowPause = `docker=/usr/bin/docker && mv "$docker" "$docker.real" && cat >"$docker" <<-'END' && chmod +x "$docker"
 	#!/bin/sh
 	"$0.real" "$@" || exit
 	helpers=$(grep -l '^helper-' /proc/[0-9]*/comm 2>/dev/null | cut -d/ -f3)
