@@ -175,7 +175,7 @@ func (c *counter) pausesOnlyForADatabaseWhenLive() {
 // A proxy drops the route of such a container from a pause until its next probe.
 func (c *counter) sparesAContainerWithAHealthCheck() {
 	c.t.Helper()
-	c.edit(`consistency = "live"`, `pause_max = "5s"`)
+	c.edit("applications {\n consistency = \"live\"", "applications {")
 	c.on("m1", "docker run -d --name site --health-cmd true --user 0 --entrypoint /instep -v /etc/instep:/instep:ro -v site:/a "+lab.Image+" /a")
 	c.succeeds("m1", "test -s /var/lib/docker/volumes/site/_data/counter")
 	since := c.on("m1", "date +%s")
