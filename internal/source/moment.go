@@ -78,6 +78,7 @@ func (m *moment) settle(ctx context.Context) {
 		}
 	}
 	if err == nil {
+		aside.IsPaused = len(containers) > 0 && len(spared) == 0
 		err = m.pause(ctx, containers, aside)
 	}
 	if err == nil && len(spared) > 0 {
@@ -149,13 +150,14 @@ func (m *moment) writers(ctx context.Context) (containers, spared []string, err 
 // pause makes the last step while containers are paused. After an error every tree that had changed counts as moving.
 func (m *moment) pause(ctx context.Context, containers []string, aside settleRequest) error {
 	all, hadChanged := m.items, m.moving
-	aside.IsPaused = len(containers) > 0
 	var began time.Time
 	err := m.host.WhilePaused(ctx, m.machineID, containers, aside.Limit, func() {
 		began = time.Now()
-		m.step(ctx, aside)
+		if !m.step(ctx, aside) && !aside.IsPaused { // a writer runs on, so only a further comparison shows a quiet instant
+			m.step(ctx, settleRequest{})
+		}
 	})
-	if aside.IsPaused && !began.IsZero() {
+	if len(containers) > 0 && !began.IsZero() {
 		took := min(time.Since(began), aside.Limit)
 		for _, it := range all {
 			it.out.Paused = took
