@@ -20,6 +20,11 @@ func (w *World) repository(ctx context.Context, name string) (*repository.Reposi
 	return w.repositoryWith(ctx, name, func(*repository.Options) {})
 }
 
+// repositoryToRestore reads a backup's manifest, list of data and passwords once in a run.
+func (w *World) repositoryToRestore(ctx context.Context, name string) (*repository.Repository, error) {
+	return w.repositoryWith(ctx, name, func(o *repository.Options) { o.Cache = &w.cache })
+}
+
 func (w *World) repositoryWith(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
 	o, ok := w.o.Repositories[name]
 	if !ok {

@@ -17,7 +17,7 @@ import (
 // checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
 // outlast it, and which adds only an image without a name.
 func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (out ports.ImageLoaded, err error) {
-	repo, err := w.repository(ctx, l.Repository)
+	repo, err := w.repositoryToRestore(ctx, l.Repository)
 	if err != nil {
 		return out, err
 	}

@@ -23,7 +23,7 @@ var _ ports.DataRestorer = (*World)(nil)
 // ReadyData reads an archive to its end and keeps nothing of it, and looks whether its
 // place can take it. A snapshot of files is checked as by verify: to decrypt it here would take longer than its restore.
 func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
-	repo, err := w.repository(ctx, d.Repository)
+	repo, err := w.repositoryToRestore(ctx, d.Repository)
 	if err != nil {
 		return err
 	}
@@ -153,7 +153,7 @@ func (w *World) Released(ctx context.Context, d ports.DataRestore) (all bool, se
 // RestoreData brings one volume or directory back.
 func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	var out ports.DataRestored
-	repo, err := w.repository(ctx, d.Repository)
+	repo, err := w.repositoryToRestore(ctx, d.Repository)
 	if err != nil {
 		return out, err
 	}

@@ -94,6 +94,7 @@ type World struct {
 	holders map[string]lock.Sight
 
 	sources *source.Reader
+	cache   repository.Cache
 
 	nonce string // tells this world's lock of the cluster from others'
 }

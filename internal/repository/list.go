@@ -134,9 +134,8 @@ func unreadable(id, cluster string, err error) state.Backup {
 	}}
 }
 
-// Get gives one backup as List does. A manifest that is not there is
-// ErrNotFound, one that can't be read ErrManifest.
-func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {
+// get is Get without the Cache.
+func (r *Repository) get(ctx context.Context, id string) (state.Backup, error) {
 	missing := func() error {
 		return r.refuse(repoerr.ErrNotFound, "there is no backup "+id+" of cluster "+r.cluster, "", "requeen backup list shows what there is", nil)
 	}

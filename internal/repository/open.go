@@ -64,6 +64,8 @@ type Options struct {
 	// HostPasswords returns the restic passwords that a node's host keeps under names with a prefix. Pruning and
 	// copying ask for them where there is no identity. It may be nil.
 	HostPasswords func(ctx context.Context, node, prefix string) []string
+	// Cache is shared by the repositories from which one run restores. It may be nil.
+	Cache *Cache
 }
 
 // Repository is one cluster's part of a repository. Its methods may be called

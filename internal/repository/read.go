@@ -76,8 +76,8 @@ func (r *Repository) openObject(ctx context.Context, id string, object state.Sto
 	return r.openArchive(ctx, id, object, plain, recipients)
 }
 
-// openArchive decrypts and decompresses an object's own bytes.
-func (r *Repository) openArchive(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
+// decodeArchive is openArchive without the Cache.
+func (r *Repository) decodeArchive(ctx context.Context, id string, object state.StoredObject, plain bool, recipients []string) (_ io.ReadCloser, err error) {
 	var ids *encryption.Identities
 	if !plain {
 		if ids, err = encryption.LoadIdentities(r.identity); err != nil {
