@@ -8,8 +8,10 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // NewestWith is the newest backup of the same block as another one, in any repository, that
@@ -160,10 +162,10 @@ func (p *planner) restoreCommand(backup, onto string) string {
 		command += " -onto=" + onto
 	}
 	if len(p.in.Only) > 0 {
-		command += flags("only", p.in.Only)
+		command += data.Flags("only", p.in.Only)
 	}
 	if len(p.in.Exclude) > 0 {
-		command += flags("exclude", p.in.Exclude)
+		command += data.Flags("exclude", p.in.Exclude)
 	}
 	return command
 }
@@ -211,4 +213,27 @@ func (p *planner) afterRecovery(needs []*cluster.Need) {
 // mended tells whether the steps so far bring a quorum back.
 func (p *planner) mended() bool {
 	return len(p.plan.Steps) > 0 && p.cluster.Observed.Swarm == nil && p.cluster.Tally().Spare() >= 0
+}
+
+// lateFoundRemedy says what to do about a found source that can't be read.
+func lateFoundRemedy(s cluster.Source) string {
+	id := words.Argument(s.Cfg.ID())
+	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.Cfg.ID())
+	if s.Newest != nil {
+		remedy += " To restore it: requeen plan -restore=latest -only=" + id
+	}
+	return remedy
+}
+
+// lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
+func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Source) {
+	for _, group := range words.Alike(late, func(s cluster.Source) string { return p.cluster.ResticLack(s.Cfg).Node }) {
+		lack, ids := p.cluster.ResticLack(group[0].Cfg), lists.Map(group, func(s cluster.Source) string { return s.Cfg.ID() })
+		goal := sourceGoal(n, group[0])
+		if len(group) > 1 {
+			goal.Subject = words.Count(len(group), "source", "sources")
+		}
+		p.unmet(Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
+			Reason: fmt.Sprintf("%s can't be backed up, because %s.", words.Few(ids, 8), lack.Reason)})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/simulation"
 	"github.com/requeen/requeen/schema"
 )
@@ -71,11 +72,11 @@ type planner struct {
 	selector lineage.Selector
 	choice   lineage.Choice // the last answer to "latest"
 
+	data    data.Planner
 	refill  refill
 	differs []Unmet // the last of the plan's unmet goals
 	// allThere says that the swarm has what was asked for, "" where it lacks any of it.
 	allThere string
-	strays   map[string]bool // services of which a hazard tells that they may leave their data
 	// bringsApplications reports that the recovery goes on until the services run.
 	bringsApplications bool
 	judged             bool // the ladder said why the swarm is not brought back now
@@ -109,6 +110,7 @@ func Build(in Input) (*Plan, error) {
 	}}
 	p.selector = c.Selector(c.PlacesFirst(), in.Now)
 	p.in.Only, p.in.Exclude = p.withDatabaseSources(in.Only), p.withDatabaseSources(in.Exclude)
+	p.data = data.NewPlanner(p.in.request(), c, p.plan, dataBuilder{p})
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch
 	}
@@ -243,7 +245,7 @@ func (p *planner) backup(n *cluster.Need) {
 	}
 	c, u := p.choose(n)
 	if u == nil {
-		u = p.dataUnmet(n)
+		u = p.data.BackupUnmet(n)
 	}
 	if u == nil && p.cluster.Autolocked(c.voter.Node) && !p.cluster.KeyKnown() {
 		u = p.noKey(n.Goal(), c.voter.Node)
@@ -257,7 +259,7 @@ func (p *planner) backup(n *cluster.Need) {
 		return
 	}
 	n.Met = true
-	p.dataSteps(n, c.voter.Node)
+	p.data.BackupSteps(n, c.voter.Node)
 	p.backupSteps(n, c)
 }
 

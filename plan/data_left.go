@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -49,7 +50,7 @@ func (p *planner) resumeLeft() {
 		reasons = append(reasons, words.Sentence(fmt.Sprintf("Updates %s without touching %s tasks. Until then, docker service rollback would scale %s to 0, as the last backup did for a while",
 			words.List(traces), words.Plural(len(traces), "its", "their"), words.Plural(len(traces), "it", "them"))))
 	}
-	p.add(via, Step{Kind: Resume, Repository: repository, Data: &DataWork{Services: append(names, traces...)}, Risk: Safe, TimeoutSeconds: seconds(resumeTimeout),
+	p.add(via, Step{Kind: Resume, Repository: repository, Data: &DataWork{Services: append(names, traces...)}, Risk: Safe, TimeoutSeconds: seconds(data.ResumeTimeout),
 		Reason: strings.Join(reasons, " ")})
 }
 

@@ -9,6 +9,7 @@
 // internal/cluster.
 // It must not act, and must not hold anything secret: that a key is known is all it asks.
 //
+// The steps and hazards of the applications' data are planned in internal/data.
 // What a plan says is in package document; names.go gives it the names that importers use.
 // The files go by part: backup, copies, prune and schedule; recovery; shape; data; objects. build.go calls
 // them, package simulation proves what they plan, and package stale tells whether a plan still

@@ -40,7 +40,7 @@ func (p *planner) hazards(needs []*cluster.Need) {
 	for _, n := range needs {
 		p.backupHazards(n)
 	}
-	p.protectionHazards(needs)
+	p.data.ProtectionHazards(needs)
 	p.openableHazards(needs)
 	p.strayScheduleHazards()
 	p.withoutLock()
@@ -128,11 +128,11 @@ func (p *planner) stepHazards(s Step) {
 	case Verify:
 		p.storeHazards(s)
 	case Quiesce:
-		p.quiesceHazards(s)
+		p.data.QuiesceHazards(s)
 	case ArchiveData:
-		p.archiveHazards(s)
+		p.data.ArchiveHazards(s)
 	case Resume:
-		p.resumeHazard(s)
+		p.data.ResumeHazard(s)
 	case PruneBackups:
 		p.pruneHazards(s)
 	case CopyBackup:
@@ -140,9 +140,9 @@ func (p *planner) stepHazards(s Step) {
 	case Join, Promote, Demote:
 		p.spareHazard(s)
 		p.snapshotHazard(s)
-		p.vacates(s)
+		p.data.Vacates(s)
 	case UpdateNode:
-		p.vacates(s)
+		p.data.Vacates(s)
 	case Leave:
 		p.leaveHazard(s)
 	case RemoveNode:
@@ -150,7 +150,7 @@ func (p *planner) stepHazards(s Step) {
 	case UpdateSwarm:
 		p.settingsHazards(s)
 	case Rebalance:
-		p.rebalanceHazard(s)
+		p.data.RebalanceHazard(s)
 	}
 }
 
@@ -171,7 +171,7 @@ func (p *planner) stopHazards(s Step) {
 		p.stopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
 	}
 	for _, o := range p.cluster.AloneOn(v.Entry.ID) {
-		p.mayStray(s.ID, o, "while the engine of "+s.Node+" is down")
+		p.data.MayStray(s.ID, o, "while the engine of "+s.Node+" is down")
 	}
 	if p.cluster.Observed.Swarm == nil { // which would tell the tasks
 		p.othersEnd(s.ID, n)

@@ -161,7 +161,7 @@ func (p *planner) restorePartsAsked() {
 		return
 	}
 	from := p.candidateOf(parts)
-	b := &objectsBack{planner: p, parts: parts, from: from, to: p.liveDestination(from.Backup), goal: goal, through: through, withData: data}
+	b := &objectsBack{planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: data}
 	b.choose()
 	for _, o := range b.updated {
 		if data { // they would be back before the release that they belong to
@@ -173,7 +173,7 @@ func (p *planner) restorePartsAsked() {
 	case u != nil:
 		p.unmet(*u)
 	case b.refused:
-	case len(b.made)+len(b.updated)+len(r.list)+len(r.images) == 0:
+	case len(b.made)+len(b.updated)+len(r.List)+len(r.Images) == 0:
 		b.nothingToDo()
 	default:
 		b.steps(r)

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -41,9 +42,9 @@ func (b *objectsBack) needs(a *state.Application, held state.BackupData) bool {
 		return false
 	}
 	if len(a.Tasks) > 0 && b.from.Backup.HoldsPerNode(held) {
-		return workedWith(a, d, held)
+		return data.WorkedWith(a, d, held)
 	}
-	return uses(a, d)
+	return data.Uses(a, d)
 }
 
 // holdersFor returns the nodes that have a source. Another node than its own counts only if the service may
@@ -56,7 +57,7 @@ func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []
 }
 
 func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
-	return slices.ContainsFunc(b.to.takers(a), func(o destinationNode) bool { return o.declared == n })
+	return slices.ContainsFunc(b.to.Takers(a), func(o data.DestinationNode) bool { return o.Declared == n })
 }
 
 // fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
@@ -107,49 +108,49 @@ func (b *objectsBack) gone() (ids []string) {
 }
 
 // chooseData returns the restore of the data that are named or missing, and of the images that nodes lack.
-func (b *objectsBack) chooseData() (r dataRestore, u *Unmet) {
-	r = dataRestore{id: b.newRestoreID(b.from), from: b.from, to: b.to, replace: true, through: b.through, why: "You asked for a data restore"}
+func (b *objectsBack) chooseData() (r data.Restore, u *Unmet) {
+	r = data.Restore{ID: b.data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
 	if !b.withData {
-		r.why = "Data that services use are missing"
+		r.Why = "Data that services use are missing"
 	}
 	gone := b.gone()
 	if b.in.Restore == "latest" && slices.Contains(b.in.Only, PartMissing) {
 		b.deletedEarlier(b.from.Backup)
 	}
-	if r.list, u = b.dataOf(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {
+	if r.List, u = b.data.Restorable(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {
 		return r, u
 	}
-	for i := range r.list {
-		r.list[i].fills = slices.Contains(gone, r.list[i].held.ID())
+	for i := range r.List {
+		r.List[i].Fills = slices.Contains(gone, r.List[i].Held.ID())
 	}
 	// The swarm records of the last source whether the restore replaces what is there.
-	slices.SortStableFunc(r.list, func(x, y restoredData) int { return y.fillRank() - x.fillRank() })
-	if r.inPlaceOf, r.withheld, u = b.former(b.goal, r.list); u != nil {
+	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
+	if r.InPlaceOf, r.Withheld, u = b.data.Former(b.goal, r.List); u != nil {
 		return r, u
 	}
 	for _, a := range b.services() {
 		a.Tasks = nil
-		b.to.services = append(slices.DeleteFunc(slices.Clone(b.to.services), func(o state.Application) bool { return o.Name == a.Name }), *a)
+		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
-	r.images = append(b.imageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
+	r.Images = append(b.data.ImageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
 	return r, nil
 }
 
-func (d restoredData) fillRank() int {
-	if d.fills {
+func fillRank(d data.Restored) int {
+	if d.Fills {
 		return 1
 	}
 	return 0
 }
 
 // missingImages returns the images without which a service that is asked for can't start.
-func (b *objectsBack) missingImages() (list []imageLoad) {
+func (b *objectsBack) missingImages() (list []data.ImageLoad) {
 	unnamed := func(id string) bool { return !b.wantsPart(id) && !NamedBy(b.in.Exclude, id) }
 	services := b.services()
-	for _, load := range b.imageLoads(b.from.Backup, b.to, unnamed, false) {
-		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.held.Image.Reference })
-		isGone := len(load.waiting) > 0 || b.cluster.Presence(b.from.Backup, load.held) == state.Absent && !b.isOfExcluded(load.held.Image)
-		if load.fills = true; isNeeded || isGone && slices.Contains(b.in.Only, PartMissing) {
+	for _, load := range b.data.ImageLoads(b.from.Backup, b.to, unnamed, false) {
+		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
+		isGone := len(load.Waiting) > 0 || b.cluster.Presence(b.from.Backup, load.Held) == state.Absent && !b.isOfExcluded(load.Held.Image)
+		if load.Fills = true; isNeeded || isGone && slices.Contains(b.in.Only, PartMissing) {
 			list = append(list, load)
 		}
 	}
@@ -165,7 +166,7 @@ func (b *objectsBack) isOfExcluded(image *state.BackupImage) bool {
 
 // homeOf returns the ID of the node on which a new service starts: the only one that has its data, or gets them.
 // It is "" where the swarm may choose. A service that did not run is not tied, since only a running one is freed.
-func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
+func (b *objectsBack) homeOf(s state.Spec, restored []data.Restored) string {
 	a := applicationOf(s)
 	isSpread := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != a.Tasks[0].NodeID })
 	if a.Mode != state.ModeReplicated || isSpread || !a.Ran() {
@@ -179,13 +180,13 @@ func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
 		if d, _ := b.cluster.PlaceOf(b.from.Backup, held); held.Shared || slices.Contains(s.Shared, d.Volume) || !b.needs(a, held) {
 			continue
 		}
-		if at := slices.IndexFunc(restored, func(d restoredData) bool { return d.held.ID() == held.ID() }); at >= 0 {
-			homes = append(homes, restored[at].node)
+		if at := slices.IndexFunc(restored, func(d data.Restored) bool { return d.Held.ID() == held.ID() }); at >= 0 {
+			homes = append(homes, restored[at].Node)
 		} else {
 			homes = append(homes, b.holdersFor(a, held)...)
 		}
 	}
-	if homes = slices.Compact(homes); len(homes) != 1 || !b.mayStartOn(a, homes[0]) || len(b.to.takers(a)) == 1 {
+	if homes = slices.Compact(homes); len(homes) != 1 || !b.mayStartOn(a, homes[0]) || len(b.to.Takers(a)) == 1 {
 		return ""
 	}
 	return homes[0].Entry.ID
@@ -193,20 +194,20 @@ func (b *objectsBack) homeOf(s state.Spec, restored []restoredData) string {
 
 // adaptServices plans the changes without which the services that come back, or wait for an image, can't run.
 // Those of the names in adapted have their step already.
-func (b *objectsBack) adaptServices(r dataRestore, adapted []string) {
+func (b *objectsBack) adaptServices(r data.Restore, adapted []string) {
 	names := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
-	for _, load := range r.images {
-		names = append(names, load.waiting...)
+	for _, load := range r.Images {
+		names = append(names, load.Waiting...)
 	}
 	b.adaptNamed(r, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(adapted, name) }))
 }
 
-func (b *objectsBack) adaptNamed(r dataRestore, names []string) {
-	to := *r.to
-	to.services = slices.DeleteFunc(slices.Clone(to.services), func(a state.Application) bool { return !slices.Contains(names, a.Name) })
+func (b *objectsBack) adaptNamed(r data.Restore, names []string) {
+	to := *r.To
+	to.Services = slices.DeleteFunc(slices.Clone(to.Services), func(a state.Application) bool { return !slices.Contains(names, a.Name) })
 	slices.Sort(names)
-	r.to = &to
-	b.adaptStep(r, slices.Compact(names))
+	r.To = &to
+	b.data.AdaptStep(r, slices.Compact(names))
 }
 
 // awaitCreated plans the wait for the new services that ran when the backup was made.
@@ -233,5 +234,25 @@ func (b *objectsBack) isAdaptation(path string, now, held state.Spec) bool {
 		return state.IsPinned(image) && now.Fields["image"].Value == state.LocalTag(image)
 	}
 	sorted := func(list []string) string { return strings.Join(slices.Sorted(slices.Values(list)), ",") }
-	return path == "constraints" && len(b.to.successions) > 0 && sorted(now.Constraints) == sorted(state.WithSuccessors(held.Constraints, b.to.successions))
+	return path == "constraints" && len(b.to.Successions) > 0 && sorted(now.Constraints) == sorted(state.WithSuccessors(held.Constraints, b.to.Successions))
+}
+
+// lacksDump reports whether a dump's service is made by the plan, and would start without its data. It refuses
+// the service where that is not known.
+func (b *objectsBack) lacksDump(held state.BackupData, isBrought func(id string) bool) bool {
+	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
+	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
+	switch files := b.cluster.DumpedFiles(held); {
+	case b.data.IsPending(held):
+		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.in.Only, PartMissing)
+	case at < 0 || b.data.IsRedundant(b.from.Backup, held, isBrought):
+	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.cluster.Successor(held.Node, held.NodeID)):
+		b.data.KeptDumpHazard(b.from.Backup, held)
+	case files != state.Absent:
+		b.refuse(b.made[at].Spec, fmt.Sprintf("To feed it with the dump, add %s to -only. To start it on what is there: -exclude=%[1]s", held.ID()),
+			"It is not known whether %s finds its data where it starts", held.Dump.Service)
+	default:
+		return true
+	}
+	return false
 }

@@ -101,7 +101,7 @@ func (b *objectsBack) untied(o objectMade) {
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
 				b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
 					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
-					Remedy: b.letStart(n, away, s.Name, false)})
+					Remedy: b.data.LetStart(n, away, s.Name, false)})
 			}
 			continue
 		}
@@ -115,7 +115,7 @@ func (b *objectsBack) untied(o objectMade) {
 
 // constraints returns the placement constraints of a service as they are once it is adapted.
 func (b *objectsBack) constraints(s state.Spec) []string {
-	return state.WithSuccessors(s.Constraints, b.to.successions)
+	return state.WithSuccessors(s.Constraints, b.to.Successions)
 }
 
 // takers are the nodes that take tasks of a service.

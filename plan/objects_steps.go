@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // objectsBack are the single objects that a plan brings back.
@@ -18,7 +19,7 @@ type objectsBack struct {
 	*planner
 	parts   *state.Parts
 	from    *lineage.Candidate
-	to      *destination
+	to      *data.Destination
 	goal    cluster.Goal
 	through *cluster.Node // the manager by which the swarm is told
 	asked   []state.Spec  // by name, not by a service that needs them
@@ -216,27 +217,27 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 }
 
 // steps bring all of it back: data, images and what services refer to come before them.
-func (b *objectsBack) steps(r dataRestore) {
-	r.withObjects = true
+func (b *objectsBack) steps(r data.Restore) {
+	r.WithObjects = true
 	for i, o := range b.made {
-		b.made[i].home = b.homeOf(o.Spec, r.list)
+		b.made[i].home = b.homeOf(o.Spec, r.List)
 	}
 	var servers []string // of dumps: they are made and fed before their clients
-	for _, d := range r.list {
-		if d.isDump() {
-			servers = append(servers, d.cfg.Dump.Service)
+	for _, d := range r.List {
+		if d.IsDump() {
+			servers = append(servers, d.Place.Dump.Service)
 		}
 	}
 	isEarly := func(o objectMade) bool {
 		return len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name))
 	}
-	r.beforeDumps = func() {
+	r.BeforeDumps = func() {
 		for _, kind := range ObjectKinds {
 			b.createSome(kind, isEarly)
 		}
 		b.adaptNamed(r, servers)
 	}
-	b.restoreDataSteps(r)
+	b.data.RestoreSteps(r)
 	for _, o := range slices.Concat(b.made, b.updated) {
 		b.untied(o)
 	}

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -298,4 +299,31 @@ func (p *planner) retainedHazard(n *cluster.Need, r *state.Repository, stays []J
 	}
 	p.hazard(diag.BackupsRetained, 0, "", "Your keep rules no longer cover %s in %q, but the storage's retention policy keeps %s (%s): %s",
 		ofBlock(len(ids), n.Block.Name), r.Name, words.Plural(len(ids), "it", "them"), until, words.Some(ids))
+}
+
+// foundRetention is how long the last copy of a found source stays once no application uses it, whatever
+// the keep rules say: a stack may have been removed by mistake.
+const foundRetention = 30 * 24 * time.Hour
+
+// retired returns the found sources in a repository whose last copy need not stay: images that no service
+// uses any more, and data that have been gone for foundRetention.
+func (p *planner) retired(n *cluster.Need, r *state.Repository) (ids []string) {
+	stays := map[string]bool{}
+	for _, d := range n.Block.Data {
+		stays[d.ID()] = true
+	}
+	for _, b := range r.Backups {
+		for _, d := range b.Data {
+			if b.Backup == n.Block.Name {
+				isRecent := d.Kind != state.DataImage && p.in.Now.Sub(b.TakenAt) < foundRetention
+				stays[d.ID()] = stays[d.ID()] || !d.Found || isRecent
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(stays)) {
+		if !stays[id] {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }

@@ -10,14 +10,15 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
 // restoreApplications ends the restore of a swarm with its applications: new workers, images, data, and the
 // wait for the services.
 func (p *recovering) restoreApplications(c *lineage.Candidate, target *cluster.Node) {
-	list, _ := p.dataOf(c, p.comesAlong(c)) // restorable has refused the plan otherwise
-	p.applicationSteps(dataRestore{from: c, list: list, replace: p.in.Restore != "", through: target}, c.Backup.Opening.Content(), nil)
+	list, _ := p.data.Restorable(c, p.data.ComesAlong(c)) // restorable has refused the plan otherwise
+	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.in.Restore != "", Through: target}, c.Backup.Opening.Content(), nil)
 }
 
 // forceApplications brings the applications back after a new cluster was made of a survivor, where a block
@@ -33,7 +34,7 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 	for _, held := range c.Backup.Data {
 		d, _ := p.cluster.PlaceOf(c.Backup, held)
 		switch n := p.cluster.Node(d.Node); {
-		case held.Kind == state.DataImage || !p.comesAlong(c)(held.ID()):
+		case held.Kind == state.DataImage || !p.data.ComesAlong(c)(held.ID()):
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
@@ -45,18 +46,18 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, c.Backup.ID, words.Argument(held.ID())))
 		}
 	}
-	r := dataRestore{from: c, through: survivor}
-	list, u := p.dataOf(c, func(id string) bool { return slices.Contains(lost, id) })
+	r := data.Restore{From: c, Through: survivor}
+	list, u := p.data.Restorable(c, func(id string) bool { return slices.Contains(lost, id) })
 	if why := p.unreadable(c); why != "" || u != nil { // the swarm does not wait for that
-		r.withoutImages = true
+		r.WithoutImages = true
 		if u != nil {
 			why = u.Reason
 		}
 		if len(lost) > 0 {
-			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, flags("only", lost)))
+			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, data.Flags("only", lost)))
 		}
 	} else {
-		r.list = list
+		r.List = list
 	}
 	p.applicationSteps(r, survivor.Host.SwarmDir.Store, lacks)
 }
@@ -86,7 +87,7 @@ func (p *recovering) awaitUnprotected(survivor *cluster.Node) {
 			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "No backup has these data. The swarm comes back, and the run ends as a failure."})
 		}
 	}
-	p.awaitServices(dataRestore{through: survivor, recovers: true}, wait)
+	p.awaitServices(data.Restore{Through: survivor, Recovers: true}, wait)
 }
 
 // unreadable says why a backup can't be decrypted here, "" where it can.
@@ -104,28 +105,28 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 	}
 	d := schema.Data{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
 	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
-		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || uses(&a, d))
+		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || data.Uses(&a, d))
 	})
 }
 
 // applicationSteps are the steps after the new cluster is made of a store, which may be nil. lacks say which data
 // are known not to come back.
-func (p *recovering) applicationSteps(r dataRestore, store *state.Store, lacks []string) {
-	b := r.from.Backup
+func (p *recovering) applicationSteps(r data.Restore, store *state.Store, lacks []string) {
+	b := r.From.Backup
 	p.bringsApplications = true
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
-	r.id, r.recovers, r.to = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
-	if !r.withoutImages {
-		r.images = p.imageLoads(b, r.to, p.wantsPart, r.replace)
+	r.ID, r.Recovers, r.To = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
+	if !r.WithoutImages {
+		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
 	}
-	p.restoreDataSteps(r)
+	p.data.RestoreSteps(r)
 	p.containersHazard(r)
-	wait := ServiceWait{All: !r.to.known, Volumes: append(p.workingVolumes(b, r.to), p.dumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.lackingDumps(r))}
+	wait := ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
 	for _, text := range wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
-	p.forecast(r)
+	p.data.Forecast(r)
 	for _, s := range p.plan.Services {
 		if s.Ran {
 			wait.Services = append(wait.Services, s.Name)
@@ -167,7 +168,7 @@ func (p *recovering) replaceLostNodes(b *state.Backup, store *state.Store) {
 		return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == kind && is(s) })
 	}
 	isNew := func(n *cluster.Node) bool {
-		return p.recoveredID(n, b) == newID(n) && !has(UpdateNode, func(s Step) bool { return s.Node == n.Declared.Name })
+		return p.recoveredID(n, b) == data.NewID(n) && !has(UpdateNode, func(s Step) bool { return s.Node == n.Declared.Name })
 	}
 	for _, f := range p.cluster.FormerNodes(b, store) {
 		n := f.Successor
@@ -200,10 +201,10 @@ func isListed(store *state.Store, nodeID string) bool {
 }
 
 // containersHazard names the containers outside the swarm whose data come back without them.
-func (p *planner) containersHazard(r dataRestore) {
+func (p *planner) containersHazard(r data.Restore) {
 	var names []string
-	for _, d := range r.list {
-		names = append(names, d.held.Containers...)
+	for _, d := range r.List {
+		names = append(names, d.Held.Containers...)
 	}
 	slices.Sort(names)
 	if names = slices.Compact(names); len(names) > 0 {
@@ -213,8 +214,8 @@ func (p *planner) containersHazard(r dataRestore) {
 }
 
 // lackingFound says which found data the backup was made without, and that no surviving host has.
-func (p *planner) lackingFound(r dataRestore) (texts []string) {
-	b := r.from.Backup
+func (p *planner) lackingFound(r data.Restore) (texts []string) {
+	b := r.From.Backup
 	for _, held := range b.Data {
 		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
 			continue
@@ -223,7 +224,7 @@ func (p *planner) lackingFound(r dataRestore) (texts []string) {
 			continue
 		}
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
-		if other := p.holding(held.ID(), b, b.Backup); other != nil {
+		if other := p.data.Holding(held.ID(), b, b.Backup); other != nil {
 			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
 		}
 		texts = append(texts, text)
@@ -232,26 +233,21 @@ func (p *planner) lackingFound(r dataRestore) (texts []string) {
 }
 
 // workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
-func (p *planner) workingVolumes(b *state.Backup, to *destination) (list []VolumeAt) {
+func (p *planner) workingVolumes(b *state.Backup, to *data.Destination) (list []VolumeAt) {
 	for _, held := range b.Data {
 		d, placed := p.cluster.PlaceOf(b, held)
 		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
 			continue
 		}
-		if slices.ContainsFunc(to.services, func(a state.Application) bool { return workedWith(&a, d, held) }) {
+		if slices.ContainsFunc(to.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) {
 			list = append(list, VolumeAt{Volume: d.Volume, Node: d.Node})
 		}
 	}
 	return list
 }
 
-// workedWith reports whether a service had a task on the node on which its data were read.
-func workedWith(a *state.Application, d schema.Data, held state.BackupData) bool {
-	return uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
-}
-
 // awaitServices plans the wait for the services, where there may be any.
-func (p *planner) awaitServices(r dataRestore, wait ServiceWait) {
+func (p *planner) awaitServices(r data.Restore, wait ServiceWait) {
 	if !wait.All && len(wait.Services)+len(wait.Lacks) == 0 {
 		return
 	}
@@ -260,11 +256,52 @@ func (p *planner) awaitServices(r dataRestore, wait ServiceWait) {
 	if wait.All {
 		which = "the services"
 	}
-	if r.recovers {
-		p.step(r.through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
+	if r.Recovers {
+		p.step(r.Through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
 		return
 	}
-	id := p.dataStep(r.through, AwaitServices, Safe, limit, DataRestore{ID: r.id, Backup: r.from.Backup.ID},
+	id := p.data.Step(r.Through, AwaitServices, Safe, limit, DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
 		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(wait.Services), "the services"))
 	p.plan.Steps[id-1].Await = &wait
+}
+
+// recoveredDestination returns the swarm that the steps so far make of a store, which may be nil.
+func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *data.Destination {
+	d := &data.Destination{Known: store != nil, Formers: p.cluster.FormerNodes(b, store)}
+	for _, n := range p.cluster.Nodes {
+		id := p.recoveredID(n, b)
+		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
+			continue
+		}
+		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
+		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
+	}
+	if store != nil {
+		d.Services = store.Applications
+		d.AddUnseen(store)
+	}
+	for _, f := range d.Formers {
+		if id := p.recoveredID(f.Successor, b); id != "" {
+			d.AddSuccessor(f, id, f.Successor.Host.Hostname)
+		}
+	}
+	return d
+}
+
+// recoveredID returns the ID of a node in the new cluster, "" where it is not known to take part.
+func (p *recovering) recoveredID(n *cluster.Node, b *state.Backup) string {
+	r := p.plan.Recovery
+	isTarget := n.Declared.Name == r.Node
+	switch {
+	case isTarget && r.FreshIdentity, p.joinsAsNew(n):
+		return data.NewID(n)
+	case isTarget && r.Rung == RungRestore:
+		return b.NodeID
+	}
+	return n.NodeID()
+}
+
+// joinsAsNew reports whether a step lets a node join without its certificates.
+func (p *planner) joinsAsNew(n *cluster.Node) bool {
+	return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Join && s.Node == n.Declared.Name && !s.Join.Keep })
 }

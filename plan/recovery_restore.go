@@ -10,9 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -113,7 +115,7 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		u = p.unfit(c, target)
 	}
 	if u == nil {
-		_, u = p.dataOf(c, p.comesAlong(c))
+		_, u = p.data.Restorable(c, p.data.ComesAlong(c))
 	}
 	if u != nil {
 		p.unmet(*u)
@@ -147,7 +149,7 @@ func (p *recovering) restoreTarget(c *lineage.Candidate) (*cluster.Node, *Unmet)
 	}
 	if names := p.undeclaredHolders(c.Backup); slices.Contains(names, c.Backup.Node) {
 		return nil, &Unmet{Code: diag.BackupUnfit, About: goal,
-			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.", c.Backup.ID, words.Few(names, mostParts)),
+			Reason: fmt.Sprintf("Backup %s holds data of %s, which the configuration does not have any more.", c.Backup.ID, words.Few(names, data.MostParts)),
 			Remedy: fmt.Sprintf("Say which node takes the place of %s, with a line such as this in its node block, then plan again: replaces = [%q]", words.Plural(len(names), "that one", "each"), c.Backup.Node)}
 	}
 	return nil, &Unmet{Code: diag.BackupUnfit, About: goal,
@@ -160,10 +162,10 @@ func (p *recovering) restoreTarget(c *lineage.Candidate) (*cluster.Node, *Unmet)
 func (p *recovering) undeclaredHolders(b *state.Backup) (names []string) {
 	for _, held := range b.Data {
 		if held.Found && p.cluster.Successor(b.Node, b.NodeID) == nil {
-			names = appendOnce(names, b.Node)
+			names = lists.AppendNew(names, b.Node)
 		}
 		if held.Found && held.Kind != state.DataImage && p.cluster.Successor(held.Node, held.NodeID) == nil {
-			names = appendOnce(names, held.Node)
+			names = lists.AppendNew(names, held.Node)
 		}
 	}
 	return names
@@ -304,7 +306,7 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	}
 	p.takeOver(target, p.backupMembers(b))
 	p.restoreHazards(b, target)
-	p.lackingData(c, target)
+	p.data.LackingData(c, target)
 	p.running(b.Opening.Content())
 	p.restoreApplications(c, target)
 }

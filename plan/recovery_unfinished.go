@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -58,21 +59,21 @@ func (p *planner) finishApplications(needs []*cluster.Need) {
 		return // their refill waits for the services
 	}
 	swarm := p.cluster.Observed.Swarm
-	r := dataRestore{id: swarm.Epoch, from: from, through: through, to: p.liveDestination(from.Backup)}
+	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.data.LiveDestination(from.Backup)}
 	continues := slices.ContainsFunc(p.plan.Steps, Step.RestoresData)
 	if !continues && len(p.cluster.PendingRestores()) > 0 {
 		return // an unmet goal says why it can't continue
 	}
 	if !slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Adapt }) {
-		p.adaptStep(r, nil)
+		p.data.AdaptStep(r, nil)
 	}
 	if !slices.ContainsFunc(p.plan.Steps, Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
 		return
 	}
 	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	id := p.dataStep(through, AwaitServices, Safe, limit, DataRestore{ID: r.id, Backup: from.Backup.ID},
-		"Recovery %s has not ended with a backup. Waits up to %s for the services. The run fails if one does not run, and says why", r.id, words.Span(limit))
-	p.plan.Steps[id-1].Await = &ServiceWait{All: true, Volumes: p.workingVolumes(from.Backup, r.to)}
+	id := p.data.Step(through, AwaitServices, Safe, limit, DataRestore{ID: r.ID, Backup: from.Backup.ID},
+		"Recovery %s has not ended with a backup. Waits up to %s for the services. The run fails if one does not run, and says why", r.ID, words.Span(limit))
+	p.plan.Steps[id-1].Await = &ServiceWait{All: true, Volumes: p.workingVolumes(from.Backup, r.To)}
 	for _, n := range needs { // what is found before the data are back is not what a backup is to hold
 		isOpen := n.Due && !n.Met && !n.Unmet
 		if continues && isOpen && n.Block.Applications != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -17,10 +18,10 @@ import (
 // places they take. No task runs there yet, so none can start without them, and no service has to be stopped.
 type refill struct {
 	hosts    []*cluster.Node
-	to       *destination
-	restores []dataRestore // one for each backup
-	lacks    []string      // say which data do not come back
-	unmet    *Unmet        // why the data can't come
+	to       *data.Destination
+	restores []data.Restore // one for each backup
+	lacks    []string       // say which data do not come back
+	unmet    *Unmet         // why the data can't come
 }
 
 // protectsApplications reports whether a backup is of a block that has applications.
@@ -65,7 +66,7 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 		}
 	}
 	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
-		f.restores = []dataRestore{{id: p.newRestoreID(newest), from: newest, to: f.to, through: p.cluster.Through()}}
+		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
 		return
 	}
 	for _, n := range p.wanted(needs) {
@@ -96,17 +97,17 @@ const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'
 
 // namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
 // as after an interrupted refill, and no step changes that yet.
-func (p *planner) namesLostNode(to *destination) bool {
+func (p *planner) namesLostNode(to *data.Destination) bool {
 	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Adapt })
-	return !isAdapted && !p.partial() && slices.ContainsFunc(to.services, func(a state.Application) bool {
-		return p.lacksTask(a) && adaptation(&a, to, nil) != ""
+	return !isAdapted && !p.partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
+		return p.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
 	})
 }
 
 // wasRestored reports whether a host remembers a finished restore of the data.
-func (d restoredData) wasRestored() bool {
-	return slices.ContainsFunc(d.node.Host.DataRestores, func(r state.HostRestore) bool {
-		return r.Phase == state.RestoreDone && strings.HasSuffix(r.ID, "."+state.SourceKey(d.held.ID()))
+func wasRestored(d data.Restored) bool {
+	return slices.ContainsFunc(d.Node.Host.DataRestores, func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreDone && strings.HasSuffix(r.ID, "."+state.SourceKey(d.Held.ID()))
 	})
 }
 
@@ -130,15 +131,15 @@ func (p *planner) bestCopy(listed state.BackupData) *lineage.Candidate {
 }
 
 // destinationWith returns the swarm that answers, once the hosts have joined it.
-func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *destination {
-	d := p.liveDestination(b)
+func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.Destination {
+	d := p.data.LiveDestination(b)
 	for _, n := range hosts {
-		entry := state.SwarmNode{ID: newID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
-		d.nodes = append(d.nodes, destinationNode{SwarmNode: entry, declared: n, labelsKnown: n.Declared.Labels != nil})
+		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
+		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.cluster.FormerNodes(b, nil) {
 		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && (old == nil || old.Lost()) {
-			d.addSuccessor(f, newID(f.Successor), f.Successor.Host.Hostname)
+			d.AddSuccessor(f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
 	return d
@@ -147,32 +148,32 @@ func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *desti
 // addRefill adds those of the wanted sources of a backup that the hosts lack.
 func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id string) bool) *Unmet {
 	b := c.Backup
-	list, u := p.dataOf(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
+	list, u := p.data.Restorable(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
 	if u != nil {
 		return u
 	}
-	r := dataRestore{id: p.newRestoreID(c), from: c, to: f.to, through: p.cluster.Through()}
+	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, To: f.to, Through: p.cluster.Through()}
 	for _, d := range list {
-		isItsOwn := d.held.Machine == state.MachineMark(d.node.Host.MachineID) || d.wasRestored()
-		if d.cfg.Quiesce = nil; d.isGone() || !isItsOwn {
-			r.list = append(r.list, d)
+		isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d)
+		if d.Place.Quiesce = nil; d.IsGone() || !isItsOwn {
+			r.List = append(r.List, d)
 		}
 	}
-	for _, load := range p.imageLoads(b, f.to, wanted, false) {
-		onHosts := slices.DeleteFunc(slices.Clone(load.nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, load.held) })
+	for _, load := range p.data.ImageLoads(b, f.to, wanted, false) {
+		onHosts := slices.DeleteFunc(slices.Clone(load.Nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, load.Held) })
 		if len(onHosts) == 0 {
 			continue
 		}
-		if !state.IsPinned(load.held.Image.Reference) {
-			load.nodes = onHosts
+		if !state.IsPinned(load.Held.Image.Reference) {
+			load.Nodes = onHosts
 		}
-		r.images = append(r.images, load)
+		r.Images = append(r.Images, load)
 	}
 	why := p.unreadable(c)
 	switch {
-	case why != "" && len(r.list) > 0:
+	case why != "" && len(r.List) > 0:
 		return &Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. " + withoutRefill}
-	case why == "" && len(r.list)+len(r.images) > 0:
+	case why == "" && len(r.List)+len(r.Images) > 0:
 		f.restores = append(f.restores, r)
 	}
 	return nil
@@ -182,12 +183,12 @@ func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id stri
 // any other node the image would let a service start without its data.
 func (p *planner) needsImage(f *refill, n *cluster.Node, held state.BackupData) bool {
 	isBound := func(a *state.Application) bool {
-		takers := f.to.takers(a)
-		hasOther := slices.ContainsFunc(takers, func(o destinationNode) bool { return !slices.Contains(f.hosts, o.declared) })
+		takers := f.to.Takers(a)
+		hasOther := slices.ContainsFunc(takers, func(o data.DestinationNode) bool { return !slices.Contains(f.hosts, o.Declared) })
 		return a.Mode == state.ModeGlobal || !hasOther
 	}
 	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n
-	return slices.Contains(f.hosts, n) && (hadIt || slices.ContainsFunc(usersOfImage(f.to, held.Image.Reference), isBound))
+	return slices.Contains(f.hosts, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(f.to, held.Image.Reference), isBound))
 }
 
 // wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
@@ -214,11 +215,11 @@ func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 // fillSteps are the steps before the hosts join.
 func (p *planner) fillSteps() {
 	for _, r := range p.refill.restores {
-		for _, load := range r.images {
-			p.loadImageStep(r, load)
+		for _, load := range r.Images {
+			p.data.LoadImageStep(r, load)
 		}
-		for _, d := range r.list {
-			p.restoreVolumeStep(r, d)
+		for _, d := range r.List {
+			p.data.RestoreVolumeStep(r, d)
 		}
 		p.containersHazard(r)
 	}
@@ -232,21 +233,21 @@ func (p *planner) startSteps() {
 	}
 	all := f.restores[0]
 	for _, r := range f.restores[1:] {
-		all.list, all.images = slices.Concat(all.list, r.list), slices.Concat(all.images, r.images)
+		all.List, all.Images = slices.Concat(all.List, r.List), slices.Concat(all.Images, r.Images)
 	}
-	p.adaptStep(all, nil)
+	p.data.AdaptStep(all, nil)
 	wait := ServiceWait{Lacks: f.lacks}
-	for i := range f.to.services {
-		a := &f.to.services[i]
-		isTaken := slices.ContainsFunc(f.to.takers(a), func(n destinationNode) bool { return slices.Contains(f.hosts, n.declared) })
-		isDown := a.Replicas > 0 && p.isAdrift(a)
-		if !isTaken && len(f.hosts) > 0 || !isDown || !all.serves(a) {
+	for i := range f.to.Services {
+		a := &f.to.Services[i]
+		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })
+		isDown := a.Replicas > 0 && p.data.IsAdrift(a)
+		if !isTaken && len(f.hosts) > 0 || !isDown || !serves(all, a) {
 			continue
 		}
 		wait.Services = append(wait.Services, a.Name)
-		for _, d := range all.list {
-			if d.cfg.Volume != "" && uses(a, d.cfg) {
-				wait.Volumes = append(wait.Volumes, VolumeAt{Volume: d.cfg.Volume, Node: d.cfg.Node})
+		for _, d := range all.List {
+			if d.Place.Volume != "" && data.Uses(a, d.Place) {
+				wait.Volumes = append(wait.Volumes, VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
 			}
 		}
 	}
@@ -254,8 +255,18 @@ func (p *planner) startSteps() {
 }
 
 // serves reports whether a restore brings something that a service needs.
-func (r dataRestore) serves(a *state.Application) bool {
-	return slices.ContainsFunc(r.list, func(d restoredData) bool { return uses(a, d.cfg) }) ||
-		slices.ContainsFunc(r.images, func(l imageLoad) bool { return slices.Contains(l.waiting, a.Name) }) ||
-		adaptation(a, r.to, nil) != ""
+func serves(r data.Restore, a *state.Application) bool {
+	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, d.Place) }) ||
+		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
+		data.Adaptation(a, r.To, nil) != ""
+}
+
+// lostDump notes a dump of which a replaced host had the only files. It can't be fed before that host has joined.
+func (p *planner) lostDump(hosts []*cluster.Node, b *state.Backup, held state.BackupData) {
+	if !slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) || p.data.IsRedundant(b, held, p.wantsPart) {
+		return
+	}
+	h := Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
+		Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", b.ID, held.ID())}
+	p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
 }

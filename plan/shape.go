@@ -145,7 +145,7 @@ func (s *shaping) refuse(goal cluster.Goal, node string, u Unmet) {
 }
 
 func (p *planner) leaveHazard(s Step) {
-	p.vacates(s)
+	p.data.Vacates(s)
 	if entry := p.cluster.EntryOf(s.Entry); entry != nil && entry.RunningTasks > 0 {
 		p.hazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves. The swarm starts %s on other nodes", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"), words.Plural(entry.RunningTasks, "it", "them"))
 	}

@@ -1,4 +1,4 @@
-package plan
+package data
 
 import (
 	"fmt"
@@ -10,10 +10,11 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // incrementalWords says how restic stores the sources of a step.
-func (p *planner) incrementalWords(n *cluster.Need, sources []DataSource) string {
+func (p *Planner) incrementalWords(n *cluster.Need, sources []document.DataSource) string {
 	text := fmt.Sprintf("Reads %s, and stores what has changed since the last backup in %q, with restic", sourceNames(sources), n.Block.Repository)
 	if n.Block.Direct {
 		text += ". The hosts write to the storage themselves"
@@ -25,7 +26,7 @@ func (p *planner) incrementalWords(n *cluster.Need, sources []DataSource) string
 }
 
 // bytesOfFormat3 returns the size of the sources that the block's newest backup has in restic repositories of their own.
-func (p *planner) bytesOfFormat3(n *cluster.Need, sources []DataSource) (bytes int64) {
+func (p *Planner) bytesOfFormat3(n *cluster.Need, sources []document.DataSource) (bytes int64) {
 	r := p.cluster.Observed.Repository(n.Block.Repository)
 	if r == nil {
 		return 0
@@ -43,7 +44,7 @@ func (p *planner) bytesOfFormat3(n *cluster.Need, sources []DataSource) (bytes i
 }
 
 // hasHealthCheck reports whether a container outside the swarm has a health check.
-func (p *planner) hasHealthCheck(node, name string) bool {
+func (p *Planner) hasHealthCheck(node, name string) bool {
 	n := p.cluster.Node(node)
 	if n == nil || n.Host.Storage == nil {
 		return false
@@ -52,7 +53,7 @@ func (p *planner) hasHealthCheck(node, name string) bool {
 }
 
 // filesPauseHazard names what may be paused so that its files are of one moment.
-func (p *planner) filesPauseHazard(s Step) {
+func (p *Planner) filesPauseHazard(s document.Step) {
 	var users, routed []string
 	limit := 0
 	for _, d := range s.Data.Sources {
@@ -80,34 +81,21 @@ func (p *planner) filesPauseHazard(s Step) {
 
 // leftOutHazards names the incremental sources that a step leaves out, once for each cause: a missing restic is
 // that of many.
-func (p *planner) leftOutHazards(s Step) {
-	left := lists.Filter(s.Data.Sources, func(d DataSource) bool { return d.Incremental && d.LeftOut != "" })
-	for _, group := range words.Alike(left, func(d DataSource) string { return d.LeftOut }) {
+func (p *Planner) leftOutHazards(s document.Step) {
+	left := lists.Filter(s.Data.Sources, func(d document.DataSource) bool { return d.Incremental && d.LeftOut != "" })
+	for _, group := range words.Alike(left, func(d document.DataSource) string { return d.LeftOut }) {
 		node := group[0].Node
-		if slices.ContainsFunc(group, func(d DataSource) bool { return d.Node != node }) {
+		if slices.ContainsFunc(group, func(d document.DataSource) bool { return d.Node != node }) {
 			node = ""
 		}
-		p.hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s", words.Few(lists.Map(group, DataSource.ID), 8),
+		p.hazard(diag.DataLeftOut, s.ID, node, "%s %s not in the backup: %s", words.Few(lists.Map(group, document.DataSource.ID), 8),
 			words.Plural(len(group), "is", "are"), words.Clause(group[0].LeftOut))
-	}
-}
-
-// lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
-func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Source) {
-	for _, group := range words.Alike(late, func(s cluster.Source) string { return p.cluster.ResticLack(s.Cfg).Node }) {
-		lack, ids := p.cluster.ResticLack(group[0].Cfg), lists.Map(group, func(s cluster.Source) string { return s.Cfg.ID() })
-		goal := sourceGoal(n, group[0])
-		if len(group) > 1 {
-			goal.Subject = words.Count(len(group), "source", "sources")
-		}
-		p.unmet(Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
-			Reason: fmt.Sprintf("%s can't be backed up, because %s.", words.Few(ids, 8), lack.Reason)})
 	}
 }
 
 // resticLack is why restic can't restore a source on a node. A stream is read by requeen's machine, and n may be
 // nil for one.
-func (p *planner) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
+func (p *Planner) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
 	here := p.cluster.Observed.Restic
 	switch snapshot := b.SnapshotOf(held); {
 	case snapshot.ID == "":

@@ -1,4 +1,4 @@
-package plan
+package data
 
 import (
 	"fmt"
@@ -17,26 +17,26 @@ import (
 
 // How long a service may take to come back to its scale. A run goes on after it: what
 // was read is good, and the label is gone.
-const resumeTimeout = 300 * time.Second
+const ResumeTimeout = 300 * time.Second
 
 // dataGroup is data that is read at one moment: sources that share a service, and the
 // services that are down meanwhile.
 type dataGroup struct {
-	sources  []DataSource
+	sources  []document.DataSource
 	services []string
-	before   []DataCommand
-	after    []DataCommand
+	before   []document.DataCommand
+	after    []document.DataCommand
 }
 
-// DataNodesAtOnce is of how many nodes data are read side by side. All of it passes
+// NodesAtOnce is of how many nodes data are read side by side. All of it passes
 // through the machine where requeen runs, whose line and memory are what more of them
 // would wait for.
-const DataNodesAtOnce = 2
+const NodesAtOnce = 2
 
 // dataGroups joins the sources of a backup that share a service, in the order of the
 // block, and those for which nothing is down and no command runs. Others stand alone:
 // nobody is to be down longer than for its own data.
-func (p *planner) dataGroups(b *schema.Backup) []dataGroup {
+func (p *Planner) dataGroups(b *schema.Backup) []dataGroup {
 	var groups []*dataGroup
 	for _, d := range b.Data {
 		g := &dataGroup{}
@@ -56,7 +56,7 @@ func (p *planner) dataGroups(b *schema.Backup) []dataGroup {
 }
 
 // take adds a source; one that is left out keeps no service down and runs no command.
-func (g *dataGroup) take(s DataSource, d schema.Data) {
+func (g *dataGroup) take(s document.DataSource, d schema.Data) {
 	g.sources = append(g.sources, s)
 	if s.LeftOut != "" {
 		return
@@ -83,12 +83,12 @@ func shares(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-func dataCommand(d schema.Data, c *schema.Command) DataCommand {
-	return DataCommand{Source: d.ID(), Node: d.Node, Service: c.Service, Args: slices.Clone(c.Args), TimeoutSeconds: seconds(d.Timeout)}
+func dataCommand(d schema.Data, c *schema.Command) document.DataCommand {
+	return document.DataCommand{Source: d.ID(), Node: d.Node, Service: c.Service, Args: slices.Clone(c.Args), TimeoutSeconds: seconds(d.Timeout)}
 }
 
-func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
-	s := DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Quiesce: slices.Clone(d.Quiesce),
+func (p *Planner) dataSource(b *schema.Backup, d schema.Data) document.DataSource {
+	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Quiesce: slices.Clone(d.Quiesce),
 		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive, Exclude: slices.Clone(d.Exclude),
 		Incremental: b.Incremental, Direct: b.Direct}
 	if found, is := p.cluster.Found(d); is {
@@ -100,7 +100,7 @@ func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
 	}
 	switch {
 	case d.Dump != nil:
-		s.Dump, s.Consistency = dumpOf(d.Dump), state.DataCommands
+		s.Dump, s.Consistency = DumpOf(d.Dump), state.DataCommands
 		s.Dump.Mounts = p.cluster.DataMounts(d.Dump.Service)
 	case len(d.Quiesce) > 0:
 		s.Consistency = state.DataQuiesced
@@ -120,36 +120,36 @@ func (p *planner) dataSource(b *schema.Backup, d schema.Data) DataSource {
 	return s
 }
 
-// dataSteps are the steps on a backup's data. They come before the manager is stopped:
+// BackupSteps are the steps on a backup's data. They come before the manager is stopped:
 // the services are down only while their own data is read, and what is copied of the
 // swarm then holds them at their scale again. fallback is a node for a step of which no
 // source's host can be reached.
-func (p *planner) dataSteps(n *cluster.Need, fallback *cluster.Node) {
+func (p *Planner) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
 	for _, g := range p.dataGroups(&n.Block) {
 		p.dataGroupSteps(n, g, fallback)
 	}
 }
 
-func (p *planner) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
+func (p *Planner) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
 	at, with := p.dataNodes(g, fallback)
-	step := func(kind Kind, risk Risk, timeout time.Duration, work DataWork, reason string) {
-		p.add(at, Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
+	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, work document.DataWork, reason string) {
+		p.builder.Add(at, document.Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
 			TimeoutSeconds: seconds(timeout), Reason: words.Sentence(reason)})
 	}
 	names := sourceNames(g.sources)
 	stop := p.stopTime(g.services)
 	if len(g.services)+len(g.before) > 0 {
-		step(Quiesce, Interrupts, g.beforeTime()+stop, DataWork{Services: g.services, Commands: g.before, Sources: g.sources, StopSeconds: seconds(stop)},
+		step(document.Quiesce, document.Interrupts, g.beforeTime()+stop, document.DataWork{Services: g.services, Commands: g.before, Sources: g.sources, StopSeconds: seconds(stop)},
 			fmt.Sprintf("Prepares %s for backup %q%s", names, n.Block.Name, quiesceWords(g)))
 	}
-	step(ArchiveData, Safe, stop+g.readTime(), DataWork{Services: g.services, Sources: g.sources, StopSeconds: seconds(stop)}, p.archiveReason(n, g))
+	step(document.ArchiveData, document.Safe, stop+g.readTime(), document.DataWork{Services: g.services, Sources: g.sources, StopSeconds: seconds(stop)}, p.archiveReason(n, g))
 	if len(g.services)+len(g.after) > 0 {
-		step(Resume, Safe, resumeTimeout+g.commandTime(g.after), DataWork{Services: g.services, Commands: g.after, Sources: g.sources}, resumeReason(g))
+		step(document.Resume, document.Safe, ResumeTimeout+g.commandTime(g.after), document.DataWork{Services: g.services, Commands: g.after, Sources: g.sources}, resumeReason(g))
 	}
 }
 
 // dataNodes are the nodes of what is read.
-func (p *planner) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node, with []string) {
+func (p *Planner) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.Node, with []string) {
 	for _, s := range g.sources {
 		switch {
 		case s.LeftOut != "":
@@ -166,7 +166,7 @@ func (p *planner) dataNodes(g dataGroup, fallback *cluster.Node) (at *cluster.No
 }
 
 // stopTime is how long the services' tasks may take to end, 0 for no services.
-func (p *planner) stopTime(services []string) time.Duration {
+func (p *Planner) stopTime(services []string) time.Duration {
 	if len(services) == 0 {
 		return 0
 	}
@@ -186,13 +186,13 @@ func (p *planner) stopTime(services []string) time.Duration {
 // preceded by the service's return, where a cut run has left it without tasks.
 func (g dataGroup) beforeTime() time.Duration {
 	sum := g.commandTime(g.before)
-	if slices.ContainsFunc(g.before, func(c DataCommand) bool { return c.Service != "" }) {
-		sum += resumeTimeout
+	if slices.ContainsFunc(g.before, func(c document.DataCommand) bool { return c.Service != "" }) {
+		sum += ResumeTimeout
 	}
 	return sum
 }
 
-func (g dataGroup) commandTime(list []DataCommand) time.Duration {
+func (g dataGroup) commandTime(list []document.DataCommand) time.Duration {
 	sum := 0
 	for _, c := range list {
 		sum += c.TimeoutSeconds
@@ -201,7 +201,7 @@ func (g dataGroup) commandTime(list []DataCommand) time.Duration {
 }
 
 // readTime is what the reading may take: sources of one node one after the other, and of
-// no more nodes at once than DataNodesAtOnce, with the time to see that the services were
+// no more nodes at once than NodesAtOnce, with the time to see that the services were
 // down all the while.
 func (g dataGroup) readTime() time.Duration {
 	perNode, all, most := map[string]int{}, 0, 0
@@ -210,15 +210,15 @@ func (g dataGroup) readTime() time.Duration {
 		all += s.TimeoutSeconds
 		most = max(most, perNode[s.Node])
 	}
-	if len(perNode) > DataNodesAtOnce {
-		most += (all - most) / DataNodesAtOnce
+	if len(perNode) > NodesAtOnce {
+		most += (all - most) / NodesAtOnce
 	}
 	return time.Duration(most)*time.Second + time.Minute
 }
 
-func sourceNames(list []DataSource) string {
+func sourceNames(list []document.DataSource) string {
 	var names []string
-	var found []DataSource
+	var found []document.DataSource
 	for _, s := range list {
 		if s.Found {
 			found = append(found, s)
@@ -233,7 +233,7 @@ func sourceNames(list []DataSource) string {
 }
 
 func quiesceWords(g dataGroup) string {
-	parts := lists.Map(g.before, func(c DataCommand) string { return "runs " + commandWords(c) })
+	parts := lists.Map(g.before, func(c document.DataCommand) string { return "runs " + commandWords(c) })
 	if len(g.services) > 0 {
 		parts = append(parts, fmt.Sprintf("scales %s to 0, and the swarm remembers the old scale", words.List(g.services)))
 	}
@@ -241,7 +241,7 @@ func quiesceWords(g dataGroup) string {
 }
 
 // commandWords are a command and where it runs.
-func commandWords(c DataCommand) string {
+func commandWords(c document.DataCommand) string {
 	text := strings.Join(c.Args, " ")
 	if c.Service != "" {
 		return fmt.Sprintf("%q in a container of %s on %s", text, c.Service, c.Node)
@@ -249,7 +249,7 @@ func commandWords(c DataCommand) string {
 	return fmt.Sprintf("%q on the host %s", text, c.Node)
 }
 
-func (p *planner) archiveReason(n *cluster.Need, g dataGroup) string {
+func (p *Planner) archiveReason(n *cluster.Need, g dataGroup) string {
 	down := ""
 	if len(g.services) > 0 {
 		down = fmt.Sprintf(". Until that is done, %s %s down", words.List(g.services), words.Plural(len(g.services), "stays", "stay"))
@@ -276,14 +276,14 @@ func resumeReason(g dataGroup) string {
 	return words.Capital(strings.Join(parts, "; "))
 }
 
-// dataUnmet is the unmet goal of a backup of which data can't be read that it must have.
-func (p *planner) dataUnmet(n *cluster.Need) *Unmet {
+// BackupUnmet is the unmet goal of a backup of which data can't be read that it must have.
+func (p *Planner) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 	for _, d := range n.Block.Data {
 		if d.OnError == schema.OnErrorContinue {
 			continue
 		}
 		if o := p.cluster.DataObstacle(d); o.Code != "" {
-			return &Unmet{Code: o.Code, About: n.Goal(), Node: d.Node, Because: o.Because,
+			return &cluster.Unmet{Code: o.Code, About: n.Goal(), Node: d.Node, Because: o.Because,
 				Reason: fmt.Sprintf("%s. A new one needs %s, which can't be read: %s.", words.Capital(n.Reason), d.ID(), o.Text), Remedy: p.wayBack(d) + diag.Remedy(o.Code)}
 		}
 	}
@@ -292,25 +292,25 @@ func (p *planner) dataUnmet(n *cluster.Need) *Unmet {
 
 // wayBack is how a volume that is gone comes back out of a backup, "" where it is there, or no backup
 // holds any of it.
-func (p *planner) wayBack(d schema.Data) string {
+func (p *Planner) wayBack(d schema.Data) string {
 	n, held := p.cluster.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
 	if n == nil || d.Kind != schema.DataVolume {
 		return ""
 	}
-	if v := n.Host.Volume(d.Volume); v == nil || v.Looked != state.Absent || p.newestUsable(held) == nil {
+	if v := n.Host.Volume(d.Volume); v == nil || v.Looked != state.Absent || p.builder.NewestUsable(held) == nil {
 		return ""
 	}
 	return "To restore it before a service starts with an empty one: requeen plan -restore=latest -only=" + d.ID() + ". "
 }
 
-// resumeHazard tells of services that get back what a cut run took from them.
-func (p *planner) resumeHazard(s Step) {
+// ResumeHazard tells of services that get back what a cut run took from them.
+func (p *Planner) ResumeHazard(s document.Step) {
 	if names := p.cluster.AtRest(); s.GivesScaleBack() && len(names) > 0 {
 		p.hazard(diag.ServicesAtRest, s.ID, "", "%s %s had no tasks since a run was interrupted", words.List(names), words.Plural(len(names), "has", "have"))
 	}
 }
 
-func (p *planner) quiesceHazards(s Step) {
+func (p *Planner) QuiesceHazards(s document.Step) {
 	if s.Data == nil { // they are kept away from data that are restored
 		return
 	}
@@ -330,7 +330,7 @@ func (p *planner) quiesceHazards(s Step) {
 	}
 }
 
-func (p *planner) archiveHazards(s Step) {
+func (p *Planner) ArchiveHazards(s document.Step) {
 	var live []string
 	p.pauseHazard(s)
 	p.filesPauseHazard(s)
@@ -348,7 +348,7 @@ func (p *planner) archiveHazards(s Step) {
 		}
 	}
 	if len(live) > 0 {
-		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataWhileWritten, Step: s.ID,
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataWhileWritten, Step: s.ID,
 			Text:   fmt.Sprintf("%s %s read while the applications run. That is fine for files and SQLite. A database of a kind that requeen does not know may not start from such a copy.", words.Some(live), words.Plural(len(live), "is", "are")),
 			Remedy: `To stop such a database while it is read, give its volume a block in the backup, with node = "NODE" and quiesce = ["SERVICE"].`})
 	}

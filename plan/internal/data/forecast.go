@@ -1,4 +1,4 @@
-package plan
+package data
 
 import (
 	"fmt"
@@ -8,37 +8,40 @@ import (
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
 
-// forecast says for each service of a recovery whether it will be able to run.
-func (p *planner) forecast(r dataRestore) {
-	var problems alike
-	for i := range r.to.services {
-		a := &r.to.services[i]
-		f := ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a) || r.waitedForNode(a)}
-		takers := r.to.takers(a)
+// Forecast says for each service of a recovery whether it will be able to run.
+func (p *Planner) Forecast(r Restore) {
+	type problem struct{ text, service string }
+	var problems []problem
+	for i := range r.To.Services {
+		a := &r.To.Services[i]
+		f := document.ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a) || r.waitedForNode(a)}
+		takers := r.To.Takers(a)
 		if len(takers) == 0 {
-			f.Problems = append(f.Problems, noNode(r.to.constraints(a)))
+			f.Problems = append(f.Problems, noNode(r.To.constraints(a)))
 		}
 		takers = p.forecastData(&f, a, r, takers)
 		p.forecastImage(&f, a, r, takers)
 		for _, n := range takers {
-			if n.declared != nil {
-				f.Nodes = append(f.Nodes, n.declared.Declared.Name)
+			if n.Declared != nil {
+				f.Nodes = append(f.Nodes, n.Declared.Declared.Name)
 			}
 		}
 		p.plan.Services = append(p.plan.Services, f)
 		for _, text := range f.Problems {
 			if f.Ran {
-				problems.add(text, a.Name)
+				problems = append(problems, problem{text, a.Name})
 			}
 		}
 	}
-	for _, text := range problems.what {
-		p.hazard(diag.ServiceWontRun, 0, "", "%s may not run: %s", services(problems.names[text]), text)
+	for _, group := range words.Alike(problems, func(o problem) string { return o.text }) {
+		names := lists.Map(group, func(o problem) string { return o.service })
+		p.hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), group[0].text)
 	}
 }
 
@@ -56,30 +59,30 @@ func noNode(constraints []string) string {
 }
 
 // forecastData notes the data that a service gets and lacks, and returns the nodes that it starts on then.
-func (p *planner) forecastData(f *ServiceForecast, a *state.Application, r dataRestore, takers []destinationNode) []destinationNode {
+func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application, r Restore, takers []DestinationNode) []DestinationNode {
 	var homes []*cluster.Node
 	isFed := false
-	for _, d := range r.list {
-		if d.isDump() && d.cfg.Dump.Service == a.Name {
-			f.Data, isFed = append(f.Data, d.held.ID()), true
+	for _, d := range r.List {
+		if d.IsDump() && d.Place.Dump.Service == a.Name {
+			f.Data, isFed = append(f.Data, d.Held.ID()), true
 		}
-		if !workedWith(a, d.cfg, d.held) && (len(a.Tasks) > 0 && d.held.NodeID != "" || !uses(a, d.cfg)) {
+		if !WorkedWith(a, d.Place, d.Held) && (len(a.Tasks) > 0 && d.Held.NodeID != "" || !Uses(a, d.Place)) {
 			continue
 		}
-		f.Data = append(f.Data, d.held.ID())
+		f.Data = append(f.Data, d.Held.ID())
 		switch {
-		case d.held.Shared || slices.Contains(homes, d.node):
-		case slices.ContainsFunc(takers, func(n destinationNode) bool { return n.declared == d.node }):
-			homes = append(homes, d.node)
+		case d.Held.Shared || slices.Contains(homes, d.Node):
+		case slices.ContainsFunc(takers, func(n DestinationNode) bool { return n.Declared == d.Node }):
+			homes = append(homes, d.Node)
 		case len(takers) > 0:
-			f.Problems = append(f.Problems, fmt.Sprintf("%s goes to %s, where it can't start", d.held.ID(), d.cfg.Node))
+			f.Problems = append(f.Problems, fmt.Sprintf("%s goes to %s, where it can't start", d.Held.ID(), d.Place.Node))
 		}
 	}
 	if len(homes) > 1 && a.Mode == state.ModeReplicated {
 		f.Problems = append(f.Problems, fmt.Sprintf("its tasks have their data on %s, and the swarm chooses where each one starts", cluster.Names(homes)))
 	}
 	if len(homes) == 1 && a.Mode == state.ModeReplicated {
-		takers = slices.DeleteFunc(takers, func(n destinationNode) bool { return n.declared != homes[0] })
+		takers = slices.DeleteFunc(takers, func(n DestinationNode) bool { return n.Declared != homes[0] })
 	}
 	if areAllNew(takers) && !isFed {
 		f.Problems = append(f.Problems, p.unrestored(a, r, takers)...)
@@ -88,23 +91,23 @@ func (p *planner) forecastData(f *ServiceForecast, a *state.Application, r dataR
 }
 
 // areAllNew reports whether there are nodes, and all are hosts that have nothing of a swarm.
-func areAllNew(nodes []destinationNode) bool {
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n destinationNode) bool { return n.declared == nil || !n.declared.Fresh() })
+func areAllNew(nodes []DestinationNode) bool {
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n DestinationNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
 
 // unrestored says which mounts of a service nothing fills on new hosts.
-func (p *planner) unrestored(a *state.Application, r dataRestore, takers []destinationNode) (problems []string) {
+func (p *Planner) unrestored(a *state.Application, r Restore, takers []DestinationNode) (problems []string) {
 	for _, m := range a.Mounts {
 		one := &state.Application{Mounts: []state.DataMount{m}}
-		isRestored := slices.ContainsFunc(r.list, func(d restoredData) bool {
-			return uses(one, d.cfg) && (m.Type == state.MountVolume || !state.Within(d.cfg.Path, m.Source) || d.cfg.Path == m.Source)
+		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
+			return Uses(one, d.Place) && (m.Type == state.MountVolume || !state.Within(d.Place.Path, m.Source) || d.Place.Path == m.Source)
 		})
-		isThere := slices.ContainsFunc(takers, func(n destinationNode) bool { return hasSource(n.declared.Host.Storage, m) })
+		isThere := slices.ContainsFunc(takers, func(n DestinationNode) bool { return hasSource(n.Declared.Host.Storage, m) })
 		switch {
 		case isRestored || isThere || m.Shared:
 		case m.Directory() != "" && applications.IsData(m.Directory(), ""):
 			problems = append(problems, fmt.Sprintf("%s is not restored, and has to be there on its host", m.Directory()))
-		case m.Directory() == "" && !a.Excluded && !p.isDismissed(r.from.Backup, m.Source):
+		case m.Directory() == "" && !a.Excluded && !p.isDismissed(r.From.Backup, m.Source):
 			problems = append(problems, fmt.Sprintf("its volume %s is not restored, so it starts with an empty one", m.Source))
 		}
 	}
@@ -112,7 +115,7 @@ func (p *planner) unrestored(a *state.Application, r dataRestore, takers []desti
 }
 
 // isDismissed reports whether a backup of all applications does not list a volume: somebody has left it out.
-func (p *planner) isDismissed(b *state.Backup, volume string) bool {
+func (p *Planner) isDismissed(b *state.Backup, volume string) bool {
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found }) &&
 		!slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return state.SourceMatches(volume, state.SourceSubject(d.Name)) })
 }
@@ -130,28 +133,28 @@ func hasSource(storage *state.Storage, m state.DataMount) bool {
 }
 
 // forecastImage notes where the image of a service comes from.
-func (p *planner) forecastImage(f *ServiceForecast, a *state.Application, r dataRestore, takers []destinationNode) {
+func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []DestinationNode) {
 	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
-	if at := slices.IndexFunc(r.images, func(l imageLoad) bool { return isItsImage(l.held) }); at >= 0 {
+	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
 		f.Image = document.ImageFromBackup
-		fits := func(n destinationNode) bool {
-			return n.declared == nil || slices.ContainsFunc(r.images, func(l imageLoad) bool { return isItsImage(l.held) && runsThere(l.held.Image, n.declared) })
+		fits := func(n DestinationNode) bool {
+			return n.Declared == nil || slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) && runsThere(l.Held.Image, n.Declared) })
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
-			f.Problems = append(f.Problems, "its image is for "+r.images[at].held.Image.Platform)
+			f.Problems = append(f.Problems, "its image is for "+r.Images[at].Held.Image.Platform)
 		}
 		return
 	}
-	if slices.ContainsFunc(takers, func(n destinationNode) bool {
-		return n.declared != nil && hasImage(n.declared, &state.BackupImage{Reference: a.Image}, nil, false)
+	if slices.ContainsFunc(takers, func(n DestinationNode) bool {
+		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: a.Image}, nil, false)
 	}) {
 		f.Image = document.ImageOnNodes
 		return
 	}
 	f.Image = document.ImageFromRegistry
 	tag, digest := state.SplitImage(a.Image)
-	wasLocal := slices.ContainsFunc(r.from.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	wasJudged := slices.ContainsFunc(r.from.Backup.Data, func(d state.BackupData) bool { return d.Found })
+	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
+	wasJudged := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return d.Found })
 	switch {
 	case !areAllNew(takers):
 	case wasLocal:

@@ -1,4 +1,4 @@
-package plan
+package data
 
 import (
 	"fmt"
@@ -11,30 +11,31 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // loadTimeout is how long nothing of an image may move. An engine unpacks it in silence.
 const loadTimeout = time.Hour
 
-// imageLoad is an image of a backup with the nodes that get it.
-type imageLoad struct {
-	held  state.BackupData
-	nodes []*cluster.Node
-	// waiting are the services that can't start before it is there.
-	waiting []string
-	fills   bool // it was not named, and replaces nothing
+// ImageLoad is an image of a backup with the nodes that get it.
+type ImageLoad struct {
+	Held  state.BackupData
+	Nodes []*cluster.Node
+	// Waiting are the services that can't start before it is there.
+	Waiting []string
+	Fills   bool // it was not named, and replaces nothing
 }
 
-// imageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
+// ImageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
-func (p *planner) imageLoads(b *state.Backup, to *destination, wanted func(id string) bool, replace bool) (list []imageLoad) {
+func (p *Planner) ImageLoads(b *state.Backup, to *Destination, wanted func(id string) bool, replace bool) (list []ImageLoad) {
 	held := lists.Filter(b.Data, func(d state.BackupData) bool {
 		isStored := d.Image != nil && !d.Missing
 		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
 	})
 	for _, d := range held {
-		load, reference := imageLoad{held: d}, d.Image.Reference
-		users := usersOfImage(to, reference)
+		load, reference := ImageLoad{Held: d}, d.Image.Reference
+		users := UsersOfImage(to, reference)
 		takers := imageTakers(to, users)
 		lacks := func(n *cluster.Node) bool {
 			return !hasImage(n, p.variantFor(n, held, reference).Image, users, replace)
@@ -44,30 +45,30 @@ func (p *planner) imageLoads(b *state.Backup, to *destination, wanted func(id st
 		}
 		for _, a := range users {
 			if !p.runsOn(a, func(n *cluster.Node) bool { return !lacks(n) }) && !a.IsJob() {
-				load.waiting = append(load.waiting, a.Name)
+				load.Waiting = append(load.Waiting, a.Name)
 			}
 		}
 		// A pinned service is changed to a local tag, which every node needs then. One that runs stays as it is.
 		isPinned := state.IsPinned(reference)
-		if isPinned && len(users) > 0 && len(load.waiting) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
+		if isPinned && len(users) > 0 && len(load.Waiting) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
 			continue
 		}
 		for _, n := range takers {
 			if (isPinned || lacks(n)) && p.variantFor(n, held, reference).Name == d.Name {
-				load.nodes = append(load.nodes, n)
+				load.Nodes = append(load.Nodes, n)
 			}
 		}
-		if len(load.nodes) > 0 {
+		if len(load.Nodes) > 0 {
 			list = append(list, load)
 		}
 	}
 	return list
 }
 
-// usersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
-func usersOfImage(to *destination, reference string) (list []*state.Application) {
-	for i := range to.services {
-		if a := &to.services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
+// UsersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
+func UsersOfImage(to *Destination, reference string) (list []*state.Application) {
+	for i := range to.Services {
+		if a := &to.Services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
 			list = append(list, a)
 		}
 	}
@@ -75,17 +76,17 @@ func usersOfImage(to *destination, reference string) (list []*state.Application)
 }
 
 // imageTakers returns the nodes in reach on which one of the services may start; all where none is known.
-func imageTakers(to *destination, users []*state.Application) (list []*cluster.Node) {
+func imageTakers(to *Destination, users []*state.Application) (list []*cluster.Node) {
 	takes := map[string]bool{}
 	for _, a := range users {
-		for _, n := range to.takers(a) {
+		for _, n := range to.Takers(a) {
 			takes[n.ID] = true
 		}
 	}
-	for _, n := range to.nodes {
-		isInReach := n.declared != nil && n.declared.Doubt == nil && n.declared.Host.Looked == state.Present
+	for _, n := range to.Nodes {
+		isInReach := n.Declared != nil && n.Declared.Doubt == nil && n.Declared.Host.Looked == state.Present
 		if isInReach && (len(users) == 0 || takes[n.ID]) {
-			list = append(list, n.declared)
+			list = append(list, n.Declared)
 		}
 	}
 	return list
@@ -107,7 +108,7 @@ func hasImage(n *cluster.Node, image *state.BackupImage, users []*state.Applicat
 }
 
 // runsOn reports whether a service has tasks, and all of them are on hosts that still have their IDs and are fit.
-func (p *planner) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
+func (p *Planner) runsOn(a *state.Application, fit func(*cluster.Node) bool) bool {
 	return a.Ran() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		return !slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) && fit(n) })
 	})
@@ -115,7 +116,7 @@ func (p *planner) runsOn(a *state.Application, fit func(*cluster.Node) bool) boo
 
 // variantFor returns the image that a node gets of those with one reference: the one that it had, else one of
 // its architecture, else the first.
-func (p *planner) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
+func (p *Planner) variantFor(n *cluster.Node, held []state.BackupData, reference string) state.BackupData {
 	variants := slices.DeleteFunc(slices.Clone(held), func(d state.BackupData) bool { return d.Image.Reference != reference })
 	for _, is := range []func(state.BackupData) bool{
 		func(d state.BackupData) bool {
@@ -135,31 +136,31 @@ func runsThere(image *state.BackupImage, n *cluster.Node) bool {
 	return image.Platform == "" || n.Host.System == "" || strings.HasPrefix(image.Platform+"/", n.Host.System+"/")
 }
 
-func (p *planner) loadImageStep(r dataRestore, load imageLoad) {
-	b, image := r.from.Backup, load.held.Image
-	r.replace = r.replace && !load.fills
-	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.held.Object })
-	work := DataRestore{ID: r.id, Backup: holderOf(b, load.held).ID, Kind: state.DataImage, Name: load.held.Name, Bytes: load.held.Bytes, Replace: r.replace, Gone: true}
+func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
+	b, image := r.From.Backup, load.Held.Image
+	r.Replace = r.Replace && !load.Fills
+	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Held.Object })
+	work := document.DataRestore{ID: r.ID, Backup: holderOf(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true}
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
-	if r.recovers {
-		work.Services = load.waiting
+	if r.Recovers {
+		work.Services = load.Waiting
 	}
 	moved := ""
-	if r.replace && slices.ContainsFunc(load.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
+	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
 		moved = ". Another image that has the tag now stays, under a new tag. Tasks that run on it are not restarted"
 	}
 	var names, foreign []string
-	for _, n := range load.nodes {
+	for _, n := range load.Nodes {
 		if names = append(names, n.Declared.Name); !runsThere(image, n) {
 			foreign = append(foreign, fmt.Sprintf("%s is %s", n.Declared.Name, n.Host.System))
 		}
 	}
-	id := p.dataStep(load.nodes[0], LoadImage, Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
-		state.SourceSubject(load.held.Name), words.DecimalSize(load.held.Bytes), work.Backup, words.Some(names), moved)
-	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.from.Repository, slices.Clip(names[1:])
+	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
+		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
+	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.From.Repository, slices.Clip(names[1:])
 	if len(foreign) > 0 {
-		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.held.Name), image.Platform, words.Some(foreign))
+		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
 	}
 }

@@ -1,9 +1,10 @@
-package plan
+package data
 
 import (
 	"cmp"
 	"slices"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -27,10 +28,10 @@ const (
 // startOrder returns a recovery's sources in the order that lets applications start soonest: small applications
 // before large ones, and among each those with a database first. A directory still comes before what lies in it.
 // last are the dumps that are fed only after all files.
-func startOrder(list []restoredData, services []state.Application) (ordered, last []restoredData) {
+func startOrder(list []Restored, services []state.Application) (ordered, last []Restored) {
 	isTaken := make([]bool, len(list))
 	for i, d := range list {
-		if isTaken[i] = d.isDump() && mayNeedAnyFiles(state.FindApplication(services, d.cfg.Dump.Service)); isTaken[i] {
+		if isTaken[i] = d.IsDump() && mayNeedAnyFiles(state.FindApplication(services, d.Place.Dump.Service)); isTaken[i] {
 			last = append(last, d)
 		}
 	}
@@ -58,12 +59,12 @@ func mayNeedAnyFiles(server *state.Application) bool {
 }
 
 // dataByApplication groups the sources, and sorts the groups by rank and size. A source may be in several groups.
-func dataByApplication(list []restoredData, services []state.Application) (apps []*applicationData) {
+func dataByApplication(list []Restored, services []state.Application) (apps []*applicationData) {
 	byName := map[string]*applicationData{}
 	for i, d := range list {
 		names := applicationsOf(d, services)
 		if len(names) == 0 {
-			names = []string{"source " + d.held.ID()}
+			names = []string{"source " + d.Held.ID()}
 		}
 		for _, name := range names {
 			if byName[name] == nil {
@@ -71,8 +72,8 @@ func dataByApplication(list []restoredData, services []state.Application) (apps 
 				apps = append(apps, byName[name])
 			}
 			app := byName[name]
-			app.sources, app.bytes = append(app.sources, i), app.bytes+d.held.Bytes
-			if d.isDump() || len(d.held.Databases) > 0 {
+			app.sources, app.bytes = append(app.sources, i), app.bytes+d.Held.Bytes
+			if d.IsDump() || len(d.Held.Databases) > 0 {
 				app.rank = rankDatabase
 			}
 		}
@@ -85,15 +86,15 @@ func dataByApplication(list []restoredData, services []state.Application) (apps 
 }
 
 // sortSources puts an application's small sources before its large ones, and its dumps last. It also completes the rank.
-func (app *applicationData) sortSources(list []restoredData) {
+func (app *applicationData) sortSources(list []Restored) {
 	if app.bytes >= largeData {
 		app.rank += rankLarge
 	}
 	turn := func(i int) int {
 		switch {
-		case list[i].isDump():
+		case list[i].IsDump():
 			return 2
-		case list[i].held.Bytes >= largeData:
+		case list[i].Held.Bytes >= largeData:
 			return 1
 		}
 		return 0
@@ -102,16 +103,16 @@ func (app *applicationData) sortSources(list []restoredData) {
 }
 
 // applicationsOf names the applications that use a source. A dump belongs to the application of its server.
-func applicationsOf(d restoredData, services []state.Application) (names []string) {
+func applicationsOf(d Restored, services []state.Application) (names []string) {
 	isUser := func(a state.Application) bool {
-		if d.isDump() {
-			return a.Name == d.cfg.Dump.Service
+		if d.IsDump() {
+			return a.Name == d.Place.Dump.Service
 		}
-		return uses(&a, d.cfg) || slices.Contains(d.cfg.Quiesce, a.Name)
+		return Uses(&a, d.Place) || slices.Contains(d.Place.Quiesce, a.Name)
 	}
 	for _, a := range services {
 		if isUser(a) {
-			names = appendOnce(names, cmp.Or(a.Stack, "service "+a.Name))
+			names = lists.AppendNew(names, cmp.Or(a.Stack, "service "+a.Name))
 		}
 	}
 	return names

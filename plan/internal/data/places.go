@@ -1,4 +1,4 @@
-package plan
+package data
 
 import (
 	"fmt"
@@ -9,32 +9,33 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
-// restoredData is a volume or directory of a backup with the place that the
-// configuration gives it now. Quiesce of its cfg has every service that uses the place.
-type restoredData struct {
-	held   state.BackupData
-	cfg    schema.Data
-	node   *cluster.Node
+// Restored is a volume or directory of a backup with the place that the
+// configuration gives it now. Quiesce of its Place has every service that uses the place.
+type Restored struct {
+	Held   state.BackupData
+	Place  schema.Data
+	Node   *cluster.Node
 	object state.StoredObject
-	fills  bool // it was not named, and replaces nothing
+	Fills  bool // it was not named, and replaces nothing
 }
 
 // dataRefusal is why one volume or directory can't be restored.
 type dataRefusal struct{ id, code, node, reason, remedy string }
 
-// dataOf are the volumes and directories of a backup that are wanted, or why some of them can't be
+// Restorable are the volumes and directories of a backup that are wanted, or why some of them can't be
 // restored: then nothing is, since a service must not find half of its data.
-func (p *planner) dataOf(c *lineage.Candidate, wanted func(id string) bool) ([]restoredData, *Unmet) {
-	var list []restoredData
+func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+	var list []Restored
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || p.isRedundant(c.Backup, held, wanted) {
+		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) {
 			continue
 		}
 		if isStoredImage {
@@ -51,23 +52,23 @@ func (p *planner) dataOf(c *lineage.Candidate, wanted func(id string) bool) ([]r
 	}
 	// A directory comes before what lies in it, which would make it look filled.
 	all := slices.Clone(list)
-	slices.SortStableFunc(list, func(a, b restoredData) int { return a.depthIn(all) - b.depthIn(all) })
+	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
 	if refusals = append(refusals, p.innerRefusals(c.Backup, list)...); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
-		return part == PartSwarm || IsObject(part) || slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return NamedBy([]string{part}, d.ID()) })
+		return part == PartSwarm || slices.Contains(p.in.Objects, part) || slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return state.NamedBy([]string{part}, d.ID()) })
 	})
 	if len(absent) > 0 {
-		return nil, &Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
-			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(partsOf(c.Backup), mostParts)),
+		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
+			Reason: fmt.Sprintf("Backup %s does not hold %s; it holds %s.", c.Backup.ID, words.List(absent), words.Few(PartsOf(c.Backup), MostParts)),
 			Remedy: "Name one of those, or another backup. To see what a backup holds: requeen backup show"}
 	}
 	return list, nil
 }
 
 // depthIn counts the directories of a list that the data lie in. A volume with options may lie in any on its node.
-func (d restoredData) depthIn(list []restoredData) (depth int) {
+func (d Restored) depthIn(list []Restored) (depth int) {
 	for _, o := range list {
 		if o.mayHold(d) {
 			depth++
@@ -77,41 +78,41 @@ func (d restoredData) depthIn(list []restoredData) (depth int) {
 }
 
 // mayHold reports whether other data may lie in a directory.
-func (d restoredData) mayHold(inner restoredData) bool {
-	return d.node == inner.node && d.cfg.Path != "" && (inner.held.Mounted || d.holds(inner.cfg))
+func (d Restored) mayHold(inner Restored) bool {
+	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || d.holds(inner.Place))
 }
 
 // holds reports whether a directory has another one in it.
-func (d restoredData) holds(inner schema.Data) bool {
-	return d.cfg.Path != "" && inner.Node == d.cfg.Node && inner.Path != d.cfg.Path && state.Within(inner.Path, d.cfg.Path)
+func (d Restored) holds(inner schema.Data) bool {
+	return d.Place.Path != "" && inner.Node == d.Place.Node && inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
 }
 
 // innerRefusals name the directories that would be moved aside with a found one, whose archive lacks them.
-func (p *planner) innerRefusals(b *state.Backup, list []restoredData) (refusals []dataRefusal) {
+func (p *Planner) innerRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
 	for _, outer := range list {
-		if !outer.held.Found || p.in.Restore == "" || outer.isGone() {
+		if !outer.Held.Found || p.in.Restore == "" || outer.IsGone() {
 			continue
 		}
 		for _, held := range b.Data {
 			inner, placed := p.cluster.PlaceOf(b, held)
 			if placed && outer.holds(inner) && !brings(list, held.ID()) {
-				refusals = append(refusals, dataRefusal{id: outer.held.ID(), code: diag.DataUnfit, node: outer.cfg.Node,
-					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.held.ID()), remedy: "Restore " + held.ID() + ", too."})
+				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
+					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
 			}
 		}
 	}
 	return refusals
 }
 
-// mostParts is how many parts of a backup a message lists.
-const mostParts = 20
+// MostParts is how many parts of a backup a message lists.
+const MostParts = 20
 
 // refusedData returns one refusal with all its causes, and one flag that leaves all of them out.
-func refusedData(b *state.Backup, list []dataRefusal) *Unmet {
+func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
-		ids, reasons = append(ids, r.id), appendOnce(reasons, words.Sentence(r.reason))
+		ids, reasons = append(ids, r.id), lists.AppendNew(reasons, words.Sentence(r.reason))
 		if !slices.Contains(remedies, r.remedy) {
 			remedies = append(remedies, r.remedy)
 		}
@@ -120,27 +121,27 @@ func refusedData(b *state.Backup, list []dataRefusal) *Unmet {
 		}
 	}
 	without := words.Plural(len(list), "it (its", "them (their")
-	return &Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then start without their data):" + flags("exclude", ids)}
+	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
+		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then start without their data):" + Flags("exclude", ids)}
 }
 
-// partsOf are the parts of a backup, as -only names them.
-func partsOf(b *state.Backup) []string {
+// PartsOf are the parts of a backup, as -only names them.
+func PartsOf(b *state.Backup) []string {
 	parts := []string{PartSwarm}
 	for _, d := range b.Data {
 		parts = append(parts, d.ID())
 		for _, db := range d.Databases {
-			parts = appendOnce(parts, state.DatabasePart+"."+db.Name)
+			parts = lists.AppendNew(parts, state.DatabasePart+"."+db.Name)
 		}
 	}
 	return parts
 }
 
 // restorableData is where one volume or directory goes beside the others, or why it can't.
-func (p *planner) restorableData(b *state.Backup, held state.BackupData, others []restoredData) (restoredData, *dataRefusal) {
+func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others []Restored) (Restored, *dataRefusal) {
 	id := held.ID()
-	refuse := func(code, node, remedy, format string, args ...any) (restoredData, *dataRefusal) {
-		return restoredData{}, &dataRefusal{id: id, code: code, node: node, reason: fmt.Sprintf(format, args...), remedy: remedy}
+	refuse := func(code, node, remedy, format string, args ...any) (Restored, *dataRefusal) {
+		return Restored{}, &dataRefusal{id: id, code: code, node: node, reason: fmt.Sprintf(format, args...), remedy: remedy}
 	}
 	if held.Missing {
 		return refuse(diag.DataUnfit, "", p.useAnother(id, b), "%s is not in backup %[2]s, because it could not be read when that was made", id, b.ID)
@@ -173,14 +174,14 @@ func (p *planner) restorableData(b *state.Backup, held state.BackupData, others 
 		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
 	if lack := p.resticLack(b, held, n); lack.Exists() {
-		return restoredData{}, resticRefusal(id, lack)
+		return Restored{}, resticRefusal(id, lack)
 	}
-	d := restoredData{held: held, cfg: cfg, node: n, object: b.Stored[at]}
-	if d.isDump() {
+	d := Restored{Held: held, Place: cfg, Node: n, object: b.Stored[at]}
+	if d.IsDump() {
 		return d, nil
 	}
 	if i := slices.IndexFunc(others, d.hasSamePlace); i >= 0 {
-		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.", "%s and %s both belong on %s, which has room for one of that name", others[i].held.ID(), id, cfg.Node)
+		return refuse(diag.DataUnfit, cfg.Node, "Declare a node of its own for each.", "%s and %s both belong on %s, which has room for one of that name", others[i].Held.ID(), id, cfg.Node)
 	}
 	if repository := p.repositoryIn(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.", "%s holds the repository %s, which a restore would move aside", id, repository)
@@ -188,46 +189,39 @@ func (p *planner) restorableData(b *state.Backup, held state.BackupData, others 
 	if free, known := n.Host.SwarmDir.RootRoom(); d.takesRoom() && known && free < d.roomWith(others) {
 		return refuse(diag.NoRoom, cfg.Node, "Free space on "+cfg.Node+".", "%s has %s free, but %s needs %s more than the current data", cfg.Node, words.DecimalSize(free), id, words.DecimalSize(d.roomWith(others)))
 	}
-	d.cfg.Quiesce = slices.Clone(cfg.Quiesce)
+	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.usersNow(d) {
-		if !p.wantsPart(PartSwarm) || p.in.Restore == "" { // a restored swarm has its own services
-			d.cfg.Quiesce = appendOnce(d.cfg.Quiesce, name)
+		if !p.in.Wants(PartSwarm) || p.in.Restore == "" { // a restored swarm has its own services
+			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
 	return d, nil
 }
 
-func appendOnce(list []string, name string) []string {
-	if slices.Contains(list, name) {
-		return list
-	}
-	return append(list, name)
-}
-
-func (d restoredData) hasSamePlace(o restoredData) bool {
-	return d.node == o.node && d.cfg.Volume == o.cfg.Volume && d.cfg.Path == o.cfg.Path
+func (d Restored) hasSamePlace(o Restored) bool {
+	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
 // takesRoom reports whether the data go below the engine's data root.
-func (d restoredData) takesRoom() bool { return d.cfg.Kind == schema.DataVolume && !d.held.Mounted }
+func (d Restored) takesRoom() bool { return d.Place.Kind == schema.DataVolume && !d.Held.Mounted }
 
 // roomWith returns the bytes that a volume needs on its node, with the others that go there.
-func (d restoredData) roomWith(others []restoredData) int64 {
-	sum := d.held.Bytes + cluster.ExtraRoom
+func (d Restored) roomWith(others []Restored) int64 {
+	sum := d.Held.Bytes + cluster.ExtraRoom
 	for _, o := range others {
-		if o.node == d.node && o.takesRoom() {
-			sum += o.held.Bytes
+		if o.Node == d.Node && o.takesRoom() {
+			sum += o.Held.Bytes
 		}
 	}
 	return sum
 }
 
 // repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.
-func (p *planner) repositoryIn(d restoredData) string {
-	seesRepository := d.node.Declared.Connection.Local || d.held.Shared
-	place := d.cfg.Path
-	if storage := d.node.Host.Storage; storage != nil && storage.Volume(d.cfg.Volume) != nil {
-		place = storage.Volume(d.cfg.Volume).Device
+func (p *Planner) repositoryIn(d Restored) string {
+	seesRepository := d.Node.Declared.Connection.Local || d.Held.Shared
+	place := d.Place.Path
+	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
+		place = storage.Volume(d.Place.Volume).Device
 	}
 	if place == "" || !seesRepository || p.in.Restore == "" {
 		return ""
@@ -240,25 +234,25 @@ func (p *planner) repositoryIn(d restoredData) string {
 	return ""
 }
 
-// isGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
-func (d restoredData) isGone() bool {
-	h := d.node.Host
-	if d.cfg.Kind == schema.DataDirectory {
-		if h.Storage == nil || h.Storage.Path(d.cfg.Path) == nil {
+// IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
+func (d Restored) IsGone() bool {
+	h := d.Node.Host
+	if d.Place.Kind == schema.DataDirectory {
+		if h.Storage == nil || h.Storage.Path(d.Place.Path) == nil {
 			return false
 		}
-		kind := h.Storage.Path(d.cfg.Path).Kind
+		kind := h.Storage.Path(d.Place.Path).Kind
 		return kind == state.PathMissing || kind == state.PathEmpty
 	}
-	if v := h.Volume(d.cfg.Volume); v != nil {
-		return v.Looked == state.Absent && !d.held.Mounted
+	if v := h.Volume(d.Place.Volume); v != nil {
+		return v.Looked == state.Absent && !d.Held.Mounted
 	}
-	return h.Storage != nil && h.Storage.Volume(d.cfg.Volume) == nil && !d.held.Mounted
+	return h.Storage != nil && h.Storage.Volume(d.Place.Volume) == nil && !d.Held.Mounted
 }
 
 // isInPlace reports whether a found source is still on the machine that it was read on. A recovery that
 // replaces nothing leaves it and its services alone.
-func (p *planner) isInPlace(b *state.Backup, held state.BackupData) bool {
+func (p *Planner) isInPlace(b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		return p.cluster.DumpedFiles(held) != state.Absent
 	}

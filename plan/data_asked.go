@@ -1,0 +1,217 @@
+package plan
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// restorePartsSafely plans a restore into a living swarm, unless it stops a service whose database is in an
+// anonymous volume.
+func (p *planner) restorePartsSafely() {
+	before := len(p.plan.Steps)
+	p.restorePartsAsked()
+	var stopped []string
+	for _, s := range p.plan.Steps[before:] {
+		if s.Kind == Quiesce && s.DataRestore != nil {
+			stopped = append(stopped, s.DataRestore.Services...)
+		}
+	}
+	slices.Sort(stopped)
+	for _, service := range slices.Compact(stopped) {
+		if db := p.cluster.AnonymousDatabaseOf(service); db != nil {
+			p.plan.Steps = p.plan.Steps[:before]
+			p.unmet(Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
+				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
+		}
+	}
+}
+
+// PartSwarm names the swarm itself among the parts of a backup; its data are named as
+// their blocks are: volume.pgdata, directory.traefik.
+const PartSwarm = data.PartSwarm
+
+// DataNodesAtOnce is the number of nodes whose data are read side by side.
+const DataNodesAtOnce = data.NodesAtOnce
+
+// wantsPart tells whether a part of a backup is to be restored.
+func (p *planner) wantsPart(part string) bool { return p.in.wantsPart(part) }
+
+func (in Input) wantsPart(part string) bool {
+	return data.Request{Only: in.Only, Exclude: in.Exclude}.Wants(part)
+}
+
+func (in Input) request() data.Request {
+	return data.Request{Now: in.Now, Restore: in.Restore, Prune: in.Prune, Only: in.Only, Exclude: in.Exclude, Objects: lists.Filter(in.Only, IsObject)}
+}
+
+// dataBuilder is the planner as package data sees it.
+type dataBuilder struct{ p *planner }
+
+func (b dataBuilder) Add(n *cluster.Node, s Step) int                  { return b.p.add(n, s) }
+func (b dataBuilder) NewestUsable(has lineage.Want) *lineage.Candidate { return b.p.newestUsable(has) }
+func (b dataBuilder) OtherBranch() string                              { return b.p.otherBranch() }
+func (b dataBuilder) UsesOneBranch(used *state.Backup, other string)   { b.p.usesOneBranch(used, other) }
+func (b dataBuilder) UnseenRepositories() string                       { return b.p.unseenRepositories() }
+
+// restoreDataAsked plans the restore of data into a swarm that lives, of which nothing
+// else is touched.
+func (p *planner) restoreDataAsked() {
+	if len(p.busy) > 0 {
+		return
+	}
+	goal := cluster.Goal{Value: "restore data of backup " + p.in.Restore}
+	if p.in.Restore == "latest" && p.behind(goal) {
+		return
+	}
+	if p.refusesTwoVersions(goal) {
+		return
+	}
+	c, why := p.askedBackup()
+	if c == nil {
+		p.unmet(p.noBackup(goal, why))
+		return
+	}
+	if why := p.unreadable(c); why != "" {
+		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
+		return
+	}
+	through := p.cluster.Through()
+	if !p.cluster.Usable() || through == nil {
+		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
+			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
+		return
+	}
+	list, u := p.data.Restorable(c, p.wantsPart)
+	if u != nil {
+		p.unmet(*u)
+		return
+	}
+	if !slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return p.wantsPart(d.ID()) }) {
+		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
+			Remedy: "Name something that it holds with -only, or leave out -exclude."})
+		return
+	}
+	former, withheld, u := p.data.Former(goal, list)
+	if u != nil {
+		p.unmet(*u)
+		return
+	}
+	to := p.data.LiveDestination(c.Backup)
+	images := p.data.ImageLoads(c.Backup, to, p.wantsPart, true)
+	if len(list)+len(images) == 0 {
+		p.allThere = "every node that needs them has the images of backup " + c.Backup.ID
+		return
+	}
+	p.data.RestoreSteps(data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, Images: images, To: to, Replace: true, Through: through,
+		Why: "You asked for a data restore", Withheld: withheld, InPlaceOf: former})
+}
+
+// dataSummary names what is restored, and the steps in their order.
+func (p *planner) dataSummary() string {
+	var parts, sources []string
+	backup, at := "", 0
+	for _, s := range p.plan.Steps {
+		r := s.DataRestore
+		if r == nil {
+			continue
+		}
+		backup = r.Backup
+		switch s.Kind {
+		case RestoreVolume, LoadImage:
+			if sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node); len(sources) == 1 {
+				at = len(parts)
+			}
+			parts = append(parts, sources[len(sources)-1])
+		case Quiesce:
+			parts = append(parts, strings.TrimSpace("quiesce "+words.List(r.Services)))
+		case AwaitServices:
+		case Adapt:
+			parts = append(parts, "adapt services")
+		default:
+			parts = append(parts, "resume")
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	if len(sources) > 3 {
+		parts = slices.DeleteFunc(parts, func(part string) bool { return slices.Contains(sources, part) })
+		parts = slices.Insert(parts, at, fmt.Sprintf("restore %d sources", len(sources)))
+	}
+	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
+}
+
+// withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
+// in the backup that is asked for. For latest, that is the newest one that has such a database.
+func (p *planner) withDatabaseSources(parts []string) (list []string) {
+	for _, part := range parts {
+		var held []state.BackupData
+		if strings.HasPrefix(part, state.DatabasePart+".") {
+			held = p.heldDatabases(part)
+		}
+		if len(held) == 0 {
+			list = append(list, part)
+		}
+		for _, d := range held {
+			list = append(list, d.ID())
+		}
+	}
+	return list
+}
+
+func (p *planner) heldDatabases(part string) []state.BackupData {
+	c := p.newestUsable(func(b *state.Backup) bool { return len(databasesNamed(b, part)) > 0 })
+	if p.in.Restore != "latest" && p.in.Restore != "" {
+		c, _ = p.backupByID(p.in.Restore)
+	}
+	if c == nil {
+		return nil
+	}
+	return databasesNamed(c.Backup, part)
+}
+
+// databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with
+// the files of that service's database, else its dumps. A pattern also means the dumps of other services.
+func databasesNamed(b *state.Backup, part string) []state.BackupData {
+	isNamed := func(name string) bool { return NamedBy([]string{part}, state.DatabasePart+"."+name) }
+	if d := b.Source(part); d != nil {
+		return []state.BackupData{*d}
+	}
+	var list []state.BackupData
+	isCopied := map[string]bool{}
+	for _, d := range b.Data {
+		named := slices.DeleteFunc(slices.Clone(d.Databases), func(db state.Database) bool { return !isNamed(db.Name) })
+		for _, db := range named {
+			isCopied[db.Name] = true
+		}
+		if len(named) > 0 {
+			list = append(list, d)
+		}
+	}
+	for _, d := range b.Data {
+		if d.Dump != nil && (isNamed(d.Name) || isNamed(d.Dump.Service)) && !isCopied[d.Dump.Service] {
+			list = append(list, d)
+		}
+	}
+	return list
+}
+
+// DeclaresDump reports whether a configuration has a database block from which a step's dump is made.
+func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
+	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool {
+		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
+			return d.Dump != nil && d.Name == name && reflect.DeepEqual(data.DumpOf(d.Dump), dump)
+		})
+	})
+}

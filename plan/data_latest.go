@@ -1,0 +1,147 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
+// down, comes from the newest earlier backup of its branch in the same repository that holds it.
+func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
+	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing }
+	repository := p.cluster.Observed.Repository(c.Repository)
+	if repository == nil || !slices.ContainsFunc(c.Backup.Data, isLacking) {
+		return c
+	}
+	b := *c.Backup
+	b.Data, b.Stored = slices.Clone(b.Data), slices.Clone(b.Stored)
+	for i, d := range b.Data {
+		if !isLacking(d) {
+			continue
+		}
+		earlier := p.newestBefore(&b, func(o *state.Backup) bool { return o.Holds(d.ID()) && p.copyIn(repository, o) != nil })
+		if earlier == nil {
+			continue
+		}
+		b.Data[i] = *earlier.Backup.Source(d.ID())
+		b.Data[i].Earlier, b.Data[i].TakenAt = earlier.Backup.ID, earlier.Backup.TakenAt
+		for _, object := range earlier.Backup.Stored {
+			if object.Name == b.Data[i].Object {
+				b.Stored = append(b.Stored, object)
+			}
+		}
+	}
+	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
+func (p *planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
+	return p.selector.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
+		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
+		return isEarlier && o.Kind == state.KindRegular && has(o)
+	})
+}
+
+// deletedEarlier warns of data that an older backup holds, and that were gone before this one was made.
+func (p *planner) deletedEarlier(b *state.Backup) {
+	var ids []string
+	lists := func(d state.BackupData) bool {
+		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
+	}
+	deleted := func(o *state.Backup) []state.BackupData {
+		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
+			isData := d.Found && !d.Missing && d.Kind != state.DataImage
+			return !isData || lists(d) || p.cluster.Presence(o, d) != state.Absent
+		})
+	}
+	older := p.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
+	if older == nil {
+		return
+	}
+	for _, d := range deleted(older.Backup) {
+		ids = append(ids, d.ID())
+	}
+	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
+		Text:   fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8), words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
+		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing"})
+}
+
+// latestData are the parts that are asked for by name out of the latest backup, where they
+// are data alone: the latest is the newest backup that holds them then. A swarm is never
+// taken further back for the sake of its data.
+func (p *planner) latestData() []string {
+	if p.in.Restore != "latest" || p.wantsPart(PartSwarm) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.in.Only), func(id string) bool {
+		return id == PartSwarm || IsObject(id) || strings.Contains(id, "*") || !p.wantsPart(id)
+	})
+}
+
+// latestHolding is the newest verified backup that holds all of the sources, and anything
+// of them where one does; nil where none holds any.
+func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
+	// Each source is to be as good as any backup has it: one that was always empty lowers no other's bar.
+	bars := lineage.Grades
+	const whole, some = 0, 1
+	bar := map[string]int{}
+	for _, id := range sources {
+		bar[id] = slices.IndexFunc(bars, func(holds func(*state.Backup, string) bool) bool {
+			return p.newestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
+		})
+		if bar[id] < 0 {
+			bar[id] = len(bars) - 1 // another branch may hold it
+		}
+	}
+	all := func(lowest int) func(*state.Backup) bool {
+		return func(b *state.Backup) bool {
+			return !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
+		}
+	}
+	best, why := p.latest(p.selector, all(whole), all(some)) // the second with one that was disturbed
+	if best == nil {
+		return nil, cmp.Or(why, p.heldApart(sources))
+	}
+	newest := p.newestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup })
+	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
+	switch {
+	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
+	case len(lacks) == 0:
+		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || newest.Backup.HoldsWhole(id) })
+		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: %s. To use that all the same: -restore=%[3]s",
+			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), newest.Backup.ID, words.List(disturbed), doubtOf(newest.Backup, disturbed))
+	default:
+		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
+			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
+	}
+	return p.firstCopy(best), ""
+}
+
+// doubtOf says why the first of a backup's sources is doubtful.
+func doubtOf(b *state.Backup, sources []string) string {
+	if len(sources) == 0 {
+		return data.Doubt(&state.BackupData{})
+	}
+	return data.Doubt(b.Source(sources[0]))
+}
+
+// heldApart says where sources are that no backup holds together.
+func (p *planner) heldApart(sources []string) string {
+	var parts []string
+	for _, id := range sources {
+		c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsAny(id) })
+		if c == nil {
+			return ""
+		}
+		parts = append(parts, fmt.Sprintf("%s is in %s", id, c.Backup.ID))
+	}
+	return "no backup holds all of them. Restore one after the other: " + strings.Join(parts, ", ")
+}

@@ -1,0 +1,138 @@
+package data
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// Destination is the swarm that applications are restored into: the one that answers, or the one that the
+// plan's recovery makes.
+type Destination struct {
+	// Services are its services; Known is false where the backup was not opened.
+	Services []state.Application
+	Known    bool
+	Nodes    []DestinationNode // that take tasks
+	Formers  []cluster.Former
+	// successors are for the plan, and Successions are the same with the IDs of nodes.
+	successors  []document.Successor
+	Successions []state.Succession
+}
+
+// DestinationNode is a node as placement constraints see it.
+type DestinationNode struct {
+	state.SwarmNode
+	Declared    *cluster.Node // nil where no node block declares it
+	LabelsKnown bool
+}
+
+// NewID stands for the ID of a node that gets one when it joins.
+func NewID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
+
+// LiveDestination returns the swarm that answers.
+func (p *Planner) LiveDestination(b *state.Backup) *Destination {
+	swarm := p.cluster.Observed.Swarm
+	d := &Destination{Services: swarm.Applications, Known: true}
+	for _, n := range swarm.Nodes {
+		if n.TakesTasks() {
+			d.Nodes = append(d.Nodes, DestinationNode{SwarmNode: n, Declared: p.cluster.DeclaredAs(n.ID), LabelsKnown: true})
+		}
+	}
+	for _, f := range p.cluster.FormerNodes(b, b.Opening.Content()) {
+		old, now := p.cluster.EntryOf(f.NodeID), f.Successor.Entry
+		if isLost := old == nil || old.Lost() || old == now; isLost && now != nil && now.Ready() {
+			d.AddSuccessor(f, now.ID, now.Hostname)
+		}
+	}
+	return d
+}
+
+// AddUnseen adds the nodes of a store that no declared node stands for, and the workers whose hosts requeen has
+// no way to. They may come back by themselves.
+func (d *Destination) AddUnseen(store *state.Store) {
+	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
+		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool { return f.NodeID == id && !f.Successor.Declared.Connection.None })
+		if !isDeclared {
+			d.Nodes = append(d.Nodes, DestinationNode{SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker}})
+		}
+	}
+}
+
+// AddSuccessor notes what is different of the node that stands for a former one. A hostname that a node
+// has now names that node.
+func (d *Destination) AddSuccessor(f cluster.Former, id, hostname string) {
+	s := state.Succession{FormerID: f.NodeID, ID: id}
+	isInUse := slices.ContainsFunc(d.Nodes, func(n DestinationNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
+	if !isInUse && !strings.EqualFold(f.Hostname, hostname) {
+		s.FormerHostname, s.Hostname = f.Hostname, hostname
+	}
+	if s.FormerID != s.ID || s.FormerHostname != "" {
+		d.Successions = append(d.Successions, s)
+		d.successors = append(d.successors, document.Successor{Node: f.Successor.Declared.Name, FormerID: f.NodeID, FormerHostname: s.FormerHostname})
+	}
+}
+
+// constraints returns the placement constraints of a service's owner, as they are once it is adapted.
+func (d *Destination) constraints(a *state.Application) []string {
+	return state.WithSuccessors(state.OwnConstraints(a.Constraints), d.Successions)
+}
+
+// Takers returns the nodes that a service may start on. A constraint on labels that are not known keeps it
+// from none.
+func (d *Destination) Takers(a *state.Application) (list []DestinationNode) {
+	constraints := d.constraints(a)
+	for _, n := range d.Nodes {
+		keepsAway := func(c string) bool { return n.LabelsKnown || !strings.HasPrefix(strings.TrimSpace(c), "node.labels.") }
+		if !slices.ContainsFunc(state.Unfulfilled(&n.SwarmNode, constraints), keepsAway) {
+			list = append(list, n)
+		}
+	}
+	return list
+}
+
+// Uses reports whether a service mounts a volume or a directory.
+func Uses(a *state.Application, d schema.Data) bool {
+	if d.Kind == schema.DataVolume {
+		return a.MountsVolume(d.Volume)
+	}
+	return d.Dump == nil && a.UsesPath(d.Path)
+}
+
+// usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
+// its node, or with none anywhere. A job can't be stopped and started again.
+func (p *Planner) usersNow(d Restored) (names []string) {
+	if !p.cluster.Usable() {
+		return nil
+	}
+	device := ""
+	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
+		device = storage.Volume(d.Place.Volume).Device
+	}
+	for i := range p.cluster.Observed.Swarm.Applications {
+		a := &p.cluster.Observed.Swarm.Applications[i]
+		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
+		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
+		if mounts := Uses(a, d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}
+
+// IsAdrift reports whether a replicated service has no task that runs: its next one may start anywhere.
+func (p *Planner) IsAdrift(a *state.Application) bool {
+	return a.Mode == state.ModeReplicated && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		n := p.cluster.EntryOf(t.NodeID)
+		return t.Running && n != nil && !n.Down()
+	})
+}
+
+// WorkedWith reports whether a service had a task on the node on which its data were read.
+func WorkedWith(a *state.Application, d schema.Data, held state.BackupData) bool {
+	return Uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
+}

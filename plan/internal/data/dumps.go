@@ -1,0 +1,172 @@
+package data
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// A dump is fed to a server that runs. So it is restored after the volumes of that server, and while its clients still wait.
+
+func DumpOf(d *schema.Dump) *state.Dump {
+	return &state.Dump{Service: d.Service, Kind: d.Kind, Command: slices.Clone(d.Command), Restore: slices.Clone(d.Restore), SkipsAside: !d.SetAside}
+}
+
+// dumpWords returns a sentence for each dump among sources.
+func dumpWords(sources []document.DataSource) (text string) {
+	for _, s := range sources {
+		switch {
+		case s.Dump == nil || s.LeftOut != "":
+		case s.Dump.Kind != "":
+			text += ". " + s.ID() + " is " + s.Dump.Words()
+		default:
+			text += fmt.Sprintf(". %s is the output of %q in the container of %s", s.ID(), strings.Join(s.Dump.Command, " "), s.Dump.Service)
+		}
+	}
+	return text
+}
+
+func (d Restored) IsDump() bool { return d.Place.Dump != nil }
+
+// dumpNode returns the node that keeps the record of a dump's restore, and what that sets aside: the one that
+// has begun with it, else that of its service, else any that can be reached.
+func (p *Planner) dumpNode(held state.BackupData, cfg schema.Data) string {
+	candidates := slices.Concat([]*cluster.Node{p.cluster.Node(cfg.Node), p.cluster.Successor(held.Node, held.NodeID)}, p.cluster.Managers())
+	for _, r := range p.cluster.PendingRestores() {
+		if at := slices.IndexFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
+			return p.cluster.Nodes[at].Declared.Name
+		}
+	}
+	for _, n := range candidates {
+		if n != nil && n.Doubt == nil && n.Host.Looked == state.Present {
+			return n.Declared.Name
+		}
+	}
+	return held.Node
+}
+
+// IsRedundant reports whether a source is the dump of a server whose own files come back too, and is not named.
+func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
+	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.IsPending(held) {
+		return false
+	}
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return !d.Missing && wanted(d.ID()) && isCopied(held.Dump, d.Databases) })
+}
+
+// isCopied reports whether one of the consistent copies holds all that a dump does.
+func isCopied(dump *state.Dump, copies []state.Database) bool {
+	return slices.ContainsFunc(copies, func(db state.Database) bool {
+		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
+	})
+}
+
+// IsPending reports whether an interrupted restore was to bring a source back.
+func (p *Planner) IsPending(held state.BackupData) bool {
+	return slices.ContainsFunc(p.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, held.ID()) && !r.Ending })
+}
+
+// clientsOf returns the services that wait for a dump.
+func clientsOf(d *schema.Dump, services []state.Application) (names []string) {
+	at := slices.IndexFunc(services, func(a state.Application) bool { return a.Name == d.Service })
+	for _, a := range services {
+		isOfStack := at >= 0 && a.Stack != "" && a.Stack == services[at].Stack
+		isClient := d.StackClients && isOfStack || slices.Contains(d.Clients, a.Name)
+		if isClient && a.Name != d.Service && !a.IsJob() {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}
+
+// dumpRefusal says why the service of a dump can't be fed, "" where it can.
+func (p *Planner) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy string) {
+	a := p.cluster.Application(d.Service)
+	comesBack := p.in.Restore != "" && p.in.Wants(PartSwarm) || len(p.in.Objects) > 0
+	unknown := slices.DeleteFunc(slices.Clone(d.Clients), func(name string) bool { return p.cluster.Application(name) != nil })
+	switch {
+	case comesBack || !p.cluster.Usable():
+	case a == nil:
+		return "The swarm has no service " + d.Service + " to feed the dump to", fmt.Sprintf("Deploy it, or restore it too: requeen plan -restore=%s -only=service.%s.", b.ID, d.Service)
+	case len(unknown) > 0:
+		return "The swarm has no service " + words.List(unknown) + ", which clients names", "Correct clients in the database block. To list the names: docker service ls."
+	case len(a.Tasks) > 1 || len(a.Tasks) == 0 && len(p.cluster.PendingRestores()) == 0:
+		return fmt.Sprintf("%s has %d tasks, and a dump is fed to one", d.Service, len(a.Tasks)), "Scale it to 1 first: docker service scale " + d.Service + "=1."
+	}
+	return "", ""
+}
+
+func (p *Planner) restoreDumpStep(r Restore, d Restored) {
+	b, dump := r.From.Backup, DumpOf(d.Place.Dump)
+	isLost := r.Recovers && p.cluster.DumpedFiles(d.Held) == state.Absent
+	isNew := !r.Replace || d.Fills || isLost
+	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
+	remedy := "To keep them, plan with -exclude=" + d.Held.ID() + "."
+	switch was := p.cluster.Remembered(r.ID, d.Held.ID()); {
+	case was != nil && was.Phase == state.RestoreDone:
+		isNew, risk, current = true, document.Safe, "This was done before the interruption, and is not done again"
+	case isNew:
+		risk, current = document.Safe, "No host had data of that service before this restore"
+	case was != nil && was.Phase == state.RestoreSwapping:
+		current, remedy = "The server may hold a part of it since the interruption", "Approve this. requeen status names the dump of the former data, if they were set aside."
+	case dump.SkipsAside:
+		current = "The current data are not kept (set_aside = false)"
+	}
+	how := state.Database{Kind: dump.Kind, Name: dump.Service}.Words()
+	if dump.Kind == "" {
+		how = fmt.Sprintf("%q in the container of %s", strings.Join(dump.Restore, " "), dump.Service)
+	}
+	age := words.Span(p.in.Now.Sub(b.TakenAt))
+	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: d.Place.Quiesce, Kind: d.Place.Kind, Name: d.Place.Name,
+		Dump: dump, ObjectSHA256: d.object.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
+		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
+	p.plan.Steps[id-1].Repository = r.From.Repository
+	p.disturbed(id, r.From, d.Held)
+	if !isNew {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
+			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age, words.Time(b.TakenAt), current)})
+	}
+}
+
+// KeptDumpHazard names a dump that stays in the backup while its service comes back.
+func (p *Planner) KeptDumpHazard(b *state.Backup, held state.BackupData) {
+	p.hazard(diag.DataKept, 0, "", "%s is not restored, since %s still has the files of %s. To restore it afterwards: requeen plan -restore=%s -only=%[1]s",
+		held.ID(), held.Node, held.Dump.Service, b.ID)
+}
+
+// LackingDumps says which dumps a recovery does not feed although their servers may start without data.
+func (p *Planner) LackingDumps(r Restore) (texts []string) {
+	b, isBrought := r.From.Backup, func(id string) bool { return brings(r.List, id) }
+	for _, held := range b.Data {
+		switch isUnfed := held.Dump != nil && !isBrought(held.ID()); {
+		case !isUnfed || !p.in.Wants(held.ID()) || p.IsRedundant(b, held, isBrought):
+		case p.cluster.DumpedFiles(held) == state.Present:
+			p.KeptDumpHazard(b, held)
+		default:
+			texts = append(texts, fmt.Sprintf("%s is not restored, and %s may start without its data. If it does: requeen plan -restore=latest -only=%[1]s", held.ID(), held.Dump.Service))
+		}
+	}
+	return texts
+}
+
+// DumpedVolumes returns the volumes on which the service of a dump that is not fed has to run again.
+func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
+	for _, held := range r.From.Backup.Data {
+		if held.Dump == nil || brings(r.List, held.ID()) || p.cluster.DumpedFiles(held) != state.Present {
+			continue
+		}
+		for _, m := range held.Dump.Mounts {
+			if m.Type == state.MountVolume && !m.Shared && !state.IsTemplate(m.Source) {
+				list = append(list, document.VolumeAt{Volume: m.Source, Node: p.cluster.Successor(held.Node, held.NodeID).Declared.Name})
+			}
+		}
+	}
+	return list
+}
