@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"io"
-	"sync/atomic"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -49,20 +48,36 @@ func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(
 	return out, err
 }
 
-// streamImage loads the archive and returns the image's ID, once the digest of all stored bytes has held.
+// streamImage loads the archive and returns the image's ID, once the digests of all bytes that were read have held.
+// It first leaves out the layers that the node has. If that fails, as after a prune there, it sends the whole archive.
 func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, progress func(ports.StoreProgress)) (id string, err error) {
-	var moved atomic.Int64
-	err = w.sources.MovesImage(ctx, l.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
-		object, err := repo.OpenSource(ctx, l.Backup, held)
-		if err != nil {
+	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
+	layers := w.layers.of(l.Node)
+	release, err := layers.take(ctx, func() { report(0) })
+	if err != nil {
+		return "", err
+	}
+	defer release()
+	err = w.sources.MovesImage(ctx, l.Node, layers.moved.Load, func(ctx context.Context, c *engine.Client) error {
+		load := func(archive io.Reader) (string, error) {
+			return c.LoadImage(ctx, &countingReader{r: archive, report: func(n int64) {
+				layers.moved.Add(1)
+				report(n)
+			}})
+		}
+		archive, err := repo.OpenImage(ctx, l.Backup, held)
+		if err == nil {
+			id, err = layers.loadLacking(archive, load)
+			_ = archive.Close()
+		}
+		if err == nil || ctx.Err() != nil {
 			return err
 		}
-		defer func() { _ = object.Close() }()
-		archive := &countingReader{r: object, report: func(n int64) {
-			moved.Store(n)
-			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes})
-		}}
-		id, err = loadWhole(archive, func(r io.Reader) (string, error) { return c.LoadImage(ctx, r) })
+		if archive, err = repo.OpenSource(ctx, l.Backup, held); err != nil {
+			return err
+		}
+		defer func() { _ = archive.Close() }()
+		id, err = loadWhole(archive, load)
 		return err
 	})
 	return id, err

@@ -95,6 +95,7 @@ type World struct {
 
 	sources *source.Reader
 	cache   repository.Cache
+	layers  imageLayers
 
 	nonce string // tells this world's lock of the cluster from others'
 }

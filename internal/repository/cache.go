@@ -8,16 +8,18 @@ import (
 
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Cache holds the parts of a backup that each of its sources needs: the manifest, the list of its data, and
-// restic's passwords. It is in memory only, and holds nothing that was faulty. It misses later changes of the
-// storage, so it is for restores, which compare the data that they read, and not for checks or removals.
+// Cache holds the parts of a backup that each of its sources needs: the manifest, the list of its data, restic's
+// passwords and the places of images. It is in memory only, and holds nothing that was faulty. It misses later
+// changes of the storage, so it is for restores, which compare the data that they read, not for checks or removals.
 // The zero value is ready, and several goroutines may use it.
 type Cache struct {
 	backups memo[state.Backup]
 	objects memo[[]byte]
+	images  memo[*restic.Streams]
 }
 
 // cacheKey names a backup, or one of its objects.

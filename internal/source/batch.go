@@ -14,6 +14,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -60,6 +61,8 @@ type item struct {
 	out    ports.StoredData
 	err    error
 	folder restic.Folder // its Snapshot is "" while it waits for the batch's restic
+
+	newImage *engine.Image // that no earlier backup has
 
 	// Of a volume or directory.
 
@@ -152,6 +155,7 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 			it.err = k.add(ctx, b, it)
 		}
 	})
+	b.addImages(ctx)
 	if err := b.readFiles(ctx); err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/imagetar"
 )
 
 // requeen and "host-helper read" are the same program, and exchange gob over the helper's standard input and output.
@@ -26,6 +27,7 @@ type request struct {
 	ID      int
 	Observe *observeRequest
 	Spool   *spoolRequest
+	Images  *imagesRequest
 	LayOut  []string // the folders that restic is to read
 	Locate  []string // paths as restic names them
 	Settle  *settleRequest
@@ -55,7 +57,8 @@ type answer struct {
 	Dir      string // that restic reads
 	Free     int64  // bytes there
 	Observed observed
-	Outcome  []byte // a streamOutcome
+	Outcome  []byte                      // a streamOutcome
+	Archives map[string]imagetar.Archive // by folder
 	Located  []located
 	Trees    []treeAnswer
 }

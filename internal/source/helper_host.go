@@ -35,7 +35,7 @@ type hostHelper struct {
 
 	mu      sync.Mutex
 	trees   map[string]*hostTree // by folder
-	streams map[string]string    // the name of each one's file, by folder
+	streams map[string]string    // the path of each one's file or pieces, by folder
 }
 
 type hostTree struct {
@@ -127,6 +127,8 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Observed, err = h.observe(ctx, *q.Observe)
 	case q.Spool != nil:
 		a.Outcome, err = h.spool(ctx, *q.Spool)
+	case q.Images != nil:
+		a.Archives, err = h.saveImages(ctx, *q.Images)
 	case q.LayOut != nil:
 		err = h.layOut(q.LayOut)
 	case q.Locate != nil:
@@ -213,7 +215,7 @@ func (h *hostHelper) spool(ctx context.Context, q spoolRequest) ([]byte, error) 
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.streams[q.Folder] = q.File
+	h.streams[q.Folder] = path.Join(q.Folder, q.File)
 	return json.Marshal(order.outcome(read, nil))
 }
 
@@ -225,7 +227,9 @@ func (h *hostHelper) layOut(folders []string) error {
 	var trees []*changes.Tree
 	for _, folder := range folders {
 		if file, isStream := h.streams[folder]; isStream {
-			paths = append(paths, path.Join(folder, file))
+			if !slices.Contains(paths, file) {
+				paths = append(paths, file)
+			}
 			continue
 		}
 		t := h.trees[folder]

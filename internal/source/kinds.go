@@ -91,8 +91,8 @@ func (imageKind) add(ctx context.Context, b *batch, it *item) error {
 	if there.ID == "" {
 		return imageGone(*d)
 	}
-	it.req.Source = *d
-	return b.addStream(ctx, it, stream{Request: it.req}, there.Bytes)
+	it.req.Source, it.newImage = *d, &there
+	return nil
 }
 
 // filesKind is that of volumes and directories.

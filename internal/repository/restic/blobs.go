@@ -22,8 +22,8 @@ import (
 )
 
 // restic has no command that puts a file into a snapshot. So this file reads and writes the directories of a
-// repository ("trees"), as restic's design document describes them. The content of files is restic's alone, and
-// restic checks every snapshot that is made here.
+// repository ("trees"), as restic's design document describes them. The content of files is written by restic
+// alone, and restic checks every snapshot that is made here.
 
 // masterKey encrypts all files of a repository but its keys.
 type masterKey struct {
@@ -147,8 +147,17 @@ func (t *trees) readJSON(ctx context.Context, dir, id string) (text []byte, err 
 
 // readIndex finds out where the trees lie.
 func (t *trees) readIndex(ctx context.Context) error {
-	files, err := t.files(ctx, indexDir)
 	t.places = map[string]place{}
+	return t.eachBlob(ctx, func(at place) {
+		if at.Type == treeBlob {
+			t.places[at.ID] = at
+		}
+	})
+}
+
+// eachBlob reads the index, and calls visit for one blob at a time.
+func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
+	files, err := t.files(ctx, indexDir)
 	var mu sync.Mutex
 	for some := range slices.Chunk(files, 4) {
 		var reading sync.WaitGroup
@@ -158,7 +167,7 @@ func (t *trees) readIndex(ctx context.Context) error {
 				mu.Lock()
 				defer mu.Unlock()
 				if failed == nil {
-					failed = t.notePlaces(text)
+					failed = visitPlaces(text, visit)
 				}
 				err = errors.Join(err, failed)
 			})
@@ -170,14 +179,12 @@ func (t *trees) readIndex(ctx context.Context) error {
 	return err
 }
 
-func (t *trees) notePlaces(text []byte) error {
+func visitPlaces(text []byte, visit func(place)) error {
 	var index indexFile
 	err := json.Unmarshal(text, &index)
 	for _, p := range index.Packs {
 		for _, b := range p.Blobs {
-			if b.Type == treeBlob {
-				t.places[b.ID] = place{p.ID, b}
-			}
+			visit(place{p.ID, b})
 		}
 	}
 	return err
@@ -199,16 +206,22 @@ func (t *trees) readTree(ctx context.Context, id string) (text []byte, err error
 		}
 		t.packs[at.pack] = pack
 	}
-	if text, err = io.ReadAll(io.NewSectionReader(bytes.NewReader(pack), at.Offset, at.Length)); err == nil {
-		text, err = t.key.open(text)
+	if text, err = io.ReadAll(io.NewSectionReader(bytes.NewReader(pack), at.Offset, at.Length)); err != nil {
+		return nil, err
 	}
-	if err == nil && at.Uncompressed > 0 {
-		text, err = archive.DecompressAll(text)
+	return t.key.openBlob(at.indexBlob, text)
+}
+
+// openBlob returns the plain bytes of a blob, once they were compared with its ID.
+func (k masterKey) openBlob(b indexBlob, sealed []byte) ([]byte, error) {
+	plain, err := k.open(sealed)
+	if err == nil && b.Uncompressed > 0 {
+		plain, err = archive.DecompressAll(plain)
 	}
-	if err == nil && idOf(text) != id {
-		err = fmt.Errorf("%w: the tree %.8s has other bytes than its name says", ErrDamaged, id)
+	if err == nil && idOf(plain) != b.ID {
+		err = fmt.Errorf("%w: the %s blob %.8s has other bytes than its name says", ErrDamaged, b.Type, b.ID)
 	}
-	return text, err
+	return plain, err
 }
 
 func idOf(content []byte) string {

@@ -20,6 +20,8 @@ type Folder struct {
 	Snapshot, From string
 	// Holds is the name of the directory or file that it must have.
 	Holds string
+	// Pieces are files in From. If there are any, the folder has only the file Holds, of their contents in a row.
+	Pieces []string
 	// Changes replace what that snapshot has. Their paths are relative to the folder.
 	Changes []changes.Entry
 
@@ -71,6 +73,9 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 	for i := range c.Folders {
 		f := &c.Folders[i]
 		content, err := w.directoryOf(ctx, f.Snapshot, f.From)
+		if len(f.Pieces) > 0 {
+			content = joined(content, f.Holds, f.Pieces)
+		}
 		if err == nil {
 			content, err = w.merge(ctx, f, content, changeTree(f.Changes))
 		}
@@ -95,6 +100,20 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 	}
 	text, _ := json.Marshal(snapshotFile{Time: c.Time, Tree: id, Paths: []string{"/"}, Hostname: c.Host}) // of texts and a time
 	return w.writeJSON(ctx, snapshotsDir, text)
+}
+
+// joined returns a directory with one file that is made of pieces, or an empty one if a piece is missing.
+func joined(from directory, name string, pieces []string) directory {
+	var file nodeFields
+	blobs := []string{}
+	for _, piece := range pieces {
+		if from[piece] == nil {
+			return directory{}
+		}
+		file.Size, blobs = file.Size+from[piece].fields().Size, append(blobs, from[piece].blobs()...)
+	}
+	file.Content, _ = json.Marshal(blobs) // of texts
+	return directory{name: newNode(&changes.Entry{Path: name, Mode: 0o600, Modified: madeUpTime, Links: 1}, file)}
 }
 
 type snapshotFile struct {

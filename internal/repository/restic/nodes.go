@@ -88,8 +88,11 @@ func newNode(e *changes.Entry, content nodeFields) node {
 	return text
 }
 
+// madeUpTime is that of nodes which stand for nothing on a host.
+var madeUpTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
 func folderNode(name string) node {
-	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)}, nodeFields{})
+	return newNode(&changes.Entry{Path: name, Mode: fs.ModeDir | 0o700, Modified: madeUpTime}, nodeFields{})
 }
 
 // directory is the content of a tree, by name.
