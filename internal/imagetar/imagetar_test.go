@@ -160,6 +160,21 @@ func TestSplitMakesWhatAnEngineSavesOfOneImage(t *testing.T) {
 	}
 }
 
+func TestSplitListsAnImageThatTheIndexLacks(t *testing.T) {
+	all, ids := layout(false, "a", "b")
+	last, _ := layout(false, "b")
+	all[indexFile] = last[indexFile]
+	images, _, err := split(t, all, ids...)
+	must(t, err)
+	want, _ := layout(false, "a")
+	for _, text := range want {
+		if strings.Contains(text, `"layers"`) {
+			want[indexFile] = fmt.Sprintf(`{"manifests":[{"mediaType":%q,"digest":%q,"size":%d}],"schemaVersion":2}`, manifestType, digestOf(text), len(text))
+		}
+	}
+	images[ids[0]].mustBe(t, want)
+}
+
 // skipping counts the bytes that it has passed over.
 type skipping struct {
 	*bytes.Buffer

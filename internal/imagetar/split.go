@@ -40,6 +40,9 @@ func Split(archive io.Reader, ids []string, create Create) (map[string]Archive, 
 				c.reach(m.value.file(), image.files)
 			}
 		}
+		if len(image.manifests) == 0 && all.index != nil {
+			c.selectUnlisted(id, &image)
+		}
 		if !c.selectEntry(all.entries, id, &image) {
 			continue
 		}
@@ -103,6 +106,22 @@ func (c *contents) isManifestOf(d descriptor, id string) bool {
 	var manifest struct{ Config descriptor }
 	return d.Digest == id || json.Unmarshal(c.members[d.file()].text, &manifest) == nil && manifest.Config.Digest == id
 }
+
+// selectUnlisted adds the image's manifest where the index lacks it. Of several images without a tag, the classic
+// store lists only the last.
+func (c *contents) selectUnlisted(id string, image *selection) {
+	for _, name := range slices.Sorted(maps.Keys(c.members)) {
+		m := c.members[name]
+		if d := (descriptor{m.digest}); d.Digest != id && d.file() == name && c.isManifestOf(d, id) {
+			image.manifests = append(image.manifests, fmt.Appendf(nil, `{"mediaType":%q,"digest":%q,"size":%d}`, manifestType, d.Digest, len(m.text)))
+			c.reach(name, image.files)
+			return
+		}
+	}
+}
+
+// manifestType is that of the manifests which the classic store writes.
+const manifestType = "application/vnd.oci.image.manifest.v1+json"
 
 // selectEntry adds the image's entry with its files, and reports whether there is a whole one.
 func (c *contents) selectEntry(entries []listed[entry], id string, image *selection) bool {
