@@ -25,6 +25,14 @@ func (w *World) repositoryToRestore(ctx context.Context, name string) (*reposito
 	return w.repositoryWith(ctx, name, func(o *repository.Options) { o.Cache = &w.cache })
 }
 
+// repositoryToStore does not read the manifests of earlier backups again.
+func (w *World) repositoryToStore(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
+	return w.repositoryWith(ctx, name, func(o *repository.Options) {
+		o.Manifests = w.o.Manifests
+		set(o)
+	})
+}
+
 func (w *World) repositoryWith(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
 	o, ok := w.o.Repositories[name]
 	if !ok {

@@ -57,7 +57,7 @@ func (d doors) OnEngine(ctx context.Context, node string, limit time.Duration, f
 }
 
 func (d doors) Repository(ctx context.Context, name string, set func(*repository.Options)) (*repository.Repository, error) {
-	return d.w.repositoryWith(ctx, name, set)
+	return d.w.repositoryToStore(ctx, name, set)
 }
 
 func (d doors) Volume(ctx context.Context, node, name string) (state.Volume, error) {

@@ -26,7 +26,7 @@ import (
 // private, memory-backed copy before a byte of it is encrypted and stored, and
 // what is stored are the very bytes that were proved.
 func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func(ports.StoreProgress)) (state.Backup, error) {
-	repo, err := w.repositoryWith(ctx, req.Run.Repository, telling(progress))
+	repo, err := w.repositoryToStore(ctx, req.Run.Repository, telling(progress))
 	if err != nil {
 		return state.Backup{}, err
 	}
@@ -124,7 +124,7 @@ func (w *World) openBack(ctx context.Context, repo *repository.Repository, b *st
 		return
 	}
 	progress(ports.StoreProgress{Stage: "open"})
-	checked, err := opens(ctx, repo, *b, true, unlockKey)
+	checked, err := opens(ctx, repo.WithNewCache(), *b, true, unlockKey)
 	if err != nil || checked.Level != LevelRaft {
 		return
 	}

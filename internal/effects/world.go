@@ -41,6 +41,7 @@ type Options struct {
 	Pool         *host.Pool
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
+	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil
 	// ConfiguredKey is the unlock key of the configuration; ok is false when
 	// there is none.
 	ConfiguredKey func() (key string, ok bool)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository"
 )
 
 // Options say how long a look may take. The zero value takes the defaults.
@@ -41,6 +43,8 @@ type Options struct {
 	SizeTime time.Duration
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
+	// Manifests is repository.Options.Manifests.
+	Manifests *repository.Manifests
 	// TryLocks finds out of storages that were never used whether they can hold a lock,
 	// which writes there and leaves nothing behind.
 	TryLocks bool

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
@@ -72,6 +73,8 @@ type Session struct {
 	seen  *state.State   // by the last look
 	slow  sync.Map       // the names of the hosts that are said to be slow
 	deaf  sync.Map       // and of those whose engines were waited for in vain
+
+	manifests repository.Manifests
 
 	interrupted bool // while a plan was run, see mayBegin
 }

@@ -61,6 +61,14 @@ func (m *memo[V]) get(ctx context.Context, key cacheKey, read func() (_ V, isGoo
 	return e.value, err
 }
 
+// WithNewCache returns the repository with an empty Cache and without Manifests: it reads all that it uses, once.
+// It needs no Close of its own.
+func (r *Repository) WithNewCache() *Repository {
+	cached := *r
+	cached.opts.Cache, cached.opts.Manifests = new(Cache), nil
+	return &cached
+}
+
 // Get returns one backup as List does. A manifest that is not there is ErrNotFound, one that can't be read
 // ErrManifest. With a Cache, callers share the backup's lists and must not change them.
 func (r *Repository) Get(ctx context.Context, id string) (state.Backup, error) {

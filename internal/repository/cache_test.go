@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+	"time"
 
+	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -39,5 +41,30 @@ func TestACacheReadsTheCommonPartsOnce(t *testing.T) {
 	r.opts.Cache = nil
 	if _, err := r.Get(t.Context(), testID); err == nil {
 		t.Error("without a cache the removal is not seen")
+	}
+}
+
+func TestAManifestIsReadAgainWhenItsListingDiffers(t *testing.T) {
+	r, root := newRepository(t)
+	store1(t, r, testID, map[string][]byte{"swarm.tar": []byte("raft")})
+	r.opts.Manifests = new(Manifests)
+	file := filepath.Join(root, r.cluster, testID, layout.ManifestName)
+	good, err := os.ReadFile(file)
+	succeeds(t, err)
+	damaged, old, young := make([]byte, len(good)), time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
+	for i, c := range []struct {
+		content  []byte
+		modified time.Time
+		isGood   bool
+	}{{good, young, true}, {damaged, young, false}, {good, old, true}, {damaged, old, true}, {damaged, old.Add(time.Minute), false}, {damaged[1:], old, false}} {
+		succeeds(t, os.Remove(file))
+		succeeds(t, os.WriteFile(file, c.content, 0o600))
+		succeeds(t, os.Chtimes(file, c.modified, c.modified))
+		if list, err := r.List(t.Context()); err != nil || len(list) != 1 || (list[0].Problem == nil) != c.isGood {
+			t.Errorf("listing %d: %+v, %v", i, list, err)
+		}
+		if _, err := r.WithNewCache().Get(t.Context(), testID); (err == nil) != bytes.Equal(c.content, good) {
+			t.Errorf("check %d: %v", i, err)
+		}
 	}
 }

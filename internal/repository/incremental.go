@@ -203,6 +203,7 @@ func StreamFile(d state.BackupData) string {
 
 // Compose makes a snapshot of parts of others.
 func (in *Incremental) Compose(ctx context.Context, c *restic.Composition) (state.Snapshot, error) {
+	in.restic.Recent = new(restic.Recent)
 	added, err := in.restic.Compose(ctx, c)
 	return in.snapshot(added, in.noteDamage(ctx, err))
 }
@@ -219,11 +220,12 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 
 // PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
-	if err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID)); err != nil {
+	err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID))
+	if in.restic.Recent = nil; err != nil {
 		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.node, err)
 	}
 	var small bytes.Buffer
-	err := archive.WriteTar(&small, []archive.File{
+	err = archive.WriteTar(&small, []archive.File{
 		{Name: passwordFile, Data: []byte(in.restic.Password + "\n"), Mode: 0o600},
 		{Name: "repository", Data: []byte(in.repo.resticPrefix() + s.Repository + "\n"), Mode: 0o600},
 		{Name: "snapshot", Data: []byte(s.ID + "\n"), Mode: 0o600},

@@ -15,8 +15,11 @@ type Earlier struct {
 // Earlier reads the manifests of the last few backups.
 func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 	e := Earlier{name: in.name}
-	all, err := in.repo.newestFirst(ctx)
-	if err != nil || in.Parent == "" {
+	if in.Parent == "" {
+		return e, nil
+	}
+	all, err := in.repo.backups(ctx)
+	if err != nil {
 		return e, err
 	}
 	seen := 0

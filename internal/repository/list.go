@@ -174,7 +174,7 @@ func (u *unread) Unwrap() error { return u.error }
 // read decodes a manifest and compares it with what is there. listShared is called only where the
 // manifest names a shared object.
 func (r *Repository) read(ctx context.Context, id string, there []store.Object, listShared func() ([]store.Object, error)) (state.Backup, error) {
-	data, err := store.ReadAll(ctx, r.store, r.key(id, layout.ManifestName), manifestLimit)
+	data, err := r.readManifest(ctx, id, there)
 	if err != nil && !errors.Is(err, repoerr.ErrTooLong) && !errors.Is(err, fs.ErrNotExist) {
 		err = &unread{err}
 	}

@@ -66,6 +66,8 @@ type Options struct {
 	HostPasswords func(ctx context.Context, node, prefix string) []string
 	// Cache is shared by the repositories from which one run restores. It may be nil.
 	Cache *Cache
+	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
+	Manifests *Manifests
 }
 
 // Repository is one cluster's part of a repository. Its methods may be called

@@ -328,7 +328,7 @@ func (l *Locker) endForced(ctx context.Context, number uint64) error {
 		if err != nil || view.holder() == 0 {
 			return err
 		}
-		record, _, err := l.readRecord(ctx, view.holder())
+		record, _, err := l.readLock(ctx, view.holder())
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}

@@ -321,7 +321,7 @@ func (l *Locker) ReadLock(ctx context.Context) (*state.Lock, error) {
 		}
 		var record lockRecord
 		if err == nil {
-			record, _, err = l.readRecord(ctx, view.holder())
+			record, _, err = l.readLock(ctx, view.holder())
 		}
 		if errors.Is(err, fs.ErrNotExist) && ctx.Err() == nil {
 			continue // released meanwhile

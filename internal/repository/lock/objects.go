@@ -84,16 +84,22 @@ func (l *Locker) lookLocks(ctx context.Context) (lockView, error) {
 	return v, nil
 }
 
-// readRecord reads a lock object and, for watching, all that its holder writes.
-// A lock object that can't be decoded holds all the same.
-func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, error) {
-	data, err := store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.RecordLimit)
-	if err != nil {
-		return lockRecord{}, "", err
+// readLock reads a lock object. One that can't be decoded holds all the same.
+func (l *Locker) readLock(ctx context.Context, n uint64) (record lockRecord, data []byte, err error) {
+	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.RecordLimit); err != nil {
+		return lockRecord{}, nil, err
 	}
-	var record lockRecord
 	if json.Unmarshal(data, &record) != nil || record.Number != n {
 		record = lockRecord{Lock: state.Lock{Number: n, Owner: "unknown (the lock object can't be read)"}}
+	}
+	return record, data, nil
+}
+
+// readRecord reads a lock object and, for watching, all that its holder writes.
+func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, error) {
+	record, data, err := l.readLock(ctx, n)
+	if err != nil {
+		return lockRecord{}, "", err
 	}
 	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.RecordLimit)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -108,7 +114,7 @@ func (l *Locker) LockedBy(ctx context.Context) (anybody, us bool, err error) {
 	if err != nil || view.holder() == 0 {
 		return false, false, err
 	}
-	record, _, err := l.readRecord(ctx, view.holder())
+	record, _, err := l.readLock(ctx, view.holder())
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, false, nil // released meanwhile
 	}

@@ -116,6 +116,9 @@ func (r Repository) readFile(ctx context.Context, dir, id string) ([]byte, error
 	if err == nil && idOf(content) != id {
 		err = fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
 	}
+	if err == nil {
+		r.Recent.add(r.key(dir, id), content)
+	}
 	return content, err
 }
 

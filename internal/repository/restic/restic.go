@@ -30,6 +30,7 @@ type Repository struct {
 	Store    store.Store
 	Prefix   string // ends in a slash
 	Password string
+	Recent   *Recent // may be nil
 }
 
 // Access is what one restic process may do. With the zero value it may read, and sees no snapshot.

@@ -168,7 +168,7 @@ func (s *server) send(w http.ResponseWriter, r *http.Request, dir, id string) er
 		length = max(end-offset+1, 1)
 	}
 	name := strings.TrimPrefix(s.key(dir, id), s.Prefix)
-	in, size, err := s.Store.OpenRange(r.Context(), s.Prefix+name, offset, length)
+	in, size, err := s.openRange(r.Context(), s.Prefix+name, offset, length)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s", errMissing, name)
 	}
