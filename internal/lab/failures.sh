@@ -11,7 +11,7 @@ function close_message(    l) {
 /^ *=== (RUN|NAME|CONT) / { close_message(); test = $3; next }
 /^ *[a-z0-9_]+_test\.go:[0-9]+: / {
 	close_message()
-	keep = ($0 !~ /\$ requeen |budget_test\.go/) ? 8 : 0 # commands and times are told of every test
+	keep = ($0 !~ /\$ requeen /) ? 8 : 0 # commands are told of every test
 	told = keep
 }
 /^ *--- / { close_message(); told = 0 }

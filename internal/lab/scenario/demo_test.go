@@ -11,11 +11,12 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // TestDemo runs what make demo runs, where one was killed while it made its lab.
 func TestDemo(t *testing.T) {
-	budget(t)
+	seed.Report(t)
 	ctx, kill := context.WithCancel(t.Context())
 	if _, err := lab.Up(ctx, lab.Options{Name: "demo", Managers: 1, Install: true}, func(line string) {
 		if strings.HasPrefix(line, "booting") {

@@ -8,12 +8,13 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // TestRecoveryShapes recovers swarms that are not of three managers, one lab after
 // the other.
 func TestRecoveryShapes(t *testing.T) {
-	budget(t)
+	seed.Report(t)
 	tell := func(name string, o lab.Options, story func(*swarm)) {
 		reported(t, name, func(t *testing.T) { story(ofShape(t, o)) })
 	}

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // TestRescue recovers swarms whose owner has no configuration and no backup: init, plan, apply.
 func TestRescue(t *testing.T) {
-	budget(t)
+	seed.Report(t)
 	run := func(name string, o lab.Options, scenarios ...func(*swarm)) {
 		reported(t, name, func(t *testing.T) {
 			s := newSwarm(t, o)

@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/forgetest"
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/privatedir"
+	"github.com/requeen/requeen/internal/seed"
 )
 
 // program is the requeen under test, built once with the test hooks of the tag
@@ -64,7 +65,7 @@ type swarm struct {
 // newSwarm makes a swarm and takes it away at the end of the test.
 func newSwarm(t *testing.T, o lab.Options) *swarm {
 	t.Helper()
-	budget(t)
+	seed.Report(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	t.Cleanup(cancel)
 	if end, ok := t.Deadline(); ok { // so that what hangs is told of, and the lab is taken away
