@@ -35,7 +35,7 @@ type AnonymousVolume struct {
 }
 
 // KeepVolumes creates a keeper for each container of the services that has anonymous volumes without one, and
-// returns these volumes, also after an error. It deletes the expired keepers of such a service, with their volumes.
+// returns these volumes, also after an error. Where a service has got a keeper, it deletes the expired ones with their volumes.
 func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Time) ([]AnonymousVolume, error) {
 	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
 		return c.api.ContainerList(ctx, container.ListOptions{All: true})
@@ -47,14 +47,15 @@ func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Ti
 	var failed []error
 	for _, service := range services {
 		keepers := withLabel(list, state.HolderLabel, keepsVolumesOf+service)
-		before := len(volumes)
+		hasNewKeeper := false
 		for _, task := range withLabel(list, labelServiceName, service) {
 			found, err := c.keepVolumesOf(ctx, task, keepers)
 			volumes, failed = append(volumes, found...), append(failed, err)
+			hasNewKeeper = hasNewKeeper || len(found) > 0 && err == nil
 		}
 		for _, keeper := range withLabel(keepers, labelExpiring, service) {
 			isExpired := keeper.State == container.StateCreated && now.Sub(time.Unix(keeper.Created, 0)) > keptFor
-			if isExpired && len(volumes) > before {
+			if isExpired && hasNewKeeper {
 				failed = append(failed, c.do(ctx, "remove "+nameOf(keeper), func(ctx context.Context) error { return c.removeKeeper(ctx, keeper) }))
 			}
 		}
