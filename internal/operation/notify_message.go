@@ -53,12 +53,12 @@ func (s *Session) seenBackups(repository string) []state.Backup {
 	return nil
 }
 
-// newestGood returns the newest backup of a block that can be restored and lacks no source, or nil.
+// newestGood returns the newest backup of a block that can be restored and has a good copy of each source, or nil.
 func newestGood(list []state.Backup, block, except string) (newest *state.Backup) {
 	for i := range list {
 		b := &list[i]
 		isGood := b.Backup == block && b.Kind == state.KindRegular && b.ID != except && canBeRestored(b)
-		isWhole := !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Missing })
+		isWhole := !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Missing || d.IsDoubtful() })
 		if isGood && isWhole && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
 			newest = b
 		}
