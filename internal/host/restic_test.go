@@ -124,6 +124,18 @@ func TestResticRestoresATreeAsItWas(t *testing.T) {
 	}
 }
 
+// Each of these would win over the password that requeen passes.
+func TestRootsOwnResticSettingsAreIgnored(t *testing.T) {
+	r := newResticHost(t)
+	write(t, r.path("own-password"), "another", 0o600)
+	r.host.Env = append(r.host.Env, "RESTIC_PASSWORD_FILE="+r.path("own-password"), "RESTIC_PASSWORD_COMMAND=echo another", "RESTIC_REPOSITORY_FILE="+r.path("own-password"))
+	added, _ := r.mustBackUp(DataSource{Path: r.path("from")}, "")
+	if err := r.restoreSnapshot(added.Snapshots[0]); err != nil {
+		t.Fatal(err)
+	}
+	r.holds(".hidden", "base/1", "base/2", "link", "sparse")
+}
+
 func TestResticLeavesOutWhatTarWould(t *testing.T) {
 	r := newResticHost(t)
 	top := r.path("a.tmp/[odd]*.tmp") // patterns must match neither the directory nor those above it
