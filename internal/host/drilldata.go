@@ -18,6 +18,7 @@ import (
 type DataDrill struct {
 	Backup, Source string // the backup's ID, and what is judged, for the command to know
 	Bytes, Files   int64  // of the archive
+	IsEstimated    bool   // the archive has only about so many bytes
 	Command        []string
 	Seconds        int // how long the command may run
 }
@@ -40,8 +41,8 @@ func (h *Host) DrillData(ctx context.Context, d DataDrill, archive io.Reader) (D
 	runs, ended := context.WithCancel(ctx)
 	defer ended()
 	go func() {
-		n, err := io.Copy(w, archive)
-		if err == nil && n != d.Bytes {
+		n, err := sendPieces(w, archive)
+		if err == nil && !d.IsEstimated && n != d.Bytes {
 			err = fmt.Errorf("the archive has %d bytes, and %d are on record", n, d.Bytes)
 		}
 		if err == nil {
@@ -67,6 +68,27 @@ func (h *Host) DrillData(ctx context.Context, d DataDrill, archive io.Reader) (D
 		err = unread
 	}
 	return drilledData(out.String()), err
+}
+
+// drillPiece is how much of an archive is announced to the host at a time.
+const drillPiece = 4 << 20
+
+// sendPieces writes each piece of an archive after a line with its size, and then the size 0.
+func sendPieces(w io.Writer, archive io.Reader) (total int64, _ error) {
+	var piece bytes.Buffer
+	for {
+		n, err := io.CopyN(&piece, archive, drillPiece)
+		if err != nil && err != io.EOF { //nolint:errorlint // only the bare one is the archive's end
+			return total, err
+		}
+		if _, err := fmt.Fprintln(w, n); err != nil || n == 0 {
+			return total, err
+		}
+		if _, err := piece.WriteTo(w); err != nil {
+			return total, err
+		}
+		total += n
+	}
 }
 
 // drilledData reads what the unit of a drill has printed.

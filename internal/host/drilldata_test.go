@@ -3,13 +3,17 @@
 package host
 
 import (
+	"archive/tar"
 	"bytes"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
 // drillHost is a fake host whose systemd runs a drill's unit as it is, and sets nothing apart.
@@ -81,6 +85,26 @@ func TestDataAreJudgedOnAHost(t *testing.T) {
 				return
 			}
 			if err != nil || !done.Unpacked || !done.Ended || done.Status != c.status || !strings.Contains(done.Said, c.said) {
+				t.Errorf("%+v, %v", done, err)
+			}
+		})
+	}
+}
+
+// restic makes the archive of a tree anew, so its size is on record only roughly.
+func TestAnArchiveOfEstimatedSizeIsJudged(t *testing.T) {
+	for name, size := range map[string]int{"in one piece": 100, "in several": 2*drillPiece + 100} {
+		t.Run(name, func(t *testing.T) {
+			f, _ := drillHost(t)
+			content := storetest.Content(1, size)
+			write(t, f.path("from/app.db"), string(content), 0o640)
+			var archive bytes.Buffer
+			w := tar.NewWriter(&archive)
+			if err := errors.Join(w.AddFS(os.DirFS(f.path("from"))), w.Close()); err != nil {
+				t.Fatal(err)
+			}
+			job := DataDrill{Bytes: 9188, Files: 2, IsEstimated: true, Command: []string{"cmp", "app.db", f.path("from/app.db")}, Seconds: 30}
+			if done, err := f.host.DrillData(t.Context(), job, &archive); err != nil || !done.Unpacked || !done.Ended || done.Status != 0 {
 				t.Errorf("%+v, %v", done, err)
 			}
 		})

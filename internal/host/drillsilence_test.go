@@ -29,6 +29,7 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	size := strconv.Itoa(len(archive))
+	piece := size + "\n" + string(archive)
 	for name, c := range map[string]struct {
 		unit string
 		args []string
@@ -37,9 +38,10 @@ func TestADrillEndsWithoutWhoeverWantedIt(t *testing.T) {
 	}{
 		"an engine runs":          {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive, "up"},
 		"an engine's state comes": {scripts.DrillUnit, []string{f.path("bin/dockerd"), size}, archive[:700], ""},
-		"data are judged":         {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, append(archive[:len(archive):len(archive)], "whole\n"...), "unpacked"},
-		"data come":               {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, archive[:700], ""},
-		"data were not whole yet": {scripts.DrillDataUnit, []string{size, "100", "sleep", "90"}, archive, ""},
+		"data are judged":         {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\nwhole\n"), "unpacked"},
+		"data come":               {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece[:700]), ""},
+		"no further piece comes":  {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece), ""},
+		"data were not whole yet": {scripts.DrillDataUnit, []string{"100", "sleep", "90"}, []byte(piece + "0\n"), ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,5 +1,5 @@
 # Unpacks the data of an application apart from everything, and has a command judge them. Standard input:
-# the archive, a word once it was whole, and then a line every few seconds for as long as that may take. Arguments:
+# the archive in pieces, a word once it was whole, and then a line every few seconds for as long as that may take. Arguments:
 # UNIT-SCRIPT BACKUP SOURCE BYTES FILES SECONDS [PROGRAM ARGUMENT…]
 script=$1 backup=$2 source=$3 bytes=$4 files=$5 seconds=$6
 shift 6
@@ -17,4 +17,4 @@ exec systemd-run --quiet --collect --wait --pipe --unit=requeen-drill-data.servi
 	--property=ProtectKernelTunables=yes --property=ProtectControlGroups=yes \
 	--property=DevicePolicy=closed --property="DeviceAllow=char-* m" --property="DeviceAllow=block-* m" \
 	--property=RuntimeMaxSec=86400 --property=TimeoutStopSec=10 --property=KillSignal=SIGKILL --property=OOMScoreAdjust=900 --property=Nice=10 \
-	/bin/sh -c "$script" requeen "$bytes" "$seconds" "$@"
+	/bin/sh -c "$script" requeen "$seconds" "$@"

@@ -1,11 +1,18 @@
-# Arguments: BYTES SECONDS [PROGRAM ARGUMENT…]. It prints "unpacked", and of the command "ended STATUS" and what
+# Arguments: SECONDS [PROGRAM ARGUMENT…]. It prints "unpacked", and of the command "ended STATUS" and what
 # that wrote last.
-bytes=$1 seconds=$2
-shift 2
+seconds=$1
+shift
 ! [ -w "${drill_host_files:-/etc}" ] || fail "this host's systemd keeps no service from writing to the host's files, and nothing was unpacked" 117
 own=${drill_scratch:-/var/tmp}/requeen # of this unit alone: systemd removes it with the unit, or with the next boot
 mkdir "$own" "$own/data" && chmod 711 "$own" && cd "$own/data" || fail "nothing can be written to /var/tmp" 104
-said=$(arriving "$bytes" | unpack_here) || {
+pieces() ( # prints the archive. Each piece follows a line with its size, and the size 0 ends them
+	# shellcheck disable=SC2034 # heard reads it
+	drill_silence=${drill_stall:-900}
+	while size=$(heard) && [ "$size" -gt 0 ]; do
+		arriving "$size" || exit
+	done
+)
+said=$(pieces | unpack_here) || {
 	printf '%s\n' "$said" >&2
 	exit 1
 }

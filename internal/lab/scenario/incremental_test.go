@@ -48,7 +48,9 @@ func (s *shop) readsSnapshots() {
 	s.t.Helper()
 	s.prints(s.does("backup", "files", "latest", "/etc/traefik", "tonight", "-out", "-"), "tonight")
 	s.does("backup", "verify", "latest")
-	s.does("backup", "drill", "latest", "-on", s.worker)
+	if drill := s.does("backup", "drill", "latest", "-on", s.worker); strings.Contains(drill.stdout+drill.stderr, "are on record") {
+		s.t.Error("the drill has taken the estimated size of a tree for that of its archive")
+	}
 }
 
 func (s *shop) repositoryBytes() (sum int64) {

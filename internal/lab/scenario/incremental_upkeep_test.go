@@ -35,6 +35,7 @@ backup "state" {
   directory "files" {
     node = "m1"
     path = "/srv/files"
+    drill { command = ["grep", "-qx", "second", "text"] }
   }
 }
 `
@@ -59,6 +60,7 @@ func TestIncrementalUpkeep(t *testing.T) {
 		t.Fatalf("one night is left, and the packs are %q and %q", nas, far)
 	}
 	s.prints(s.does("backup", "verify", "latest"), "all files of its restic repository are unchanged")
+	s.prints(s.does("backup", "drill", "latest", "-on", "m1"), "and the drill command succeeded")
 
 	must(t, os.Truncate(nas[0], 350_000))
 	s.refuses([]string{"has other bytes than were stored"}, "backup", "verify", "-repository", "nas", "latest")
