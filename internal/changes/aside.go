@@ -79,6 +79,9 @@ func (t *Tree) compare() (isSame bool, _ error) {
 	return isComplete && maps.EqualFunc(found, t.aside, func(a, b *entry) bool { return a.mark == b.mark }), nil
 }
 
+// HasChanged reports whether the last step has found the tree changed since it was observed.
+func (t *Tree) HasChanged() bool { return len(t.differing) > 0 }
+
 // Step is one try to get a tree as it is at one moment.
 type Step struct {
 	// Into is the directory for the copies. With "" the tree is only compared.

@@ -30,9 +30,15 @@ func clockOf(path string) clock {
 
 // IsSubvolume reports whether a directory is the top of a btrfs subvolume.
 func IsSubvolume(dir string) bool {
-	var system unix.Statfs_t
+	const topInode = 256 // in every subvolume
 	var st unix.Stat_t
-	return unix.Lstat(dir, &st) == nil && st.Ino == 256 && unix.Statfs(dir, &system) == nil && uint32(system.Type) == unix.BTRFS_SUPER_MAGIC
+	hasTopInode := unix.Lstat(dir, &st) == nil && st.Ino == topInode
+	return hasTopInode && isOnBtrfs(dir)
+}
+
+func isOnBtrfs(path string) bool {
+	var st unix.Statfs_t
+	return unix.Statfs(path, &st) == nil && uint32(st.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
 // flushFileSystem ignores errors: they are those of any file on that disk.

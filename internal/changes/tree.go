@@ -26,7 +26,10 @@ type Source struct {
 }
 
 // Size is how much a source holds.
-type Size struct{ Entries, Bytes int64 }
+type Size struct {
+	Entries, Bytes int64
+	Holes          int64 // of Bytes, those that take no room on the disk
+}
 
 // Tree is a source with the state that its files had before they were read. One goroutine at a time may use it.
 type Tree struct {
@@ -138,8 +141,10 @@ func (t *Tree) note(l listing) {
 
 // isLog reports whether a name is that of a log. LevelDB, RocksDB and Kafka give numbers to their data.
 func isLog(name string) bool {
-	stem, has := strings.CutSuffix(name, ".log")
-	return has && strings.Trim(stem, "0123456789") != "" || strings.HasSuffix(name, "access_log") || strings.HasSuffix(name, "error_log")
+	stem, hasExtension := strings.CutSuffix(name, ".log")
+	isNumbered := strings.Trim(stem, "0123456789") == ""
+	isWebServerLog := strings.HasSuffix(name, "access_log") || strings.HasSuffix(name, "error_log")
+	return hasExtension && !isNumbered || isWebServerLog
 }
 
 // forPeople matches the paths of logs that no other file depends on. Any other may be the journal of a database.

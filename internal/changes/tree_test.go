@@ -87,8 +87,19 @@ func TestWritesThroughMmapAreSeen(t *testing.T) {
 	if aside.IsPaused = true; !isStill(t, tree, aside) {
 		t.Fatal("a pause has not brought it to rest")
 	}
+	if !tree.HasChanged() {
+		t.Error("a tree at rest no longer counts as changed, so a pause that ends early would not mark it")
+	}
 	if content, _ := os.ReadFile(aside.Into + "/" + tree.Changes()[0].Copy); !bytes.Equal(content, page) {
 		t.Error("the copy is not the last")
+	}
+}
+
+func TestHolesAreMeasured(t *testing.T) {
+	dir := t.TempDir()
+	must(t, errors.Join(os.WriteFile(dir+"/small", []byte("small"), 0o600), os.WriteFile(dir+"/sparse", nil, 0o600), os.Truncate(dir+"/sparse", 1<<30)))
+	if s := observed(t, dir).Size; s.Entries != 3 || s.Bytes != 1<<30+5 || s.Holes < 1<<30-leastHole || s.Holes > 1<<30 {
+		t.Errorf("%+v", s)
 	}
 }
 

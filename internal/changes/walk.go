@@ -28,6 +28,21 @@ type file struct {
 	stat unix.Stat_t
 }
 
+// leastHole is the size from which a file's holes count. A small file may lie in its inode, and have no block.
+const leastHole = 1 << 20
+
+func (s *Size) add(l listing) {
+	s.Entries += int64(len(l.names))
+	for i := range l.files {
+		if st := &l.files[i].stat; isRegular(st) {
+			s.Bytes += st.Size
+			if holes := st.Size - st.Blocks*512; holes >= leastHole {
+				s.Holes += holes
+			}
+		}
+	}
+}
+
 // walk calls visit with each directory, from several goroutines. It passes over those that vanish.
 func (t *Tree) walk(visit func(listing)) error {
 	var (
@@ -43,15 +58,12 @@ func (t *Tree) walk(visit func(listing)) error {
 		if err == nil {
 			visit(l)
 		}
+		hasVanished := dir != "." && isGone(err) // the top must not
 		mu.Lock()
-		if size.Entries += int64(len(l.names)); err != nil && failures == nil && (dir == "." || !isGone(err)) {
+		if err != nil && !hasVanished && failures == nil {
 			failures = fmt.Errorf("%s can't be read: %w", path.Join(t.root.Name(), dir), err)
 		}
-		for i := range l.files {
-			if isRegular(&l.files[i].stat) {
-				size.Bytes += l.files[i].stat.Size
-			}
-		}
+		size.add(l)
 		mu.Unlock()
 		for _, next := range below {
 			select {

@@ -71,6 +71,7 @@ type item struct {
 	isTree          bool // restic reads its files
 	hasDatabase     bool // which needs one moment, whatever the configuration says
 	mayHaveDatabase bool // one that did not run may start
+	hasChanged      bool // since it was observed
 	vanished        string
 }
 
@@ -217,7 +218,11 @@ func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (o
 
 // measure notes about the size that a tar archive would have, so that it compares with those of earlier backups.
 func (it *item) measure(s changes.Size) {
-	it.out.Data.Files, it.out.Data.Bytes = s.Entries, s.Bytes+s.Entries*entrySize
+	d := &it.out.Data
+	d.Files, d.Bytes, d.Allocated = s.Entries, s.Bytes+s.Entries*entrySize, 0
+	if s.Holes > 0 {
+		d.Allocated = d.Bytes - s.Holes
+	}
 }
 
 func (it *item) failed(err error) error {

@@ -77,6 +77,7 @@ type located struct {
 
 type treeAnswer struct {
 	IsStill, IsTooSlow bool
+	HasChanged         bool // since it was observed
 	Error, CopyError   string
 	Size               changes.Size
 	Changes            []changes.Entry

@@ -279,6 +279,7 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 			case err != nil:
 				a.Error = err.Error()
 			}
+			a.HasChanged = h.tree(folder).HasChanged()
 		})
 	}
 	settling.Wait()

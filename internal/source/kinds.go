@@ -140,7 +140,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, it.out.Data.Bytes); err != nil {
 			return err
 		}
-		it.isTree, it.out.Data.Estimated = false, false
+		it.isTree, it.out.Data.Estimated, it.out.Data.Allocated = false, false, 0
 		if d := &it.out.Data; d.Consistency == state.DataPaused {
 			d.Consistency = state.DataLive // only its databases are of one moment
 		}

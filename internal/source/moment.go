@@ -101,6 +101,7 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 	list := m.items
 	m.items, m.moving = nil, nil
 	for i, it := range list {
+		it.hasChanged = err == nil && a.Trees[i].HasChanged
 		switch {
 		case err != nil:
 			it.err = err
@@ -147,9 +148,10 @@ func (m *moment) writers(ctx context.Context) (containers, spared []string, err 
 	return containers, spared, nil
 }
 
-// pause makes the last step while containers are paused. After an error every tree that had changed counts as moving.
+// pause makes the last step while containers are paused. After an error they may have run during that step, so
+// every tree that has changed since it was observed counts as moving.
 func (m *moment) pause(ctx context.Context, containers []string, aside settleRequest) error {
-	all, hadChanged := m.items, m.moving
+	all := m.items
 	var began time.Time
 	err := m.host.WhilePaused(ctx, m.machineID, containers, aside.Limit, func() {
 		began = time.Now()
@@ -164,9 +166,7 @@ func (m *moment) pause(ctx context.Context, containers []string, aside settleReq
 		}
 	}
 	if err != nil {
-		m.moving = lists.Filter(m.items, func(it *item) bool {
-			return it.hasDatabase || slices.Contains(hadChanged, it) || slices.Contains(m.moving, it)
-		})
+		m.moving = lists.Filter(m.items, func(it *item) bool { return it.hasDatabase || it.hasChanged })
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"strings"
@@ -58,6 +59,8 @@ type BackupData struct {
 	TakenAt     time.Time `json:"taken_at,omitzero"`     // when it began to be read, UTC
 	// Estimated reports that restic has read its files: the counts are then about those of an archive.
 	Estimated bool `json:"estimated,omitempty"`
+	// Allocated is Bytes without the holes of sparse files. It is 0 where Bytes counts no holes.
+	Allocated int64 `json:"allocated,omitempty"`
 	// Disturbed tells that a service which was to be at rest ran before it was read to its end, or that
 	// nobody could see whether it did: the copy may be of no one moment, though one was asked for.
 	Disturbed bool `json:"disturbed,omitempty"`
@@ -113,6 +116,9 @@ type BackupData struct {
 
 // ID names a data source as -only and -exclude do: volume.pgdata.
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
+
+// SizeOnDisk returns the room that its files take where their holes are restored.
+func (d BackupData) SizeOnDisk() int64 { return cmp.Or(d.Allocated, d.Bytes) }
 
 // HasEntries reports whether an archive with so many entries can be this source's.
 func (d BackupData) HasEntries(n int64) bool { return d.Estimated || d.Files == n }

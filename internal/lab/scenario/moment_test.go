@@ -31,7 +31,7 @@ const counterService = `mkdir -p /home/app /srv/btrfs/data '/srv/xfs/the $data/s
 	docker service create -q -d --no-resolve-image --no-healthcheck --name counter --user 0 --entrypoint /instep \
 		--mount type=bind,src=/etc/instep,dst=/instep,ro --mount src=first,dst=/a --mount type=bind,src=/home/app,dst=/b \
 		--mount type=bind,src=/srv/btrfs/data,dst=/c --mount 'type=bind,src=/srv/xfs/the $data,dst=/d' --mount src=last,dst=/e \
-		` + lab.Image + ` /a /b /c /d /e`
+		` + lab.Image + ` /b/pulse /a /b /c /d /e`
 
 // slowPause keeps the helper from its work in a pause while /run/slow exists.
 const slowPause = `docker=/usr/bin/docker && mv "$docker" "$docker.real" && cat >"$docker" <<-'END' && chmod +x "$docker"
@@ -90,7 +90,7 @@ func (c *counter) countsOn() {
 	}
 }
 
-func (c *counter) isOfOneMoment() {
+func (c *counter) hasCountersInStep() {
 	c.t.Helper()
 	var counts []uint64
 	for _, source := range counterSources {
@@ -100,6 +100,11 @@ func (c *counter) isOfOneMoment() {
 	if !slices.IsSorted(counts) || counts[len(counts)-1] > counts[0]+1 {
 		c.t.Errorf("the counters are of several moments: %v", counts)
 	}
+}
+
+func (c *counter) isOfOneMoment() {
+	c.t.Helper()
+	c.hasCountersInStep()
 	if text := c.does("backup", "list", "-json").stdout; strings.Contains(text, `"disturbed"`) {
 		c.t.Error("each backup has to be undisturbed")
 	}
@@ -157,7 +162,10 @@ func (c *counter) storesWhatWasTooSlow() {
 	c.on("m1", "touch /run/slow")
 	c.edit(`"30s"`, `"5s"`)
 	slow := c.does("apply", "-auto-approve", "-backup")
-	c.prints(slow, "volume.first is not of one moment", "Raise pause_max")
+	c.prints(slow, "Raise pause_max")
+	for _, source := range counterSources { // also those that had a quiet instant before the pause
+		c.prints(slow, source+" is not of one moment")
+	}
 	c.countsOn()
 	c.nothingToDo()
 	planned := c.run("plan", "-restore=latest", "-only=volume.first")
@@ -172,14 +180,20 @@ func (c *counter) pausesOnlyForADatabaseWhenLive() {
 	c.countsOn()
 }
 
-// A proxy drops the route of such a container from a pause until its next probe.
+// A proxy drops the route of such a container from a pause until its next probe. The site shares its program with the
+// counter, and so its moment: the counter is paused while the site writes on.
 func (c *counter) sparesAContainerWithAHealthCheck() {
 	c.t.Helper()
 	c.edit("applications {\n consistency = \"live\"", "applications {")
-	c.on("m1", "docker run -d --name site --health-cmd true --user 0 --entrypoint /instep -v /etc/instep:/instep:ro -v site:/a "+lab.Image+" /a")
+	c.on("m1", "docker run -d --name site --health-cmd true --user 0 --entrypoint /instep -v /etc/instep:/instep:ro -v site:/a "+lab.Image+" /a/pulse /a")
 	c.succeeds("m1", "test -s /var/lib/docker/volumes/site/_data/counter")
 	since := c.on("m1", "date +%s")
-	c.prints(c.does("apply", "-auto-approve", "-backup"), "volume.site is not of one moment", "site is not paused")
+	run := c.does("apply", "-auto-approve", "-backup")
+	c.prints(run, "volume.site is not of one moment", "site is not paused", " s for volume.first, volume.last")
+	if strings.Contains(run.stdout+run.stderr, "volume.first is not of one moment") {
+		c.t.Error("the site has cost the counter its moment")
+	}
+	c.hasCountersInStep()
 	if events := c.on("m1", "docker events --since "+since+" --until $(date +%s) -f container=site -f event=pause"); events != "" {
 		c.t.Errorf("the container was paused: %s", events)
 	}
