@@ -32,6 +32,15 @@ func accessGoal(kind Kind, backup string, n *cluster.Node) cluster.Goal {
 	return cluster.Goal{Value: fmt.Sprintf("%s the key of the schedule of backup %q on %s", kind, backup, n.Declared.Name)}
 }
 
+// needsLogin is cluster.NeedsLogin with each dump on the node that runs its service now. b may be nil.
+func (p *planner) needsLogin(b *schema.Backup, n *cluster.Node) bool {
+	if b == nil {
+		return false
+	}
+	placed := blockView(p.cluster, *b)
+	return cluster.NeedsLogin(&placed, n.Declared)
+}
+
 // authorize gives a schedule its key, and a login on each node that its runs need.
 func (p *planner) authorize(b schema.Backup, on *cluster.Node) {
 	if !b.Schedule.Authorize {
@@ -42,7 +51,7 @@ func (p *planner) authorize(b schema.Backup, on *cluster.Node) {
 			fmt.Sprintf("Makes an ssh key for the schedule of backup %q. It stays on %s, for root only.", b.Name, on.Declared.Name))
 	}
 	for _, n := range p.cluster.Nodes {
-		if n.Doubt == nil && cluster.NeedsLogin(&b, n.Declared) {
+		if n.Doubt == nil && p.needsLogin(&b, n) {
 			p.authorizeOn(n, b.Name, on)
 		}
 	}
@@ -90,7 +99,7 @@ func (p *planner) revoke(n *cluster.Node) {
 		return
 	}
 	for _, g := range n.Host.Access.Grants {
-		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !cluster.NeedsLogin(b, n.Declared) {
+		if b := cfg.Backup(g.Backup); g.Cluster == cfg.Cluster.Name && !p.needsLogin(b, n) {
 			p.addAccess(n, Revoke, g.Backup, Access{On: p.routedFrom(b, name), User: g.User},
 				fmt.Sprintf("No schedule of backup %q needs a key on %s any more. Removes its line from ~%s/.ssh/authorized_keys.", g.Backup, name, g.User))
 		}

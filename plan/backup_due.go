@@ -61,11 +61,11 @@ func (p *planner) lateData(needs []*cluster.Need) {
 		if n.Repo == nil || n.Unmet {
 			continue
 		}
-		var withoutRestic []cluster.Source
-		for _, s := range n.Sources {
-			isUnread := s.Late && !p.reads(n.Block.Name, s.Cfg.ID())
+		var withoutRestic []cluster.Coverage
+		for _, s := range n.Coverage {
+			isUnread := s.Late && !p.reads(n.Block.Name, s.ID())
 			switch {
-			case isUnread && p.cluster.ResticLack(s.Cfg).Exists():
+			case isUnread && p.cluster.ResticLack(s.Source).Exists():
 				withoutRestic = append(withoutRestic, s)
 			case isUnread || s.Elsewhere != "":
 				p.unmet(p.lateSource(n, s))
@@ -82,27 +82,27 @@ func (p *planner) reads(backup, id string) bool {
 	})
 }
 
-func sourceGoal(n *cluster.Need, s cluster.Source) cluster.Goal {
-	return cluster.Goal{Aspect: cluster.Read, Subject: s.Cfg.ID(),
+func sourceGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
+	return cluster.Goal{Aspect: cluster.Read, Subject: s.ID(),
 		Value: fmt.Sprintf("backup %q: a copy younger than %s in %s", n.Block.Name, words.Span(n.Block.MaxAge), n.Where())}
 }
 
-func (p *planner) lateSource(n *cluster.Need, s cluster.Source) Unmet {
-	u := Unmet{Code: diag.DataNotFresh, About: sourceGoal(n, s), Node: s.Cfg.Node, Reason: words.Capital(s.Copied(p.in.Now)) + "."}
+func (p *planner) lateSource(n *cluster.Need, s cluster.Coverage) Unmet {
+	u := Unmet{Code: diag.DataNotFresh, About: sourceGoal(n, s), Node: s.Node, Reason: words.Capital(s.Copied(p.in.Now)) + "."}
 	if s.Elsewhere != "" {
 		u.Reason = s.Elsewhere + ". What it writes there is not backed up."
-		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. To go back to the data on %s, move the service there again and keep it there with a placement constraint.", s.Cfg.ID(), s.Cfg.Node)
+		u.Remedy = fmt.Sprintf("To back it up, declare %s on the node where the service runs now. To go back to the data on %s, move the service there again and keep it there with a placement constraint.", s.ID(), s.Node)
 		return u
 	}
-	if o := p.cluster.DataObstacle(s.Cfg); o.Code != "" {
+	if o := p.cluster.DataObstacle(s.Source); o.Code != "" {
 		u.Reason, u.Because = u.Reason+" It can't be read now: "+words.Sentence(o.Text), o.Because
-		if s.Cfg.Found {
+		if s.Found {
 			u.Remedy = lateFoundRemedy(s)
 			return u
 		}
 		u.Remedy = "Fix that. The next plan then backs it up."
 		if s.Newest != nil {
-			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, then restore it there: requeen plan -restore=latest -only=%s", s.Cfg.Node, s.Cfg.ID(), s.Cfg.ID())
+			u.Remedy += fmt.Sprintf(" If %s is gone for good, declare %s on another node, then restore it there: requeen plan -restore=latest -only=%s", s.Node, s.ID(), s.ID())
 		}
 		return u
 	}
@@ -216,9 +216,9 @@ func (p *planner) mended() bool {
 }
 
 // lateFoundRemedy says what to do about a found source that can't be read.
-func lateFoundRemedy(s cluster.Source) string {
-	id := words.Argument(s.Cfg.ID())
-	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.Cfg.ID())
+func lateFoundRemedy(s cluster.Coverage) string {
+	id := words.Argument(s.ID())
+	remedy := fmt.Sprintf("Fix that, and the next plan backs it up. To do without it, add %q to exclude in the applications block.", s.ID())
 	if s.Newest != nil {
 		remedy += " To restore it: requeen plan -restore=latest -only=" + id
 	}
@@ -226,9 +226,9 @@ func lateFoundRemedy(s cluster.Source) string {
 }
 
 // lateForRestic adds one unmet goal for each machine whose lack of restic keeps sources from being backed up.
-func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Source) {
-	for _, group := range words.Alike(late, func(s cluster.Source) string { return p.cluster.ResticLack(s.Cfg).Node }) {
-		lack, ids := p.cluster.ResticLack(group[0].Cfg), lists.Map(group, func(s cluster.Source) string { return s.Cfg.ID() })
+func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
+	for _, group := range words.Alike(late, func(s cluster.Coverage) string { return p.cluster.ResticLack(s.Source).Node }) {
+		lack, ids := p.cluster.ResticLack(group[0].Source), lists.Map(group, func(s cluster.Coverage) string { return s.ID() })
 		goal := sourceGoal(n, group[0])
 		if len(group) > 1 {
 			goal.Subject = words.Count(len(group), "source", "sources")

@@ -86,7 +86,7 @@ func (p *planner) adopt(needs []*cluster.Need) {
 	for _, n := range p.cluster.Nodes {
 		for _, r := range p.cluster.CutRuns(n) {
 			need := findNeed(needs, r)
-			if need == nil || need.Unmet || len(need.Block.Data) > 0 || !p.serves(n, r, need) {
+			if need == nil || need.Unmet || len(need.Sources) > 0 || !p.serves(n, r, need) {
 				continue
 			}
 			if at := stoppedAt(n, r); need.Adopted == "" || at.After(need.AdoptedAt) {
@@ -247,7 +247,7 @@ func (p *planner) whyNot(l leftover) string {
 		return "its copy is incomplete"
 	case !l.need.Due:
 		return "no backup is due"
-	case len(l.need.Block.Data) > 0:
+	case len(l.need.Sources) > 0:
 		return "it is no longer known which application data belongs to its copy"
 	case l.need.Adopted != "":
 		return "a newer copy is used instead"

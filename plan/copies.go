@@ -169,12 +169,12 @@ func (p *planner) copySummary(needs []*cluster.Need) string {
 // later one holds: it stays for them, however old it is. So does the newest that holds
 // anything of what a later one holds empty. What keep forgets goes from where it is.
 func (p *planner) copyData(n *cluster.Need) {
-	for _, s := range n.Sources {
-		if p.reads(n.Block.Name, s.Cfg.ID()) || n.Block.Keep != nil && slices.Contains(n.Block.Keep.Forget, s.Cfg.ID()) {
+	for _, s := range n.Coverage {
+		if p.reads(n.Block.Name, s.ID()) || n.Block.Keep != nil && slices.Contains(n.Block.Keep.Forget, s.ID()) {
 			continue
 		}
-		p.copyOld(n, s.Newest, s.In, s.Cfg.ID())
-		p.copyOld(n, s.Emptied, s.EmptiedIn, "anything of "+s.Cfg.ID())
+		p.copyOld(n, s.Newest, s.In, s.ID())
+		p.copyOld(n, s.Emptied, s.EmptiedIn, "anything of "+s.ID())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // shopOnWorker has the volume shop_pg on w1, which a stack's PostgreSQL and a container of a Compose project use.
@@ -76,5 +77,21 @@ func TestABlockKeepsTheMethodAndThePause(t *testing.T) {
 		if slices.Contains(codesOf(p), diag.DataWhileWritten) != c.warns {
 			t.Errorf("%s: the codes are %q", name, codesOf(p))
 		}
+	}
+}
+
+func TestAFreshnessListsFoundSourcesInItsBlock(t *testing.T) {
+	in := given(t, holding("found", "", "incremental = true\napplications {}\ndirectory \"conf\" {\n  node = \"m1\"\n  path = \"/etc/shop\"\n}\n", shopOnWorker))
+	f := plan.Freshnesses(in.Config, in.State, in.Now)[0]
+	declared := in.Config.Backups[0]
+	if len(declared.Data) != 1 || declared.Data[0].Incremental {
+		t.Fatalf("the configuration was changed: %+v", declared.Data)
+	}
+	conf := declared.Data[0]
+	conf.Incremental = true
+	found := schema.Data{Kind: schema.DataVolume, Name: "shop_pg", Node: "w1", Volume: "shop_pg", Found: true, Incremental: true,
+		Timeout: declared.Applications.Timeout, OnError: schema.OnErrorContinue, Range: declared.Applications.Range}
+	if diff := cmp.Diff([]schema.Data{conf, found}, f.Block.Data); diff != "" {
+		t.Error(diff)
 	}
 }

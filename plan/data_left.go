@@ -90,7 +90,7 @@ func AtRest(st *state.State) []string {
 func (p *planner) dataRepository() string {
 	var names, others []string
 	for _, b := range cluster.SortedBackups(p.cluster.Declared) {
-		if len(b.Data) > 0 {
+		if len(p.cluster.SourcesOf(b.Name)) > 0 {
 			names = append(names, b.Places()...)
 		} else {
 			others = append(others, b.Places()...)

@@ -166,13 +166,13 @@ func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness
 	c := cluster.Join(cfg, st)
 	var list []Freshness
 	for _, n := range c.Needs(now, nil) {
-		f := Freshness{Block: n.Block, Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
+		f := Freshness{Block: blockView(c, n.Block), Goal: n.Goal().String(), About: n.Goal(), Looked: n.Repo != nil, Newest: n.Newest, Due: n.Due || n.Suspect != nil || len(n.Missing) > 0, Lacks: cluster.PlaceNames(n.Missing), Reason: n.Reason}
 		if n.Repo == nil {
 			u := c.UnusableRepository(n)
 			f.Reason, f.Remedy = u.Reason, cmp.Or(u.Remedy, diag.Remedy(diag.RepositoryUnusable))
 		}
-		for _, s := range n.Sources {
-			f.Sources = append(f.Sources, SourceFreshness{ID: s.Cfg.ID(), Node: s.Cfg.Node, Goal: sourceGoal(n, s).String(), About: sourceGoal(n, s), Newest: s.Newest, Emptied: s.Emptied, Late: s.Late, Reason: words.Capital(s.Copied(now)) + ".", Elsewhere: s.Elsewhere != ""})
+		for _, s := range n.Coverage {
+			f.Sources = append(f.Sources, SourceFreshness{ID: s.ID(), Node: s.Node, Goal: sourceGoal(n, s).String(), About: sourceGoal(n, s), Newest: s.Newest, Emptied: s.Emptied, Late: s.Late, Reason: words.Capital(s.Copied(now)) + ".", Elsewhere: s.Elsewhere != ""})
 		}
 		if n.Unsure != nil {
 			u := unsureNeed(n)
@@ -181,4 +181,17 @@ func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness
 		list = append(list, f)
 	}
 	return list
+}
+
+// blockView returns a backup block with all its sources as Data, also the found ones.
+func blockView(c *cluster.Cluster, b schema.Backup) schema.Backup {
+	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
+	for i, s := range c.SourcesOf(b.Name) {
+		if s.Found {
+			b.Data = append(b.Data, schema.Data{Kind: s.Kind, Name: s.Name, Volume: s.Volume, Path: s.Path, Exclude: s.Exclude, Timeout: s.Timeout,
+				OnError: schema.OnErrorContinue, Found: true, Range: b.Applications.Range})
+		}
+		b.Data[i].Node, b.Data[i].Incremental = s.Node, s.Incremental
+	}
+	return b
 }

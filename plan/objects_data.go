@@ -243,7 +243,7 @@ func (b *objectsBack) lacksDump(held state.BackupData, isBrought func(id string)
 	isService := func(s state.Spec) bool { return s.Kind == "service" && s.Name == held.Dump.Service }
 	at := slices.IndexFunc(b.made, func(o objectMade) bool { return isService(o.Spec) })
 	switch files := b.cluster.DumpedFiles(held); {
-	case b.data.IsPending(held):
+	case b.cluster.IsPending(held.ID()):
 		return slices.ContainsFunc(b.asked, isService) || slices.Contains(b.in.Only, PartMissing)
 	case at < 0 || b.data.IsRedundant(b.from.Backup, held, isBrought):
 	case files == state.Present && b.mayStartOn(applicationOf(b.made[at].Spec), b.cluster.Successor(held.Node, held.NodeID)):

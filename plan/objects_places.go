@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -13,10 +15,8 @@ import (
 
 // volumesOf returns the volumes of a service that blocks declare or the backup lists. Those that several nodes
 // have a copy of are left out.
-func (b *objectsBack) volumesOf(s state.Spec) (list []schema.Data) {
-	for _, block := range b.in.Config.Backups {
-		list = append(list, block.Data...)
-	}
+func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
+	list = lists.Filter(b.cluster.Sources, func(d *cluster.Source) bool { return !d.Found })
 	a := applicationOf(s)
 	for _, held := range b.from.Backup.Data {
 		d, placed := b.cluster.PlaceOf(b.from.Backup, held)
@@ -28,7 +28,7 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []schema.Data) {
 		}
 		list = append(list, d)
 	}
-	return slices.DeleteFunc(list, func(d schema.Data) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
+	return slices.DeleteFunc(list, func(d *cluster.Source) bool { return d.Kind != schema.DataVolume || !a.MountsVolume(d.Volume) })
 }
 
 // refuseEmptyStart refuses a service for each of its volumes that is out of its reach, or is gone and only in
@@ -53,7 +53,7 @@ func (b *objectsBack) refuseEmptyStart(s state.Spec) {
 // volumeOutOfReach says why a service can't run on the node that has its volume, and what helps, while a backup has
 // its data and its constraints let another node start it on an empty one; "" where that is not so. Only where the
 // node is lost is a backup the way: what is on one that stands is newer.
-func (b *objectsBack) volumeOutOfReach(s state.Spec, d schema.Data) (why, remedy string) {
+func (b *objectsBack) volumeOutOfReach(s state.Spec, d *cluster.Source) (why, remedy string) {
 	n := b.cluster.Node(d.Node)
 	switch {
 	case !b.startsElsewhere(s, d):
@@ -74,7 +74,7 @@ func (b *objectsBack) volumeOutOfReach(s state.Spec, d schema.Data) (why, remedy
 
 // startsElsewhere tells whether a service may run on another node than the one that has its volume, and would find
 // an empty one there.
-func (b *objectsBack) startsElsewhere(s state.Spec, d schema.Data) bool {
+func (b *objectsBack) startsElsewhere(s state.Spec, d *cluster.Source) bool {
 	n := b.cluster.Node(d.Node)
 	return n != nil && !state.AnySourceMatches(s.Shared, d.Volume) && s.Fields["mode"].Value != state.ModeGlobal && slices.ContainsFunc(b.parts.Live, func(o state.Spec) bool {
 		return o.Kind == "node" && b.cluster.DeclaredAs(o.ID) != n && len(state.Unfulfilled(b.nodeOf(o), b.constraints(s))) == 0
@@ -84,7 +84,7 @@ func (b *objectsBack) startsElsewhere(s state.Spec, d schema.Data) bool {
 // letGo tells whether a service may leave the node that has its volume once it is what it was, and could not
 // before.
 func (b *objectsBack) letGo(now, was state.Spec) bool {
-	return slices.ContainsFunc(b.volumesOf(was), func(d schema.Data) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
+	return slices.ContainsFunc(b.volumesOf(was), func(d *cluster.Source) bool { return b.startsElsewhere(was, d) && !b.startsElsewhere(now, d) })
 }
 
 // untied tells of a service that comes back and that nothing ties to the node which has its volume, or that

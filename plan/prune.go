@@ -122,8 +122,8 @@ func (p *planner) added(n *cluster.Need, r *state.Repository) []keeping.Coming {
 // readNow is where the sources of a backup are read that the plan makes.
 func (p *planner) readNow(n *cluster.Need) (list []state.BackupData) {
 	for _, s := range n.Sources {
-		d := state.BackupData{Kind: s.Cfg.Kind, Name: s.Cfg.Name, Node: s.Cfg.Node}
-		if on := p.cluster.Node(s.Cfg.Node); on != nil {
+		d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node}
+		if on := p.cluster.Node(s.Node); on != nil {
 			d.Machine, d.NodeID = state.MachineMark(on.Host.MachineID), on.NodeID()
 		}
 		list = append(list, d)
@@ -136,7 +136,7 @@ func (p *planner) readNow(n *cluster.Need) (list []state.BackupData) {
 func (p *planner) willHold(n *cluster.Need, forget []string) []string {
 	var list []string
 	for _, s := range n.Sources {
-		if id := s.Cfg.ID(); p.reads(n.Block.Name, id) && !slices.Contains(forget, id) {
+		if id := s.ID(); p.reads(n.Block.Name, id) && !slices.Contains(forget, id) {
 			list = append(list, id)
 		}
 	}
@@ -309,7 +309,7 @@ const foundRetention = 30 * 24 * time.Hour
 // uses any more, and data that have been gone for foundRetention.
 func (p *planner) retired(n *cluster.Need, r *state.Repository) (ids []string) {
 	stays := map[string]bool{}
-	for _, d := range n.Block.Data {
+	for _, d := range n.Sources {
 		stays[d.ID()] = true
 	}
 	for _, b := range r.Backups {

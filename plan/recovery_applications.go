@@ -103,7 +103,7 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 	if store == nil {
 		return true
 	}
-	d := schema.Data{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
+	d := &cluster.Source{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
 	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
 		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || data.Uses(&a, d))
 	})

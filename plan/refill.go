@@ -246,7 +246,7 @@ func (p *planner) startSteps() {
 		}
 		wait.Services = append(wait.Services, a.Name)
 		for _, d := range all.List {
-			if d.Place.Volume != "" && data.Uses(a, d.Place) {
+			if d.Place.Volume != "" && data.Uses(a, &d.Place) {
 				wait.Volumes = append(wait.Volumes, VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
 			}
 		}
@@ -256,7 +256,7 @@ func (p *planner) startSteps() {
 
 // serves reports whether a restore brings something that a service needs.
 func serves(r data.Restore, a *state.Application) bool {
-	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, d.Place) }) ||
+	return slices.ContainsFunc(r.List, func(d data.Restored) bool { return data.Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return slices.Contains(l.Waiting, a.Name) }) ||
 		data.Adaptation(a, r.To, nil) != ""
 }

@@ -41,7 +41,7 @@ func (p *planner) announceSchedules() {
 
 // leavesDataOut reports whether data of a block are still to come back after the steps.
 func (p *planner) leavesDataOut(b schema.Backup) bool {
-	if p.plan.Recovery.MakesCluster() && slices.ContainsFunc(b.Data, func(d schema.Data) bool { return !p.wantsPart(d.ID()) }) {
+	if p.plan.Recovery.MakesCluster() && slices.ContainsFunc(p.cluster.SourcesOf(b.Name), func(d *cluster.Source) bool { return !p.wantsPart(d.ID()) }) {
 		return true
 	}
 	if b.Applications == nil {

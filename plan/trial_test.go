@@ -154,8 +154,8 @@ func TestATrialsCopyMakesNoDataFresh(t *testing.T) {
 			want = newer
 			keep(g.state, madeOn(c.host, newer))
 		}
-		sources := cluster.Join(given(t, g).Config, g.state).Needs(observedAt, nil)[0].Sources
-		at := slices.IndexFunc(sources, func(s cluster.Source) bool { return s.Cfg.ID() == "volume.pgdata" })
+		sources := cluster.Join(given(t, g).Config, g.state).Needs(observedAt, nil)[0].Coverage
+		at := slices.IndexFunc(sources, func(s cluster.Coverage) bool { return s.ID() == "volume.pgdata" })
 		if newest := sources[at].Newest; newest == nil || newest.ID != want.ID {
 			t.Errorf("%s: %s, want %s", name, sources[at].Copied(observedAt), want.ID)
 		}

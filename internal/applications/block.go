@@ -166,19 +166,6 @@ func (inv *Inventory) leftOutOf(s Source, a *schema.Applications, left []Source)
 	return patterns
 }
 
-// Block returns a found source as if a block declared it. It may be missing without costing the others
-// their backup.
-func (s Source) Block(a *schema.Applications) schema.Data {
-	d := schema.Data{Kind: s.Kind, Name: s.Name, Node: s.Node, Exclude: s.ExcludeFiles, Timeout: a.Timeout, OnError: schema.OnErrorContinue, Found: true, Range: a.Range}
-	switch s.Kind {
-	case state.DataVolume:
-		d.Volume = s.Subject
-	case state.DataDirectory:
-		d.Path = s.Subject
-	}
-	return d
-}
-
 // Listed returns the found sources of the newest backup of each block, whether it holds them or not.
 func Listed(cluster string, repositories []state.Repository) []state.BackupData {
 	return slices.DeleteFunc(NewestData(cluster, repositories), func(d state.BackupData) bool { return !d.Found })

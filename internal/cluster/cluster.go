@@ -16,16 +16,16 @@ import (
 // once and then only read, but for the voters and nodes that the planner marks as brought back by its own
 // steps.
 type Cluster struct {
-	Declared  *schema.Config // with the sources that its applications blocks find
+	Declared  *schema.Config
 	Observed  *state.State
 	Identity  Identity
 	Nodes     []*Node  // declared, sorted by name
 	Voters    []*Voter // sorted by ID; of Swarm where there is one, else of the declared managers
 	Condition Condition
+	Sources   []*Source // of all backup blocks
 	Index     index
 
-	inventory *applications.Inventory        // see Inventory
-	found     map[string]applications.Source // that applications blocks take, by ID
+	inventory *applications.Inventory // see Inventory
 }
 
 // Node is a declared node with what was found of it.
@@ -76,8 +76,7 @@ func JoinAs(cfg *schema.Config, st *state.State, id Identity) *Cluster {
 	}
 	c.Voters = c.findVoters()
 	c.Condition = c.findCondition()
-	c.addFound()
-	c.placeDumps()
+	c.resolveSources()
 	return c
 }
 

@@ -85,3 +85,32 @@ func TestClosedHostsAreToldApart(t *testing.T) {
 		}
 	}
 }
+
+func TestContentOfAPlace(t *testing.T) {
+	listed := &state.Storage{
+		Volumes: []state.LocalVolume{{Name: "listed"}},
+		Paths:   []state.LocalPath{{Path: "/empty", Kind: state.PathEmpty}, {Path: "/file", Kind: state.PathFile}, {Path: "/gone", Kind: state.PathMissing}, {Path: "/hangs"}, {Path: "/socket", Kind: state.PathSpecial}},
+	}
+	asked := []state.Volume{{Name: "present", Looked: state.Present}, {Name: "absent", Looked: state.Absent}, {Name: "listed", Looked: state.Unknown}}
+	for subject, want := range map[string]struct{ listed, unlisted cluster.Content }{
+		"present":  {cluster.ContentData, cluster.ContentData},
+		"absent":   {cluster.ContentMissing, cluster.ContentMissing},
+		"listed":   {listed: cluster.ContentData},
+		"other":    {listed: cluster.ContentMissing},
+		"/file":    {listed: cluster.ContentData},
+		"/empty":   {listed: cluster.ContentEmpty},
+		"/socket":  {listed: cluster.ContentSpecial},
+		"/gone":    {listed: cluster.ContentMissing},
+		"/hangs":   {},
+		"/unasked": {},
+	} {
+		s := &cluster.Source{Kind: state.DataVolume, Volume: subject}
+		if strings.HasPrefix(subject, "/") {
+			s = &cluster.Source{Kind: state.DataDirectory, Path: subject}
+		}
+		with, without := cluster.Node{Host: state.Host{Volumes: asked, Storage: listed}}, cluster.Node{Host: state.Host{Volumes: asked}}
+		if with.Content(s) != want.listed || without.Content(s) != want.unlisted {
+			t.Errorf("%s: %d, and %d without the host's list; want %+v", subject, with.Content(s), without.Content(s), want)
+		}
+	}
+}

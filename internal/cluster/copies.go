@@ -130,8 +130,8 @@ func damagedThere(b *state.Backup) bool {
 
 // readsMore tells whether another backup would hold data that this one does not.
 func (c *Cluster) readsMore(n *Need, than *state.Backup) bool {
-	return slices.ContainsFunc(n.Sources, func(s Source) bool {
-		return s.Late && !than.Holds(s.Cfg.ID()) && c.DataObstacle(s.Cfg).Code == ""
+	return slices.ContainsFunc(n.Coverage, func(s Coverage) bool {
+		return s.Late && !than.Holds(s.ID()) && c.DataObstacle(s.Source).Code == ""
 	})
 }
 

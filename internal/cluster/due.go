@@ -32,10 +32,11 @@ type Need struct {
 	Due      bool
 	Asked    bool
 	Lacks    bool // it is due for data alone, which the newest that counts does not hold
-	Sources  []Source
-	Reason   string // why it is due, or why it is not
-	Met      bool   // a step of the plan meets it
-	Unmet    bool   // said to be unmet already
+	Sources  []*Source
+	Coverage []Coverage // of each source; nil where Repo is
+	Reason   string     // why it is due, or why it is not
+	Met      bool       // a step of the plan meets it
+	Unmet    bool       // said to be unmet already
 	// Unsure is a backup whose manifest can't be read now, and which may be the one that
 	// is looked for.
 	Unsure *state.Backup
@@ -117,7 +118,7 @@ func (m Measure) Newest(list []state.Backup) (best, out *state.Backup, why strin
 func (c *Cluster) Needs(now time.Time, asked func(block string) bool) []*Need {
 	var list []*Need
 	for _, block := range SortedBackups(c.Declared) {
-		n := &Need{Block: block, Asked: asked != nil && asked(block.Name)}
+		n := &Need{Block: block, Sources: c.SourcesOf(block.Name), Asked: asked != nil && asked(block.Name)}
 		list = append(list, n)
 		if c.place(n); n.Repo != nil {
 			c.judge(n, now)
@@ -130,7 +131,7 @@ func (c *Cluster) judge(n *Need, now time.Time) {
 	m := c.Measure(n.Block.Name, now)
 	out, at, why := n.newestOf(m)
 	best := n.Newest
-	n.Sources = c.sources(n, now)
+	n.Coverage = c.coverage(n, now)
 	switch {
 	case best == nil && out != nil:
 		n.Due = true

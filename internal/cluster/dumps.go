@@ -1,38 +1,13 @@
 package cluster
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/schema"
 )
-
-// placeDumps gives each database block the node that runs its service, in a copy of the configuration.
-func (c *Cluster) placeDumps() {
-	isDump := func(d schema.Data) bool { return d.Dump != nil }
-	if !slices.ContainsFunc(c.Declared.Backups, func(b schema.Backup) bool { return slices.ContainsFunc(b.Data, isDump) }) {
-		return
-	}
-	cfg := *c.Declared
-	cfg.Backups = slices.Clone(cfg.Backups)
-	for i := range cfg.Backups {
-		b := &cfg.Backups[i]
-		b.Data = slices.Clone(b.Data)
-		for k, d := range b.Data {
-			if !isDump(d) {
-				continue
-			}
-			if n := cmp.Or(c.runnerOf(d.Dump.Service), c.Through()); n != nil {
-				b.Data[k].Node = n.Declared.Name
-			}
-		}
-	}
-	c.Declared = &cfg
-}
 
 // Application returns a service of the swarm that answers, nil where there is none.
 func (c *Cluster) Application(name string) *state.Application {
@@ -51,17 +26,16 @@ func (c *Cluster) runnerOf(service string) *Node {
 }
 
 // dumpObstacle is why a service can't be asked for a dump.
-func (c *Cluster) dumpObstacle(d schema.Data) Obstacle {
+func (c *Cluster) dumpObstacle(d *Source) Obstacle {
 	name := d.Dump.Service
 	unusable := func(text string) Obstacle { return Obstacle{Code: diag.DataUnusable, Text: text} }
-	isPending := slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.Contains(r.Sources, d.ID()) && !r.Ending })
 	switch a, n := c.Application(name), c.runnerOf(name); {
 	case !c.Usable():
 		return unusable("no manager says where " + name + " runs")
 	case a == nil:
 		return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which %s names", name, d.ID())}
-	case isPending:
-		return unusable("an interrupted restore is still to bring it back; a backup now would hold the wrong data")
+	case c.IsPending(d.ID()):
+		return unusable(pendingText)
 	case len(a.Tasks) > 1:
 		return unusable(fmt.Sprintf("%s has %d tasks, and a dump needs a service with one", name, len(a.Tasks)))
 	case a.OnlyNode() == "":
@@ -113,7 +87,7 @@ func (n *Node) mayHave(m state.DataMount, held state.BackupData) bool {
 	case s != nil && m.Type == state.MountVolume:
 		return slices.ContainsFunc(s.Volumes, func(v state.LocalVolume) bool { return state.SourceMatches(m.Source, v.Name) })
 	case s != nil && s.Path(m.Source) != nil:
-		return s.Path(m.Source).Kind != state.PathMissing && s.Path(m.Source).Kind != state.PathEmpty
+		return !n.Content(&Source{Kind: state.DataDirectory, Path: m.Source}).IsVacant()
 	}
 	return held.Machine == state.MachineMark(n.Host.MachineID) || n.Host.Storage == nil && n.Host.NodeID() != ""
 }

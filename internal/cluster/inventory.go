@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/schema"
 )
 
 // Inventory returns what the applications use. It is empty unless the swarm answers.
@@ -45,46 +43,6 @@ func (c *Cluster) inventoryNodes() (list []applications.Node) {
 	return list
 }
 
-// addFound adds what each applications block finds to its backup's data, and marks the data of incremental backups,
-// in a copy of the configuration.
-func (c *Cluster) addFound() {
-	if !slices.ContainsFunc(c.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil || b.Incremental }) {
-		return
-	}
-	inventory, cfg := c.Inventory(), *c.Declared
-	cfg.Backups, c.found = slices.Clone(cfg.Backups), map[string]applications.Source{}
-	for i := range cfg.Backups {
-		b := &cfg.Backups[i]
-		b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
-		for _, s := range inventory.TakenBy(*b) {
-			b.Data, c.found[s.ID()] = append(b.Data, s.Block(b.Applications)), s
-		}
-		for k := range b.Data {
-			b.Data[k].Incremental = b.Incremental
-		}
-	}
-	c.Declared = &cfg
-}
-
-// Found returns what was found of a source that an applications block takes; ok is false for any other.
-func (c *Cluster) Found(d schema.Data) (s applications.Source, ok bool) {
-	s, ok = c.found[d.ID()]
-	return s, ok && d.Found
-}
-
-// foundObstacle is why a found source on a host that answers can't be read.
-func (c *Cluster) foundObstacle(s applications.Source) Obstacle {
-	if s.Unreadable != "" {
-		return Obstacle{Code: diag.DataUnusable, Text: s.Unreadable}
-	}
-	for _, r := range c.PendingRestores() {
-		if s.Kind != state.DataImage && slices.Contains(r.Sources, s.ID()) && !r.Ending {
-			return Obstacle{Code: diag.DataUnusable, Text: "an interrupted restore is still to bring it back; a backup now would hold the wrong data"}
-		}
-	}
-	return Obstacle{}
-}
-
 // Protection is how a source that applications use is backed up.
 type Protection struct {
 	applications.Source
@@ -108,13 +66,13 @@ func (c *Cluster) Protections(needs []*Need) (list []Protection) {
 		p := Protection{Source: s, LeftOut: inventory.IsLeftOut(s, nil)}
 		for _, n := range needs {
 			p.LeftOut = p.LeftOut || n.Block.Applications != nil && inventory.IsLeftOut(s, n.Block.Applications)
-			id := c.takenAs(n.Block, s)
+			id := c.takenAs(n, s)
 			if id == "" || p.Newest != nil {
 				continue
 			}
 			p.Block, p.As = n.Block.Name, id
-			if at := slices.IndexFunc(n.Sources, func(o Source) bool { return o.Cfg.ID() == id }); at >= 0 {
-				p.Newest = n.Sources[at].Newest
+			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
+				p.Newest = n.Coverage[at].Newest
 			}
 		}
 		if p.LeftOut = p.LeftOut && p.Block == ""; p.Newest != nil && p.As == s.ID() {
@@ -126,15 +84,16 @@ func (c *Cluster) Protections(needs []*Need) (list []Protection) {
 }
 
 // takenAs returns the ID under which a block takes a source, "" where it does not.
-func (c *Cluster) takenAs(block schema.Backup, s applications.Source) string {
+func (c *Cluster) takenAs(n *Need, s applications.Source) string {
+	block := n.Block
 	if d := s.DeclaredIn(block); d != nil {
 		return d.ID()
 	}
 	if block.Applications == nil || s.Unconnected || c.Inventory().IsLeftOut(s, block.Applications) {
 		return ""
 	}
-	for _, d := range block.Data {
-		if d.Found && d.Path != "" && c.found[d.ID()].Holds(s) {
+	for _, d := range n.Sources {
+		if d.origin.Holds(s) {
 			return d.ID()
 		}
 	}

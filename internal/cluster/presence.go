@@ -7,13 +7,34 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// PlaceOf returns where a volume or directory of a backup belongs now; ok is false where that is not known.
-// A block that has its name wins.
-func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (d schema.Data, ok bool) {
-	if d, declared := c.DeclaredData(b, held.ID()); declared || !held.Found {
-		return d, declared
+// PlaceOf returns a source of a backup where it belongs now, as a copy; ok is false where that is not known.
+// A block that has its name wins: that of its own backup block, else that of another. A found source belongs where
+// its application works with it now, else on the successor of the node that it was read on.
+func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
+	var declared, found *Source
+	for _, s := range c.Sources {
+		switch {
+		case s.Kind != held.Kind || s.Name != held.Name:
+		case s.Found:
+			found = s
+		case declared == nil || s.Block == b.Backup:
+			declared = s
+		}
 	}
-	return c.FoundPlace(b, held)
+	if declared != nil {
+		own := *declared
+		return &own, true
+	}
+	if !held.Found {
+		return &Source{}, false
+	}
+	node := ""
+	if found != nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
+		node = found.Node
+	} else if n := c.Successor(held.Node, held.NodeID); n != nil {
+		node = n.Declared.Name
+	}
+	return foundAt(held.Kind, held.Name, state.SourceSubject(held.Name), node), node != ""
 }
 
 // Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it
@@ -52,28 +73,56 @@ func (c *Cluster) HoldersOf(b *state.Backup, held state.BackupData) (list []*Nod
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n.Has(d, held) != state.Present })
 }
 
+// Content is what a node has in the place of a volume or a path.
+type Content int
+
+// The contents of a place. A volume is never ContentEmpty: engines do not report what is in one.
+const (
+	ContentUnknown Content = iota
+	ContentMissing
+	ContentEmpty   // a directory with nothing in it
+	ContentSpecial // see state.PathSpecial
+	ContentData
+)
+
+// IsVacant reports whether a place is known to have nothing that a restore would replace.
+func (c Content) IsVacant() bool { return c == ContentMissing || c == ContentEmpty }
+
+var pathContents = map[string]Content{state.PathMissing: ContentMissing, state.PathEmpty: ContentEmpty, state.PathSpecial: ContentSpecial,
+	state.PathDirectory: ContentData, state.PathFile: ContentData}
+
+// Content returns what the node has in the place of a source. Every judgement of whether data are still there
+// starts from it.
+func (n *Node) Content(s *Source) Content {
+	storage, v := n.Host.Storage, n.Host.Volume(s.Volume)
+	wasAsked := s.Kind == state.DataVolume && v != nil && v.Looked != state.Unknown
+	switch {
+	case wasAsked && v.Looked == state.Absent:
+		return ContentMissing
+	case wasAsked:
+		return ContentData
+	case storage == nil:
+		return ContentUnknown
+	case s.Kind == state.DataDirectory && storage.Path(s.Path) == nil:
+		return ContentUnknown
+	case s.Kind == state.DataDirectory:
+		return pathContents[storage.Path(s.Path).Kind]
+	case storage.Volume(s.Volume) == nil:
+		return ContentMissing
+	}
+	return ContentData
+}
+
 // Has reports whether a node has a volume or a path. An empty directory counts only where the backup's
 // copy is empty too.
-func (n *Node) Has(d schema.Data, held state.BackupData) state.Presence {
-	h := n.Host
-	if v := h.Volume(d.Volume); d.Kind == schema.DataVolume && v != nil && v.Looked != state.Unknown {
-		return v.Looked
-	}
-	if h.Storage == nil {
+func (n *Node) Has(s *Source, held state.BackupData) state.Presence {
+	switch content := n.Content(s); {
+	case content == ContentUnknown:
 		return state.Unknown
+	case content == ContentMissing, content == ContentEmpty && !held.Empty():
+		return state.Absent
 	}
-	isThere := h.Storage.Volume(d.Volume) != nil
-	if d.Kind == schema.DataDirectory {
-		at := h.Storage.Path(d.Path)
-		if at == nil || at.Kind == "" {
-			return state.Unknown
-		}
-		isThere = at.Kind != state.PathMissing && (at.Kind != state.PathEmpty || held.Empty())
-	}
-	if isThere {
-		return state.Present
-	}
-	return state.Absent
+	return state.Present
 }
 
 // imagePresence reports whether any node has an image, also under the tag that a restore gives it.

@@ -5,30 +5,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/schema"
 )
-
-// DeclaredData finds the block that a backup's data come from: that of its own backup
-// block, else the one of that name in another.
-func (c *Cluster) DeclaredData(b *state.Backup, id string) (schema.Data, bool) {
-	var other *schema.Data
-	for i := range c.Declared.Backups {
-		for k := range c.Declared.Backups[i].Data {
-			d := &c.Declared.Backups[i].Data[k]
-			switch {
-			case d.ID() != id || d.Found:
-			case c.Declared.Backups[i].Name == b.Backup:
-				return *d, true
-			case other == nil:
-				other = d
-			}
-		}
-	}
-	if other == nil {
-		return schema.Data{}, false
-	}
-	return *other, true
-}
 
 // PendingRestore is a restore of data that is not at its end. The swarm's own spec tells of
 // it; of one that the first version of requeen began only the labels of its services do,
@@ -117,4 +94,9 @@ func (c *Cluster) CameWith(r *PendingRestore) bool {
 		h := c.Remembered(r.ID, source)
 		return !slices.Contains(r.Gone, source) && (h == nil || !h.WasEmpty && h.Phase != state.RestoreDone)
 	})
+}
+
+// IsPending reports whether an interrupted restore is still to bring a source back.
+func (c *Cluster) IsPending(source string) bool {
+	return slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.Contains(r.Sources, source) && !r.Ending })
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/schema"
 )
 
 // Successor returns the declared node that stands for a node of a backup's time: the one whose host still
@@ -54,25 +53,6 @@ func (c *Cluster) FormerNodes(b *state.Backup, store *state.Store) (list []Forme
 		}
 	}
 	return list
-}
-
-// FoundPlace returns the place of a source that an applications block had found: where its application works
-// with it now, else the successor of the node that it was read on. ok is false where that has none.
-func (c *Cluster) FoundPlace(b *state.Backup, held state.BackupData) (d schema.Data, ok bool) {
-	d = schema.Data{Kind: held.Kind, Name: held.Name, Found: true}
-	if held.Kind == state.DataVolume {
-		d.Volume = state.SourceSubject(held.Name)
-	} else {
-		d.Path = state.SourceSubject(held.Name)
-	}
-	if now, found := c.found[held.ID()]; found && now.Unreadable == "" && !c.holdsCopyFor(b, held, now.Node) {
-		d.Node = now.Node
-		return d, true
-	}
-	if n := c.Successor(held.Node, held.NodeID); n != nil {
-		d.Node = n.Declared.Name
-	}
-	return d, d.Node != ""
 }
 
 // holdsCopyFor reports whether a backup has another copy of a source, which belongs on a node.

@@ -19,25 +19,12 @@ type Users struct {
 	Applications []string
 }
 
-// UsersOf returns the users of a backup's source, whether that is found or declared. A backup without an
-// applications block knows of none.
-func (c *Cluster) UsersOf(b *schema.Backup, d schema.Data) (u Users) {
-	if b.Applications == nil {
-		return u
-	}
-	if s, isFound := c.Found(d); isFound {
-		u = Users{Services: slices.Clone(s.Services), Containers: slices.Clone(s.Containers), Databases: slices.Clone(s.Databases)}
-	} else if d.Dump != nil {
-		u.Services = []string{d.Dump.Service}
-	} else {
-		u = c.declaredUsers(d)
-	}
-	u.Applications = c.applicationsOf(d, u)
-	return u
-}
-
-// declaredUsers returns the users of all found sources that a volume or directory block takes over.
+// declaredUsers returns the users of all found sources that a volume or directory block takes over, or
+// the service of a dump.
 func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
+	if d.Dump != nil {
+		return Users{Services: []string{d.Dump.Service}}
+	}
 	alone := schema.Backup{Data: []schema.Data{d}}
 	var databases []state.Database
 	for _, s := range c.Inventory().Sources {
@@ -49,7 +36,7 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 			databases = append(databases, s.Databases...)
 		}
 	}
-	for _, db := range c.lastCopy(d).Databases { // only a backup finds SQLite files
+	for _, db := range c.lastCopy(d.ID(), d.Node).Databases { // only a backup finds SQLite files
 		if db.Kind == state.SQLite {
 			databases = append(databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
 		}
@@ -61,9 +48,9 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 }
 
 // lastCopy returns a source as the newest backups list it. It is empty where they do not.
-func (c *Cluster) lastCopy(d schema.Data) state.BackupData {
+func (c *Cluster) lastCopy(id, node string) state.BackupData {
 	for _, held := range applications.NewestData(c.Declared.Cluster.Name, c.Observed.Repositories) {
-		if held.ID() == d.ID() && held.Node == d.Node {
+		if held.ID() == id && held.Node == node {
 			return held
 		}
 	}
@@ -71,15 +58,15 @@ func (c *Cluster) lastCopy(d schema.Data) state.BackupData {
 }
 
 // applicationsOf returns Users.Applications. A volume belongs to the stack or the project after which it is named.
-func (c *Cluster) applicationsOf(d schema.Data, u Users) (names []string) {
-	for _, service := range u.Services {
+func (c *Cluster) applicationsOf(d *Source) (names []string) {
+	for _, service := range d.Services {
 		names = append(names, cmp.Or(c.stackOf(service), service))
 	}
-	for _, name := range u.Containers {
+	for _, name := range d.Containers {
 		if container := c.containerNamed(name, d.Node); container != nil {
 			names = append(names, container.Application())
 		} else { // it was removed, and its source is still listed
-			names = append(names, cmp.Or(c.lastCopy(d).Application, name))
+			names = append(names, cmp.Or(c.lastCopy(d.ID(), d.Node).Application, name))
 		}
 	}
 	slices.Sort(names)

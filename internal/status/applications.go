@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -117,7 +118,7 @@ func (j *judge) unused(list []UnusedSource) {
 }
 
 // isNew reports whether a found source has appeared since a backup, and the next one can take it.
-func (j *judge) isNew(d schema.Data, newest *state.Backup) bool {
+func (j *judge) isNew(d *cluster.Source, newest *state.Backup) bool {
 	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
 		return false
 	}

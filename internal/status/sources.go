@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/schema"
 )
 
 // Source is how the swarm, a volume, a directory or an image of a backup block stands.
@@ -41,10 +40,11 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 	}
 	swarm := Source{Name: plan.PartSwarm, BackupID: b.NewestID, TakenAt: b.TakenAt, Late: !f.Unsure && (f.Newest == nil || j.in.Now.Sub(b.TakenAt) >= f.Block.MaxAge)}
 	b.Sources = append(b.Sources, swarm)
-	var lacking []schema.Data
+	var lacking []*cluster.Source
 	var shrunk []plan.SourceFreshness
+	sources := j.cluster.SourcesOf(f.Block.Name)
 	for i, s := range f.Sources {
-		d := f.Block.Data[i]
+		d := sources[i]
 		isNew := j.isNew(d, f.Newest)
 		waits := isNew && !f.Due
 		out := Source{Name: s.ID, Node: s.Node, Late: s.Late && !f.Unsure && !waits, Found: d.Found}
@@ -79,9 +79,9 @@ func (j *judge) sources(f plan.Freshness, b *Backup) {
 
 // lacking names the found sources that the newest backup was made without, in one finding for all that
 // have the same obstacle.
-func (j *judge) lacking(f plan.Freshness, list []schema.Data) {
-	for _, group := range words.Alike(list, func(d schema.Data) string { return d.Node + " " + j.cluster.DataObstacle(d).Text }) {
-		ids := lists.Map(group, schema.Data.ID)
+func (j *judge) lacking(f plan.Freshness, list []*cluster.Source) {
+	for _, group := range words.Alike(list, func(d *cluster.Source) string { return d.Node + " " + j.cluster.DataObstacle(d).Text }) {
+		ids := lists.Map(group, (*cluster.Source).ID)
 		text := fmt.Sprintf("The newest %q backup was made without %s on %s.", f.Block.Name, words.Few(ids, mostNamed), group[0].Node)
 		remedy := "The output of that run says why. Fix it, then: requeen apply -backup"
 		o := j.cluster.DataObstacle(group[0])

@@ -76,7 +76,7 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 		if d.Missing || d.Kind == state.DataImage {
 			continue
 		}
-		if d.Found && !isInUse(c.Inventory(), d) || !d.Found && isGone(c, n.Block, d) {
+		if d.Found && !isInUse(c.Inventory(), d) || !d.Found && isGone(c, n, d) {
 			list = append(list, UnusedSource{Source: d.ID(), Node: d.Node, Bytes: d.Bytes, BackupID: n.Newest.ID})
 		}
 	}
@@ -90,14 +90,10 @@ func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
 }
 
 // isGone reports whether the engine of its node says that it has no such declared volume.
-func isGone(c *cluster.Cluster, block schema.Backup, held state.BackupData) bool {
-	return slices.ContainsFunc(block.Data, func(d schema.Data) bool {
-		n := c.Node(d.Node)
-		if d.ID() != held.ID() || d.Kind != schema.DataVolume || n == nil {
-			return false
-		}
-		v := n.Host.Volume(d.Volume)
-		return v != nil && v.Looked == state.Absent
+func isGone(c *cluster.Cluster, n *cluster.Need, held state.BackupData) bool {
+	return slices.ContainsFunc(n.Sources, func(s *cluster.Source) bool {
+		isDeclaredVolume := s.ID() == held.ID() && !s.Found && s.Kind == state.DataVolume
+		return isDeclaredVolume && c.Node(s.Node) != nil && c.Node(s.Node).Content(s) == cluster.ContentMissing
 	})
 }
 

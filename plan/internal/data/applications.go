@@ -4,21 +4,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
-
-// describeFound adds to a source what was found of it.
-func describeFound(d *document.DataSource, s applications.Source) {
-	d.Found, d.File, d.Shared, d.Bytes = true, s.File, s.Shared, s.Bytes
-	if s.Kind == state.DataImage {
-		d.Image = &state.BackupImage{Reference: s.Subject, ID: s.ImageID}
-	}
-}
 
 // protectionHazards name what the applications use and no block takes, and the nodes of which that
 // is not known.

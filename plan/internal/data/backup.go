@@ -36,11 +36,11 @@ const NodesAtOnce = 2
 // dataGroups joins the sources of a backup that share a service, in the order of the
 // block, and those for which nothing is down and no command runs. Others stand alone:
 // nobody is to be down longer than for its own data.
-func (p *Planner) dataGroups(b *schema.Backup) []dataGroup {
+func (p *Planner) dataGroups(sources []*cluster.Source) []dataGroup {
 	var groups []*dataGroup
-	for _, d := range b.Data {
+	for _, d := range sources {
 		g := &dataGroup{}
-		g.take(p.dataSource(b, d), d)
+		g.take(p.dataSource(d), d)
 		var rest []*dataGroup
 		for _, other := range groups {
 			if !shares(other.services, g.services) && !(other.idle() && g.idle()) {
@@ -56,7 +56,7 @@ func (p *Planner) dataGroups(b *schema.Backup) []dataGroup {
 }
 
 // take adds a source; one that is left out keeps no service down and runs no command.
-func (g *dataGroup) take(s document.DataSource, d schema.Data) {
+func (g *dataGroup) take(s document.DataSource, d *cluster.Source) {
 	g.sources = append(g.sources, s)
 	if s.LeftOut != "" {
 		return
@@ -83,36 +83,27 @@ func shares(a, b []string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
 }
 
-func dataCommand(d schema.Data, c *schema.Command) document.DataCommand {
+func dataCommand(d *cluster.Source, c *schema.Command) document.DataCommand {
 	return document.DataCommand{Source: d.ID(), Node: d.Node, Service: c.Service, Args: slices.Clone(c.Args), TimeoutSeconds: seconds(d.Timeout)}
 }
 
-func (p *Planner) dataSource(b *schema.Backup, d schema.Data) document.DataSource {
-	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Quiesce: slices.Clone(d.Quiesce),
-		TimeoutSeconds: seconds(d.Timeout), Continue: d.OnError == schema.OnErrorContinue, Consistency: state.DataLive, Exclude: slices.Clone(d.Exclude),
-		Incremental: b.Incremental, Direct: b.Direct}
-	if found, is := p.cluster.Found(d); is {
-		describeFound(&s, found)
+// dataSource returns a source as a step has it.
+func (p *Planner) dataSource(d *cluster.Source) document.DataSource {
+	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
+		Found: d.Found, File: d.File, Shared: d.Shared, Bytes: d.Bytes,
+		Consistency: d.Consistency, PauseSeconds: seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
+		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: seconds(d.Timeout), Continue: d.IsOptional}
+	if len(d.Applications) > 0 {
+		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)
 	}
-	users := p.cluster.UsersOf(b, d)
-	if len(users.Applications) > 0 {
-		s.Application, s.OtherApplications = users.Applications[0], append([]string(nil), users.Applications[1:]...)
+	if d.IsAutomatic {
+		s.Services, s.Containers, s.Databases = slices.Clone(d.Services), slices.Clone(d.Containers), slices.Clone(d.Databases)
 	}
-	switch {
-	case d.Dump != nil:
-		s.Dump, s.Consistency = DumpOf(d.Dump), state.DataCommands
+	if d.Dump != nil {
+		s.Dump = DumpOf(d.Dump)
 		s.Dump.Mounts = p.cluster.DataMounts(d.Dump.Service)
-	case len(d.Quiesce) > 0:
-		s.Consistency = state.DataQuiesced
-	case d.Before != nil:
-		s.Consistency = state.DataCommands
-	case s.Found || s.Application != "":
-		s.Services, s.Containers, s.Databases = users.Services, users.Containers, users.Databases
-		if s.Kind != state.DataImage && b.Applications.PauseMax > 0 {
-			s.Consistency, s.PauseSeconds = state.DataPaused, seconds(b.Applications.PauseMax)
-		}
 	}
-	if s.Continue {
+	if d.IsOptional {
 		if o := p.cluster.DataObstacle(d); o.Code != "" {
 			s.LeftOut = words.Sentence(o.Text)
 		}
@@ -125,7 +116,7 @@ func (p *Planner) dataSource(b *schema.Backup, d schema.Data) document.DataSourc
 // swarm then holds them at their scale again. fallback is a node for a step of which no
 // source's host can be reached.
 func (p *Planner) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
-	for _, g := range p.dataGroups(&n.Block) {
+	for _, g := range p.dataGroups(n.Sources) {
 		p.dataGroupSteps(n, g, fallback)
 	}
 }
@@ -278,8 +269,8 @@ func resumeReason(g dataGroup) string {
 
 // BackupUnmet is the unmet goal of a backup of which data can't be read that it must have.
 func (p *Planner) BackupUnmet(n *cluster.Need) *cluster.Unmet {
-	for _, d := range n.Block.Data {
-		if d.OnError == schema.OnErrorContinue {
+	for _, d := range n.Sources {
+		if d.IsOptional {
 			continue
 		}
 		if o := p.cluster.DataObstacle(d); o.Code != "" {
@@ -292,7 +283,7 @@ func (p *Planner) BackupUnmet(n *cluster.Need) *cluster.Unmet {
 
 // wayBack is how a volume that is gone comes back out of a backup, "" where it is there, or no backup
 // holds any of it.
-func (p *Planner) wayBack(d schema.Data) string {
+func (p *Planner) wayBack(d *cluster.Source) string {
 	n, held := p.cluster.Node(d.Node), func(b *state.Backup) bool { return b.HoldsAny(d.ID()) }
 	if n == nil || d.Kind != schema.DataVolume {
 		return ""

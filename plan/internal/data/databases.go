@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 func databasesOf(sources []document.DataSource) (list []state.Database) {
@@ -58,9 +58,7 @@ func (p *Planner) pauseHazard(s document.Step) {
 // homelessHazard names the databases that no backup can take.
 func (p *Planner) homelessHazard() {
 	isDumped := func(db state.Database) bool {
-		return slices.ContainsFunc(p.cluster.Declared.Backups, func(b schema.Backup) bool {
-			return slices.ContainsFunc(b.Data, func(d schema.Data) bool { return d.Dump != nil && d.Dump.Service == db.Name })
-		})
+		return slices.ContainsFunc(p.cluster.Sources, func(d *cluster.Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
 	}
 	if list := slices.DeleteFunc(slices.Clone(p.cluster.Inventory().Homeless), isDumped); len(list) > 0 {
 		p.hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", databaseNames(list))

@@ -96,11 +96,11 @@ func (d *Destination) Takers(a *state.Application) (list []DestinationNode) {
 }
 
 // Uses reports whether a service mounts a volume or a directory.
-func Uses(a *state.Application, d schema.Data) bool {
+func Uses(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
 		return a.MountsVolume(d.Volume)
 	}
-	return d.Dump == nil && a.UsesPath(d.Path)
+	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 
 // usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
@@ -117,7 +117,7 @@ func (p *Planner) usersNow(d Restored) (names []string) {
 		a := &p.cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
-		if mounts := Uses(a, d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() {
+		if mounts := Uses(a, &d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() {
 			names = append(names, a.Name)
 		}
 	}
@@ -133,6 +133,6 @@ func (p *Planner) IsAdrift(a *state.Application) bool {
 }
 
 // WorkedWith reports whether a service had a task on the node on which its data were read.
-func WorkedWith(a *state.Application, d schema.Data, held state.BackupData) bool {
+func WorkedWith(a *state.Application, d *cluster.Source, held state.BackupData) bool {
 	return Uses(a, d) && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return held.Shared || t.NodeID == held.NodeID })
 }

@@ -38,7 +38,7 @@ func (d Restored) IsDump() bool { return d.Place.Dump != nil }
 
 // dumpNode returns the node that keeps the record of a dump's restore, and what that sets aside: the one that
 // has begun with it, else that of its service, else any that can be reached.
-func (p *Planner) dumpNode(held state.BackupData, cfg schema.Data) string {
+func (p *Planner) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 	candidates := slices.Concat([]*cluster.Node{p.cluster.Node(cfg.Node), p.cluster.Successor(held.Node, held.NodeID)}, p.cluster.Managers())
 	for _, r := range p.cluster.PendingRestores() {
 		if at := slices.IndexFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.Restore(r.ID, held.ID()) != nil }); at >= 0 {
@@ -55,7 +55,7 @@ func (p *Planner) dumpNode(held state.BackupData, cfg schema.Data) string {
 
 // IsRedundant reports whether a source is the dump of a server whose own files come back too, and is not named.
 func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.IsPending(held) {
+	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.cluster.IsPending(held.ID()) {
 		return false
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return !d.Missing && wanted(d.ID()) && isCopied(held.Dump, d.Databases) })
@@ -66,11 +66,6 @@ func isCopied(dump *state.Dump, copies []state.Database) bool {
 	return slices.ContainsFunc(copies, func(db state.Database) bool {
 		return database.Named(db.Kind).IsDumpedAs(dump.Kind) && db.Name == dump.Service && !db.IsFlawed()
 	})
-}
-
-// IsPending reports whether an interrupted restore was to bring a source back.
-func (p *Planner) IsPending(held state.BackupData) bool {
-	return slices.ContainsFunc(p.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, held.ID()) && !r.Ending })
 }
 
 // clientsOf returns the services that wait for a dump.

@@ -35,7 +35,7 @@ func (p *Planner) earlierHazard(r Restore) {
 
 // waitedForNode reports whether a service had no task at the backup's time because its data or image were away.
 func (r Restore) waitedForNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.Earlier != "" && Uses(a, d.Place) }) ||
+	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.Earlier != "" && Uses(a, &d.Place) }) ||
 		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return l.Held.Earlier != "" && l.Held.Image.Reference == a.Image })
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
@@ -61,19 +61,17 @@ func madeWithout(b *state.Backup, id string) bool {
 // without their data in silence. An older backup that holds it is named.
 func (p *Planner) LackingData(c *lineage.Candidate, target *cluster.Node) {
 	var list []string
-	for _, block := range p.cluster.Declared.Backups {
-		for _, d := range block.Data {
-			id := d.ID()
-			if d.Found || c.Backup.Holds(id) || !p.in.Wants(id) || slices.Contains(list, id) {
-				continue
-			}
-			list = append(list, id)
-			also := ""
-			if other := p.Holding(id, c.Backup, block.Name); other != nil {
-				also = ". Backup " + other.ID + " (" + words.Span(p.in.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
-			}
-			p.hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
+	for _, d := range p.cluster.Sources {
+		id := d.ID()
+		if d.Found || c.Backup.Holds(id) || !p.in.Wants(id) || slices.Contains(list, id) {
+			continue
 		}
+		list = append(list, id)
+		also := ""
+		if other := p.Holding(id, c.Backup, d.Block); other != nil {
+			also = ". Backup " + other.ID + " (" + words.Span(p.in.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
+		}
+		p.hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
 	}
 }
 

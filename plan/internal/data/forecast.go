@@ -66,7 +66,7 @@ func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application
 		if d.IsDump() && d.Place.Dump.Service == a.Name {
 			f.Data, isFed = append(f.Data, d.Held.ID()), true
 		}
-		if !WorkedWith(a, d.Place, d.Held) && (len(a.Tasks) > 0 && d.Held.NodeID != "" || !Uses(a, d.Place)) {
+		if !WorkedWith(a, &d.Place, d.Held) && (len(a.Tasks) > 0 && d.Held.NodeID != "" || !Uses(a, &d.Place)) {
 			continue
 		}
 		f.Data = append(f.Data, d.Held.ID())
@@ -100,7 +100,7 @@ func (p *Planner) unrestored(a *state.Application, r Restore, takers []Destinati
 	for _, m := range a.Mounts {
 		one := &state.Application{Mounts: []state.DataMount{m}}
 		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
-			return Uses(one, d.Place) && (m.Type == state.MountVolume || !state.Within(d.Place.Path, m.Source) || d.Place.Path == m.Source)
+			return Uses(one, &d.Place) && (m.Type == state.MountVolume || !state.Within(d.Place.Path, m.Source) || d.Place.Path == m.Source)
 		})
 		isThere := slices.ContainsFunc(takers, func(n DestinationNode) bool { return hasSource(n.Declared.Host.Storage, m) })
 		switch {

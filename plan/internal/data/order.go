@@ -108,7 +108,7 @@ func applicationsOf(d Restored, services []state.Application) (names []string) {
 		if d.IsDump() {
 			return a.Name == d.Place.Dump.Service
 		}
-		return Uses(&a, d.Place) || slices.Contains(d.Place.Quiesce, a.Name)
+		return Uses(&a, &d.Place) || slices.Contains(d.Place.Quiesce, a.Name)
 	}
 	for _, a := range services {
 		if isUser(a) {

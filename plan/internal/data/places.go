@@ -19,7 +19,7 @@ import (
 // configuration gives it now. Quiesce of its Place has every service that uses the place.
 type Restored struct {
 	Held   state.BackupData
-	Place  schema.Data
+	Place  cluster.Source
 	Node   *cluster.Node
 	object state.StoredObject
 	Fills  bool // it was not named, and replaces nothing
@@ -79,11 +79,11 @@ func (d Restored) depthIn(list []Restored) (depth int) {
 
 // mayHold reports whether other data may lie in a directory.
 func (d Restored) mayHold(inner Restored) bool {
-	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || d.holds(inner.Place))
+	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || d.holds(&inner.Place))
 }
 
 // holds reports whether a directory has another one in it.
-func (d Restored) holds(inner schema.Data) bool {
+func (d Restored) holds(inner *cluster.Source) bool {
 	return d.Place.Path != "" && inner.Node == d.Place.Node && inner.Path != d.Place.Path && state.Within(inner.Path, d.Place.Path)
 }
 
@@ -176,7 +176,7 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 	if lack := p.resticLack(b, held, n); lack.Exists() {
 		return Restored{}, resticRefusal(id, lack)
 	}
-	d := Restored{Held: held, Place: cfg, Node: n, object: b.Stored[at]}
+	d := Restored{Held: held, Place: *cfg, Node: n, object: b.Stored[at]}
 	if d.IsDump() {
 		return d, nil
 	}
@@ -236,18 +236,8 @@ func (p *Planner) repositoryIn(d Restored) string {
 
 // IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
 func (d Restored) IsGone() bool {
-	h := d.Node.Host
-	if d.Place.Kind == schema.DataDirectory {
-		if h.Storage == nil || h.Storage.Path(d.Place.Path) == nil {
-			return false
-		}
-		kind := h.Storage.Path(d.Place.Path).Kind
-		return kind == state.PathMissing || kind == state.PathEmpty
-	}
-	if v := h.Volume(d.Place.Volume); v != nil {
-		return v.Looked == state.Absent && !d.Held.Mounted
-	}
-	return h.Storage != nil && h.Storage.Volume(d.Place.Volume) == nil && !d.Held.Mounted
+	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted
+	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast
 }
 
 // isInPlace reports whether a found source is still on the machine that it was read on. A recovery that
@@ -258,12 +248,6 @@ func (p *Planner) isInPlace(b *state.Backup, held state.BackupData) bool {
 	}
 	d, placed := p.cluster.PlaceOf(b, held)
 	n := p.cluster.Node(d.Node)
-	if !held.Found || !placed || n == nil || n.Host.Storage == nil || held.Machine != state.MachineMark(n.Host.MachineID) {
-		return false
-	}
-	if held.Kind == state.DataVolume {
-		return n.Host.Storage.Volume(d.Volume) != nil
-	}
-	at := n.Host.Storage.Path(d.Path)
-	return at != nil && (at.Kind == state.PathDirectory || at.Kind == state.PathFile)
+	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
+	return held.Found && placed && isSameMachine && n.Host.Storage != nil && n.Content(d) == cluster.ContentData
 }

@@ -55,10 +55,8 @@ func (p *Planner) stays(s *state.ServiceScale) string {
 
 // hasStrayed tells whether a service works on another node than the one on which its data are declared.
 func (p *Planner) hasStrayed(service string) bool {
-	return slices.ContainsFunc(p.cluster.Declared.Backups, func(b schema.Backup) bool {
-		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
-			return slices.Contains(d.Quiesce, service) && p.cluster.WorksElsewhere(d) != ""
-		})
+	return slices.ContainsFunc(p.cluster.Sources, func(d *cluster.Source) bool {
+		return slices.Contains(d.Quiesce, service) && p.cluster.WorksElsewhere(d) != ""
 	})
 }
 

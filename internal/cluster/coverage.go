@@ -1,0 +1,155 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// Coverage is how backups hold a source: the swarm's backup may be
+// made night after night without it.
+type Coverage struct {
+	*Source
+	Newest *state.Backup // the newest that holds it, on the swarm's branch; nil where none does
+	In     *state.Repository
+	Late   bool // none younger than max_age holds it
+	// Elsewhere says that the data are not those with which the service works now, "" where they
+	// are, or nobody can tell.
+	Elsewhere string
+	// Emptied is the newest that holds anything of it, where Newest holds it empty, and the newest
+	// that was not disturbed, where Newest was. EmptiedIn has it.
+	Emptied   *state.Backup
+	EmptiedIn *state.Repository
+}
+
+// ofData measures what a backup holds beside the swarm: data is what it is, whatever epoch
+// the swarm is in since.
+func (m Measure) ofData() Measure {
+	m.EpochKnown = false
+	return m
+}
+
+// Sound tells whether what a backup holds beside the swarm can be relied on.
+func (m Measure) Sound(b *state.Backup) bool {
+	fault, _ := m.ofData().Fault(b)
+	return fault == ""
+}
+
+// coverage judges each source of a block by itself.
+func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
+	m, list := c.Measure(n.Block.Name, now), make([]Coverage, 0, len(n.Sources))
+	if len(n.Sources) == 0 {
+		return list
+	}
+	selector := c.Selector(n.Places, now)
+	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
+		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
+		if best == nil {
+			return nil, nil
+		}
+		return best.Backup, c.Observed.Repository(best.Repository)
+	}
+	for _, d := range n.Sources {
+		s := Coverage{Source: d}
+		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
+		s.Elsewhere = c.WorksElsewhere(d)
+		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
+		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
+			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsWhole, d.ID())
+		}
+		if s.Newest != nil && s.Emptied == nil && !s.Newest.HoldsAny(d.ID()) {
+			s.Emptied, s.EmptiedIn = newest((*state.Backup).HoldsAny, d.ID())
+		}
+		list = append(list, s)
+	}
+	return list
+}
+
+// WorksElsewhere says where a volume's services run, if that is not on its node: a swarm moves tasks
+// from a node that is drained or gone, and none of their data. Each node has a volume of its own by
+// that name, and the one that is backed up changes no more.
+func (c *Cluster) WorksElsewhere(d *Source) string {
+	n := c.Node(d.Node)
+	if d.Kind != schema.DataVolume || n == nil || n.NodeID() == "" || c.Observed.Swarm == nil {
+		return ""
+	}
+	text := ""
+	for _, name := range d.Quiesce {
+		s := c.Observed.Swarm.Service(name)
+		switch {
+		case s == nil || !state.AnySourceMatches(s.Volumes, d.Volume) || len(s.RunsOn) == 0:
+			continue
+		case slices.Contains(s.RunsOn, n.NodeID()):
+			return ""
+		}
+		text = fmt.Sprintf("Service %s runs on %s, with its own volume %s there, and not on %s", name, c.Names(s.RunsOn), d.Volume, d.Node)
+	}
+	return text
+}
+
+// Names are nodes in words, by their IDs.
+func (c *Cluster) Names(ids []string) string {
+	var list []string
+	for _, id := range ids {
+		if m := c.EntryOf(id); m != nil {
+			list = append(list, c.Called(m, c.DeclaredAs(id)))
+		}
+	}
+	return cmp.Or(words.Some(list), "another node")
+}
+
+// DataDue makes a backup due whose swarm is fresh, for data that it does not hold and that
+// can be read now. What can't be read, and may be left out, stops nobody: the swarm's
+// backups keep their own rhythm. What was tried in vain is tried again with the next one.
+func (c *Cluster) DataDue(n *Need, now time.Time) {
+	var lacks, back []string
+	for _, s := range n.Coverage {
+		d := n.Newest.Source(s.ID())
+		switch {
+		case d != nil && (!d.Missing || !d.Skipped || !s.Late && !d.Found):
+		case s.IsOptional && c.DataObstacle(s.Source).Code != "":
+		case d == nil || d.Found:
+			lacks = append(lacks, s.ID())
+		default:
+			back = append(back, s.Copied(now))
+		}
+	}
+	switch {
+	case len(lacks) > 0:
+		n.Due, n.Lacks = true, true
+		n.Reason = fmt.Sprintf("the newest verified backup, %s (%s), does not hold %s", n.Newest.ID, words.Time(n.Newest.TakenAt), words.Few(lacks, 8))
+	case len(back) > 0 && !n.Due:
+		n.Due, n.Lacks = true, true
+		n.Reason = fmt.Sprintf("%s, and the data can be read now (limit %s)", words.List(back), words.Span(n.Block.MaxAge))
+	}
+}
+
+// HasDataOn tells whether a volume or directory of the block is on a node.
+func (n *Need) HasDataOn(node string) bool {
+	return slices.ContainsFunc(n.Sources, func(d *Source) bool { return d.Node == node })
+}
+
+// Copied says in a clause how old the newest copy of a source is.
+func (s Coverage) Copied(now time.Time) string {
+	if s.Newest == nil {
+		return "no backup contains " + s.ID()
+	}
+	return fmt.Sprintf("the newest backup that contains %s is %s old (%s)", s.ID(), words.Span(now.Sub(s.Newest.TakenAt)), s.Newest.ID)
+}
+
+// HeldBy are the data sources of which a backup holds anything, but for those that may be
+// forgotten.
+func HeldBy(b *state.Backup, forget []string) []string {
+	var list []string
+	for _, d := range b.Data {
+		if id := d.ID(); b.HoldsAny(id) && !slices.Contains(forget, id) {
+			list = append(list, id)
+		}
+	}
+	return list
+}

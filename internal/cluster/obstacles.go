@@ -1,0 +1,120 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// DataObstacle is why a data source can't be read as it is declared, the zero value
+// where nothing that was observed is in the way.
+func (c *Cluster) DataObstacle(d *Source) Obstacle {
+	if d.Dump != nil {
+		if o := c.dumpObstacle(d); o.Code != "" {
+			return o
+		}
+	}
+	n := c.Node(d.Node)
+	switch {
+	case n == nil && !d.Found:
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the configuration has no node %q", d.Node)}
+	case n == nil:
+	case n.Host.Looked != state.Present && n.Host.Problem != nil:
+		return Obstacle{Code: diag.DataUnusable, Text: n.Briefly(), Because: n.BrieflyBecause()}
+	case n.Host.Looked != state.Present:
+		return Obstacle{Code: diag.DataUnusable, Text: d.Node + " was not checked"}
+	case n.Doubt != nil:
+		return Obstacle{Code: n.Doubt.Code, Text: fmt.Sprintf("%s can't be identified for sure (%s)", d.Node, n.Doubt.Code)}
+	}
+	if lack := c.ResticLack(d); lack.Exists() {
+		return Obstacle{Code: diag.ResticMissing, Text: lack.Words()}
+	}
+	if d.Found {
+		return c.foundObstacle(d)
+	}
+	if c.Observed.Swarm != nil && d.usesServices() && (n.Entry == nil || !n.Entry.Ready()) && !c.backByPlan(n) {
+		// A task on a node that is gone never says that it has ended, so a service would
+		// be waited for in vain.
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the swarm does not see %s as ready, so it is not known whether its services have stopped; the next plan makes the backup once it is ready", d.Node)}
+	}
+	if o := c.serviceObstacle(d); o.Code != "" {
+		return o
+	}
+	return volumeObstacle(n, d)
+}
+
+// ResticLack is why restic can't store an incremental source whose host has answered.
+func (c *Cluster) ResticLack(d *Source) state.ResticLack {
+	if n := c.Node(d.Node); d.Incremental && n != nil && n.Host.Looked == state.Present {
+		return c.Observed.Restic.LackOn(&n.Host)
+	}
+	return state.ResticLack{}
+}
+
+// backByPlan tells whether steps of this plan bring the node back before any data is
+// read: they wait until the swarm sees it.
+func (c *Cluster) backByPlan(n *Node) bool {
+	v := c.VoterOf(n)
+	return n.Back || v != nil && v.Restored
+}
+
+func (c *Cluster) serviceObstacle(d *Source) Obstacle {
+	sw := c.Observed.Swarm
+	if sw == nil || sw.Services == nil {
+		return Obstacle{}
+	}
+	for _, name := range d.Quiesce {
+		if db := c.AnonymousDatabaseOf(name); db != nil {
+			return Obstacle{Code: diag.DataUnusable, Text: db.Reason() + ". " + db.Remedy()}
+		}
+		switch s := sw.Service(name); {
+		case s == nil:
+			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, which quiesce lists", name)}
+		case s.Waits != "":
+			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is to bring back; a backup now would hold the wrong data"}
+		case s.Job():
+			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
+		case len(s.RunsOn) == 1 && slices.Contains(c.AloneOn(s.RunsOn[0]), s):
+			if n := c.EntryOf(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
+				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %[2]s", name, n.Hostname)}
+			}
+		}
+	}
+	for _, command := range []*schema.Command{d.Before, d.After} {
+		if command != nil && command.Service != "" && sw.Service(command.Service) == nil {
+			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("the swarm has no service %q, in which a command should run", command.Service)}
+		}
+	}
+	return Obstacle{}
+}
+
+func volumeObstacle(n *Node, d *Source) Obstacle {
+	v := n.Host.Volume(d.Volume)
+	if d.Kind != schema.DataVolume || v == nil {
+		return Obstacle{}
+	}
+	switch {
+	case v.Looked == state.Absent:
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s has no volume %q", d.Node, d.Volume)}
+	case v.Problem != nil:
+		return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("the engine of %s does not show the volume %s: %s", d.Node, d.Volume, words.Clause(v.Problem.Text))}
+	}
+	return Obstacle{}
+}
+
+const pendingText = "an interrupted restore is still to bring it back; a backup now would hold the wrong data"
+
+// foundObstacle is why a found source on a host that answers can't be read.
+func (c *Cluster) foundObstacle(s *Source) Obstacle {
+	switch {
+	case s.origin.Unreadable != "":
+		return Obstacle{Code: diag.DataUnusable, Text: s.origin.Unreadable}
+	case s.Image == nil && c.IsPending(s.ID()):
+		return Obstacle{Code: diag.DataUnusable, Text: pendingText}
+	}
+	return Obstacle{}
+}

@@ -1,0 +1,133 @@
+package cluster
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// Source is a volume, a directory, an image or a dump that a backup block takes. Join resolves each one once, from
+// what was found and what is declared. document.DataSource and the schema.Data of a plan.Freshness are views of it.
+type Source struct {
+	Kind, Name string
+	Block      string // the name of the backup block
+	Found      bool   // an applications block has found it, and no block declares it
+
+	// Where it is. Node of a dump runs its service now.
+	Node, Volume, Path string
+	Image              *state.BackupImage
+	Dump               *schema.Dump
+	// File, Shared and Bytes are set of a found source, as in applications.Source.
+	File, Shared bool
+	Bytes        int64
+
+	// Whose it is. A backup block without an applications block knows of no users.
+	Users
+
+	// How it is made consistent.
+	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
+	// IsAutomatic reports that requeen chooses the way by its users: the methods of its databases, and Pause.
+	IsAutomatic   bool
+	Pause         time.Duration // the longest one, 0 for none
+	Quiesce       []string
+	Before, After *schema.Command
+
+	// How it is stored.
+	Incremental, Direct bool
+	Exclude             []string
+	Timeout             time.Duration
+	IsOptional          bool // the backup is made without it if it can't be read
+
+	origin applications.Source // of a found source
+}
+
+// ID returns the name by which plans and flags call the source, such as volume.pgdata.
+func (s *Source) ID() string { return s.Kind + "." + s.Name }
+
+// SourcesOf returns the sources of a backup block: those that it declares, in their order, then those that it finds.
+func (c *Cluster) SourcesOf(block string) []*Source {
+	return lists.Filter(c.Sources, func(s *Source) bool { return s.Block == block })
+}
+
+func (c *Cluster) resolveSources() {
+	for i := range c.Declared.Backups {
+		b := &c.Declared.Backups[i]
+		for _, d := range b.Data {
+			if !d.Found {
+				c.Sources = append(c.Sources, c.declaredSource(b, d))
+			}
+		}
+		if b.Applications != nil {
+			for _, found := range c.Inventory().TakenBy(*b) {
+				c.Sources = append(c.Sources, c.foundSource(b, found))
+			}
+		}
+	}
+}
+
+// foundAt returns a found source with its place alone. subject is the volume's name, or the path.
+func foundAt(kind, name, subject, node string) *Source {
+	s := &Source{Kind: kind, Name: name, Node: node, Found: true}
+	switch kind {
+	case state.DataVolume:
+		s.Volume = subject
+	case state.DataDirectory:
+		s.Path = subject
+	}
+	return s
+}
+
+func (c *Cluster) foundSource(b *schema.Backup, found applications.Source) *Source {
+	s := foundAt(found.Kind, found.Name, found.Subject, found.Node)
+	s.origin, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
+	s.Exclude, s.Timeout, s.IsOptional = found.ExcludeFiles, b.Applications.Timeout, true
+	s.Users = Users{Services: found.Services, Containers: found.Containers, Databases: found.Databases}
+	if s.Kind == state.DataImage {
+		s.Image = &state.BackupImage{Reference: found.Subject, ID: found.ImageID}
+	}
+	c.applyDefaults(s, b)
+	return s
+}
+
+// declaredSource returns the source of a volume, directory or database block. It is treated as a found one,
+// except for what the block says.
+func (c *Cluster) declaredSource(b *schema.Backup, d schema.Data) *Source {
+	s := &Source{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump, Quiesce: d.Quiesce, Before: d.Before, After: d.After,
+		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue}
+	if d.Dump != nil {
+		if n := cmp.Or(c.runnerOf(d.Dump.Service), c.Through()); n != nil {
+			s.Node = n.Declared.Name
+		}
+	}
+	if b.Applications != nil {
+		s.Users = c.declaredUsers(d)
+	}
+	c.applyDefaults(s, b)
+	return s
+}
+
+// applyDefaults completes a source by its backup block and its users.
+func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
+	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
+	s.Applications, s.Consistency = c.applicationsOf(s), state.DataLive
+	switch {
+	case len(s.Quiesce) > 0 && s.Dump == nil:
+		s.Consistency = state.DataQuiesced
+	case s.Before != nil || s.Dump != nil:
+		s.Consistency = state.DataCommands
+	case s.Found || len(s.Applications) > 0:
+		s.IsAutomatic = true
+		if s.Image == nil && b.Applications.PauseMax > 0 {
+			s.Consistency, s.Pause = state.DataPaused, b.Applications.PauseMax
+		}
+	}
+}
+
+// usesServices reports whether services are stopped for the source, or run a command for it.
+func (s *Source) usesServices() bool {
+	return schema.Data{Quiesce: s.Quiesce, Before: s.Before, After: s.After}.UsesServices()
+}
