@@ -17,8 +17,8 @@ func TestDatabaseInAnonymousVolume(t *testing.T) {
 		appendOnly, optsOut, refused bool
 	}{
 		"PostgreSQL":                     {kind: "postgresql", volume: volume, service: "db_postgres", refused: true},
-		"Redis with an append-only file": {kind: state.Redis, volume: volume, service: "db_postgres", appendOnly: true, refused: true},
-		"a cache":                        {kind: state.Redis, volume: volume, service: "db_postgres"},
+		"Redis with an append-only file": {kind: "redis", volume: volume, service: "db_postgres", appendOnly: true, refused: true},
+		"a cache":                        {kind: "redis", volume: volume, service: "db_postgres"},
 		"a named volume":                 {kind: "postgresql", volume: "db_pgdata", service: "db_postgres"},
 		"a service that keeps running":   {kind: "postgresql", volume: volume, service: "other"},
 		"a service that opts out":        {kind: "postgresql", volume: volume, service: "db_postgres", optsOut: true},

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -49,8 +50,8 @@ func withDatabases(t *testing.T) {
 		b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: volume, Node: "m1", Object: o.Name,
 			Databases: []state.Database{{Kind: kind, Name: service, Method: state.UsualMethod(kind), Image: "sha256:1", Directory: "."}}})
 	}
-	add("cache", state.Redis, "shop_cache", "dump.rdb=keys", "temp-7.rdb=half")
-	add("queue", state.Valkey, "shop_queue", "dump.rdb=old", "appendonly.aof=new")
+	add("cache", database.Redis, "shop_cache", "dump.rdb=keys", "temp-7.rdb=half")
+	add("queue", database.Valkey, "shop_queue", "dump.rdb=old", "appendonly.aof=new")
 	add("notes", state.SQLite, "wiki", "a/main.db="+sqliteHeader, "a/main.db-wal=", "Thumbs.db=picture")
 	add("index", state.SQLite, "wiki", "my index="+sqliteHeader, "my index-wal=\x37\x7f\x06\x82")
 	add("pgdata", state.PostgreSQL, "shop_db", "PG_VERSION=17")

@@ -11,8 +11,8 @@ func newBackupDumpCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump ID|latest [DATABASE]",
 		Short: "Write a database of a backup to a file",
-		Long: `Writes a database of a backup to a file: SQL for PostgreSQL, MySQL and MariaDB, and an archive
-of mongodump for MongoDB. DATABASE is the name of its service or of its volume. It may be left
+		Long: `Writes a database of a backup to a file, as its own dump program does: SQL, or for MongoDB an
+archive of mongodump. DATABASE is the name of its service or of its volume. It may be left
 out if the backup holds just one. latest is the newest backup that holds it.
 
 The server is started from the backup as in a drill: from its own image, on a copy, in a container

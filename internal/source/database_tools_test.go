@@ -27,10 +27,10 @@ func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
 }
 
 func TestOnlyTheFailedDatabaseChangesItsMethod(t *testing.T) {
-	failed := foundDatabase{Database: state.Database{Kind: state.MySQL, Name: "db", Method: state.ByClone}}
+	failed := foundDatabase{Database: state.Database{Kind: database.MySQL, Name: "db", Method: database.ByClone}}
 	other, spread := failed, failed
 	other.Name, spread.server.Spread = "other", true
-	for want, db := range map[string]foundDatabase{state.ByPause: failed, state.ByClone: other, state.ByReading: spread} {
+	for want, db := range map[string]foundDatabase{state.ByPause: failed, database.ByClone: other, state.ByReading: spread} {
 		if db.giveUp(failed); db.Method != want {
 			t.Errorf("%s is copied by %s, want %s", db.Name, db.Method, want)
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
@@ -275,7 +276,7 @@ func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, plac
 	out := tar.NewWriter(buffered)
 	for _, db := range list {
 		var entries EntryWriter = out
-		if req.Incremental && db.IsByTool() && db.Method != state.ByBaseBackup {
+		if tool, _ := database.ToolOf(db.Method); req.Incremental && tool.UsesScratch {
 			entries = timeless{out}
 		}
 		var err error

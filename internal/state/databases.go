@@ -7,26 +7,19 @@ import (
 	"github.com/requeen/requeen/internal/database"
 )
 
-// The released names of kinds of databases. Package database has all kinds, and a new one needs no name here.
+// Two kinds of databases. Package database has all kinds, and a new one needs no name here.
 const (
 	PostgreSQL = database.PostgreSQL
-	MySQL      = database.MySQL
-	MariaDB    = database.MariaDB
-	MongoDB    = database.MongoDB
-	Redis      = database.Redis
-	Valkey     = database.Valkey
 	SQLite     = database.SQLite
 )
 
-// The released names of the methods by which a database is copied while it runs.
+// Methods by which a database is copied while it runs.
 const (
-	ByBaseBackup    = database.ByBaseBackup
-	ByMariaDBBackup = database.ByMariaDBBackup
-	ByClone         = database.ByClone
-	ByOldSnapshot   = database.ByOldSnapshot
-	BySnapshot      = database.BySnapshot
-	ByPause         = database.ByPause
-	ByReading       = database.ByReading
+	ByBaseBackup  = database.ByBaseBackup
+	ByOldSnapshot = database.ByOldSnapshot
+	BySnapshot    = database.BySnapshot
+	ByPause       = database.ByPause
+	ByReading     = database.ByReading
 )
 
 // DatabasePart is the kind by which -only and -exclude name a source after its database's service.
@@ -64,7 +57,7 @@ type Database struct {
 	Kind string `json:"kind"` // such as postgresql
 	// Name is that of its service, or of its container outside the swarm.
 	Name   string `json:"name"`
-	Method string `json:"method"` // pg_basebackup, mariadb-backup, clone, snapshot, old-snapshot, pause or none
+	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, pause or none
 
 	// Of a server in a backup, for a drill to start it.
 
