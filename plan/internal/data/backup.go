@@ -43,7 +43,7 @@ func (p *Planner) dataGroups(sources []*cluster.Source) []dataGroup {
 		g.take(p.dataSource(d), d)
 		var rest []*dataGroup
 		for _, other := range groups {
-			if !shares(other.services, g.services) && !(other.idle() && g.idle()) {
+			if bothIdle := other.idle() && g.idle(); !bothIdle && !shares(other.services, g.services) {
 				rest = append(rest, other)
 				continue
 			}
