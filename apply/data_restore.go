@@ -20,7 +20,7 @@ import (
 // keeps what was restored.
 var dataRestoreKinds = map[plan.Kind]kind{
 	plan.Quiesce:       {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
-	plan.RestoreVolume: {guard: guardDataRestore, act: restoreVolume, wait: waitRestored},
+	plan.RestoreVolume: {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
 	plan.LoadImage:     {guard: guardLoad, act: loadImage},
 	plan.Adapt:         {guard: guardDataRestore, act: adaptServices},
 	plan.AwaitServices: {wait: awaitAll},
@@ -123,6 +123,14 @@ func guardDataRestore(ctx context.Context, t *task) error {
 		}
 		return t.letRunAgain()
 	})
+}
+
+// guardRestoreVolume guards a step that has still something to do.
+func guardRestoreVolume(ctx context.Context, t *task) error {
+	if t.isFilled() {
+		return nil
+	}
+	return guardDataRestore(ctx, t)
 }
 
 // endedMeanwhile tells whether services were withheld for the restore, by a step or in the swarm
@@ -250,6 +258,10 @@ const usedPatience = 3 * time.Minute
 // restoreVolume puts one volume or directory back, once no task uses it any more.
 func restoreVolume(ctx context.Context, t *task) (err error) {
 	what := t.step.DataRestore.Kind + "." + t.step.DataRestore.Name
+	if t.isFilled() {
+		t.restored = t.ahead.filled[t.step.ID]
+		return nil
+	}
 	if err := t.startEarly(ctx); err != nil {
 		return err
 	}
@@ -265,8 +277,8 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 			return t.feedDump(call, reporter(what))
 		}
 		t.unpackAhead(ctx)
-		if err := t.awaitUnpacked(call, reporter("the data of several nodes")); err != nil {
-			return DataRestored{}, err
+		if err := t.fillWave(call, reporter("the data")); err != nil || t.isFilled() {
+			return t.ahead.filled[t.step.ID], err
 		}
 		return t.restoreUnused(call, reporter(what))
 	})

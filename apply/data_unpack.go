@@ -8,66 +8,75 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
 
-const (
-	// unpacksAtOnce is on how many nodes a recovery unpacks data side by side.
-	unpacksAtOnce = 4
-	// worthUnpacking is the size from which an archive is unpacked ahead of its step.
-	worthUnpacking = 32 << 20
-)
+// unpacksAtOnce is on how many nodes data are unpacked side by side.
+const unpacksAtOnce = 16
 
 var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
 
-// unpacking is the data of a recovery on their way to several nodes at once. It only lays them beside their
-// places: the steps move them there in their order, and meet any error again.
+// unpacking is the data of a restore on their way to all nodes at once. It only lays them beside their places. The
+// first step of each wave moves the wave's data there; the other steps meet any error again.
 type unpacking struct {
-	nodes       map[string]chan struct{} // closed once a node has all of its archives
-	bytes       atomic.Int64
-	total       int64
-	cancel      context.CancelFunc
-	transferred sync.WaitGroup
+	restore      string
+	waves        map[int]*wave // by step
+	bytes, moves atomic.Int64
+	cancel       context.CancelFunc
+	transferred  sync.WaitGroup
 }
 
-// unpackAhead begins to unpack the large archives that a recovery has still to restore, if several nodes get some.
+// wave is the sources of one node that are restored together.
+type wave struct {
+	steps    []plan.Step
+	requests []DataRestore
+	unpacked []ports.Unpacked // by request, once done is closed
+	done     chan struct{}
+}
+
+// unpackAhead begins to unpack the data that the step's restore has still to bring, unless they replace others.
 func (t *task) unpackAhead(ctx context.Context) {
-	if t.ahead.unpacking != nil || t.plan.Recovery == nil {
+	id := t.step.DataRestore.ID
+	if u := t.ahead.unpacking; u != nil && u.restore == id {
 		return
 	}
-	u := &unpacking{nodes: map[string]chan struct{}{}}
-	var nodes []string
-	archives := map[string][]DataRestore{}
-	for _, s := range t.plan.Steps[t.step.ID-1:] {
-		isLarge := s.Kind == plan.RestoreVolume && s.DataRestore.Dump == nil && s.DataRestore.Bytes >= worthUnpacking
-		if !isLarge || t.unreached(s.Node) || t.mayBeNested(s) {
-			continue
-		}
-		d := t.task(s).dataRestore()
-		d.Replacing = func() error { return errOnlyUnpacked }
-		nodes, archives[s.Node] = appendNew(nodes, s.Node), append(archives[s.Node], d)
-		u.total += s.DataRestore.Bytes
-	}
-	if len(nodes) < 2 {
-		nodes = nil
-	}
+	t.stopUnpacking()
+	u := &unpacking{restore: id, waves: map[int]*wave{}}
 	ctx, u.cancel = context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
-	queue := make(chan string, len(nodes))
-	for _, node := range nodes {
-		u.nodes[node] = make(chan struct{})
-		queue <- node
-	}
-	close(queue)
-	for range min(unpacksAtOnce, len(nodes)) {
+	steps := slices.DeleteFunc(slices.Clone(t.plan.Steps[t.step.ID-1:]), func(s plan.Step) bool { return !t.canUnpackAhead(s) })
+	free := make(chan struct{}, unpacksAtOnce)
+	for _, ofNode := range restoring.Waves(steps) {
+		var waves []*wave
+		for _, steps := range ofNode {
+			w := &wave{steps: steps, done: make(chan struct{}), requests: lists.Map(steps, func(s plan.Step) DataRestore { return t.task(s).dataRestore() })}
+			for _, s := range steps {
+				u.waves[s.ID] = w
+			}
+			waves = append(waves, w)
+		}
 		u.transferred.Go(func() {
-			for node := range queue {
-				u.unpack(ctx, t.Recoverer, archives[node])
-				close(u.nodes[node])
+			for _, w := range waves {
+				free <- struct{}{}
+				u.unpack(ctx, t.Recoverer, w)
+				<-free
 			}
 		})
 	}
 	t.ahead.unpacking = u
+}
+
+func (t *task) canUnpackAhead(s plan.Step) bool {
+	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != t.step.DataRestore.ID || s.DataRestore.Dump != nil {
+		return false
+	}
+	isSkipped := t.journal.Done(s.ID) || t.ByStep[s.ID].Met || t.LeftBehind(s) || t.unreached(s.Node)
+	replacesLivingData := s.DataRestore.Replace && t.plan.Recovery == nil
+	return !isSkipped && !replacesLivingData && !t.mayBeNested(s)
 }
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
@@ -79,30 +88,84 @@ func (t *task) mayBeNested(s plan.Step) bool {
 	})
 }
 
-func (u *unpacking) unpack(ctx context.Context, to Recoverer, archives []DataRestore) {
-	for _, d := range archives {
-		if ctx.Err() != nil {
-			return
+// unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
+func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
+	defer close(w.done)
+	if together, can := to.(ports.TogetherRestorer); can && ctx.Err() == nil {
+		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, u.counter())
+	}
+	for i, d := range w.requests {
+		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
+			d.Replacing = func() error { return errOnlyUnpacked }
+			_, _ = to.RestoreData(ctx, d, u.counter())
 		}
-		var counted int64
-		_, _ = to.RestoreData(ctx, d, func(p StoreProgress) {
-			u.bytes.Add(p.Bytes - counted)
-			counted = p.Bytes
-		})
 	}
 }
 
-// awaitUnpacked waits until nothing is unpacked on the step's node any more.
-func (t *task) awaitUnpacked(ctx context.Context, report func(StoreProgress)) error {
+func (w *wave) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
+
+// counter returns the function that takes the progress of one transfer.
+func (u *unpacking) counter() func(StoreProgress) {
+	var counted atomic.Int64
+	return func(p StoreProgress) {
+		u.bytes.Add(p.Bytes - counted.Swap(p.Bytes))
+		u.moves.Add(1)
+	}
+}
+
+// fillWave waits until the step's wave is unpacked, and moves its data into their places.
+func (t *task) fillWave(ctx context.Context, report func(StoreProgress)) error {
 	u := t.ahead.unpacking
-	if u == nil || u.nodes[t.step.Node] == nil {
+	w := u.waves[t.step.ID]
+	if w == nil {
 		return nil
 	}
-	tick := time.NewTicker(progressEvery)
+	if err := t.awaitUnpacked(ctx, w, report); err != nil {
+		return err
+	}
+	if t.stopAsked() {
+		return ErrInterrupted
+	}
+	var (
+		tasks    []*task
+		unpacked []ports.Unpacked
+	)
+	for i, s := range w.steps {
+		delete(u.waves, s.ID)
+		if w.isUnpacked(i) && !t.journal.Done(s.ID) {
+			tasks, unpacked = append(tasks, t.task(s)), append(unpacked, w.unpacked[i])
+		}
+	}
+	together, can := t.Recoverer.(ports.TogetherRestorer)
+	if !can || len(tasks) == 0 {
+		return nil
+	}
+	for _, other := range tasks {
+		if !t.journal.Intended(other.step.ID) {
+			if err := other.record(journal.Record{Type: journal.Intent, Announces: true}); err != nil {
+				return err
+			}
+		}
+	}
+	if err := t.mayAct(); err != nil {
+		return err
+	}
+	isFilled, _ := together.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
+	for i, is := range isFilled {
+		if is {
+			t.ahead.filled[tasks[i].step.ID] = DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
+		}
+	}
+	return nil
+}
+
+func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(StoreProgress)) error {
+	u := t.ahead.unpacking
+	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for reported := int64(0); ; {
+	for reported := u.moves.Load(); ; {
 		select {
-		case <-u.nodes[t.step.Node]:
+		case <-w.done:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()
@@ -111,11 +174,17 @@ func (t *task) awaitUnpacked(ctx context.Context, report func(StoreProgress)) er
 		if t.stopAsked() {
 			return ErrInterrupted
 		}
-		if bytes := u.bytes.Load(); bytes != reported {
-			reported = bytes
-			report(StoreProgress{Bytes: bytes, Total: u.total})
+		if moves := u.moves.Load(); moves != reported {
+			reported = moves
+			report(StoreProgress{Bytes: u.bytes.Load()})
 		}
 	}
+}
+
+// isFilled reports whether the data of the step are in their place since the first step of its wave.
+func (t *task) isFilled() bool {
+	_, is := t.ahead.filled[t.step.ID]
+	return is
 }
 
 // stopUnpacking ends the transfers that no step has waited for.
@@ -124,4 +193,5 @@ func (r *runner) stopUnpacking() {
 		r.ahead.unpacking.cancel()
 		r.ahead.unpacking.transferred.Wait()
 	}
+	r.ahead.filled = map[int]DataRestored{}
 }

@@ -46,6 +46,7 @@ type try struct {
 type workAhead struct {
 	fenced    map[int]fenced // by step: managers that were stopped beside another one
 	unpacking *unpacking
+	filled    map[int]DataRestored // by step: data that are in their place
 }
 
 // Start runs a plan, or goes on with it where its journal shows that an earlier

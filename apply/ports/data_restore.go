@@ -109,6 +109,23 @@ type EarlyStarter interface {
 	ReleaseEarly(ctx context.Context, d DataRestore, sources []string) error
 }
 
+// TogetherRestorer is a DataRestorer that can restore many empty places of one node at the cost of one. RestoreData
+// restores every source that it leaves out, and continues from any point at which it failed.
+type TogetherRestorer interface {
+	// UnpackTogether lays the data of empty places beside them. A source that it has left out has no Place.
+	UnpackTogether(ctx context.Context, list []DataRestore, progress func(StoreProgress)) ([]Unpacked, error)
+	// FillTogether moves those data into the places that are still empty and unused, and calls Replacing before.
+	FillTogether(ctx context.Context, list []DataRestore, unpacked []Unpacked) (isFilled []bool, err error)
+}
+
+// Unpacked is a source whose data lie beside their place.
+type Unpacked struct {
+	Place        string
+	File         bool // the place is a single file
+	ObjectSHA256 string
+	Files, Bytes int64
+}
+
 // DataUsedError says that containers which are up use a volume or a directory.
 type DataUsedError struct {
 	Node, Source string

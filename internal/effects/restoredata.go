@@ -8,13 +8,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
-	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -166,13 +168,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 	if err != nil {
 		return out, err
 	}
-	open := func(ctx context.Context) (io.ReadCloser, error) {
-		object, err := repo.OpenSource(ctx, d.Backup, held)
-		if err != nil {
-			return nil, err
-		}
-		return readCounted(object, held.Bytes, progress), nil
-	}
+	open := openCounted(repo, d.Backup, held, progress)
 	if d.Dump != nil {
 		return w.restoreDump(ctx, d, dumpRecord(h, d), held.Bytes, open)
 	}
@@ -270,7 +266,7 @@ func (w *World) inPlace(ctx context.Context, d ports.DataRestore, held state.Bac
 		return use(dataPlace{path: d.Path})
 	}
 	var v state.Volume
-	err := w.guardedEngine(ctx, d.Node, host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}, func(ctx context.Context, c *engine.Client) (err error) {
+	err := w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) (err error) {
 		v, err = volumeOf(ctx, c, d, held)
 		return err
 	})
@@ -313,16 +309,22 @@ func (w *World) beside(d ports.DataRestore) engine.Beside {
 func (w *World) besidePaths(ctx context.Context, held ports.Withheld) func([]string) map[string][]string {
 	return func(dirs []string) map[string][]string {
 		all := map[string][]string{}
-		for i, p := range held.Paths {
-			h, err := w.host(held.On[i].Name)
+		paths, hosts := map[string][]string{}, map[string]state.Host{}
+		for i, on := range held.On {
+			paths[on.Name], hosts[on.Name] = append(paths[on.Name], held.Paths[i]), on
+		}
+		for _, node := range slices.Sorted(maps.Keys(paths)) {
+			h, err := w.host(node)
 			if err != nil {
 				continue
 			}
 			call, cancel := context.WithTimeout(ctx, forceTimeout)
-			names, _ := h.Beside(call, held.On[i].MachineID, p, dirs)
+			byPlace, _ := h.BesideEach(call, hosts[node].MachineID, paths[node], dirs)
 			cancel()
-			for dir, name := range names {
-				all[dir] = append(all[dir], name)
+			for _, place := range paths[node] {
+				for dir, name := range byPlace[place] {
+					all[dir] = lists.AppendNew(all[dir], name)
+				}
 			}
 		}
 		return all
@@ -385,6 +387,17 @@ func notMakeable(d ports.DataRestore, why string) error {
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUnfit, Node: d.Node, Summary: "The volume " + d.Volume + " can't be restored",
 		Detail: fmt.Sprintf("%s has no such volume, and it can't be made as it was: %s.", d.Node, why),
 		Remedy: "Make it there with the driver and the options that it is to have, then apply again: docker volume create " + d.Volume}
+}
+
+// openCounted returns a function that opens a source as an archive.
+func openCounted(repo *repository.Repository, backup string, held state.BackupData, progress func(ports.StoreProgress)) func(context.Context) (io.ReadCloser, error) {
+	return func(ctx context.Context) (io.ReadCloser, error) {
+		object, err := repo.OpenSource(ctx, backup, held)
+		if err != nil {
+			return nil, err
+		}
+		return readCounted(object, held.Bytes, progress), nil
+	}
 }
 
 // readCounted tells how much of an archive was read.

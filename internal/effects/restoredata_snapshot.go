@@ -3,6 +3,7 @@ package effects
 import (
 	"context"
 	"io"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
@@ -19,6 +20,23 @@ func servedSnapshot(repo *repository.Repository, backup string, o state.StoredOb
 	return &host.ResticSnapshot{ID: o.Snapshot.ID, Folder: o.Snapshot.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
 		return repo.ServeSnapshot(ctx, backup, o.Name, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		})
+	}}
+}
+
+// directSnapshot is servedSnapshot for a host that reads from the storage itself. No bytes can be counted then, and
+// restic ends by itself where the storage is silent.
+func directSnapshot(repo *repository.Repository, backup string, o state.StoredObject, progress func(ports.StoreProgress)) *host.ResticSnapshot {
+	return &host.ResticSnapshot{ID: o.Snapshot.ID, Folder: o.Snapshot.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+		ctx, ended := context.WithCancel(ctx)
+		defer ended()
+		go func() {
+			for tick := time.Tick(time.Second); ctx.Err() == nil; <-tick {
+				progress(ports.StoreProgress{Stage: ports.StageStore})
+			}
+		}()
+		return repo.ShareSnapshot(ctx, backup, o.Name, func(ctx context.Context, login string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticLink{Password: login, Conn: conn})
 		})
 	}}
 }

@@ -42,6 +42,8 @@ type Options struct {
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
 	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil
+	// Direct has the repositories, by name, that hosts reach themselves.
+	Direct map[string]bool
 	// ConfiguredKey is the unlock key of the configuration; ok is false when
 	// there is none.
 	ConfiguredKey func() (key string, ok bool)

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/api/types/volume"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -118,8 +119,33 @@ type Beside func(ctx context.Context, place string, dirs []string) (map[string]s
 // a part of it, or may write to it through a directory above, sorted by name.
 func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (users []User, err error) {
 	list, err := c.mounters(ctx, place, beside)
+	return usersAmong(list, Place{Volume: name, Path: place}, nil), err
+}
+
+// Place is a directory of the host, with the name of its volume if it has one.
+type Place struct{ Volume, Path string }
+
+// BesideEach is Beside for several places, by place.
+type BesideEach func(ctx context.Context, places, dirs []string) (map[string]map[string]string, error)
+
+// UsersOfEach returns the Users of several places, in their order.
+func (c *Client) UsersOfEach(ctx context.Context, places []Place, beside BesideEach) ([][]User, error) {
+	var names map[string]map[string]string
+	list, err := c.mounters(ctx, "", func(ctx context.Context, _ string, dirs []string) (_ map[string]string, err error) {
+		names, err = beside(ctx, lists.Map(places, func(p Place) string { return p.Path }), dirs)
+		return nil, err
+	})
+	return lists.Map(places, func(p Place) []User { return usersAmong(list, p, names[p.Path]) }), err
+}
+
+// usersAmong returns the containers that use a place. names has other names for the sources of their mounts.
+func usersAmong(list []container.Summary, p Place, names map[string]string) (users []User) {
+	isUse := func(m container.MountPoint) bool {
+		m.Source = cmp.Or(names[m.Source], m.Source)
+		return uses(m, p.Volume, p.Path)
+	}
 	for _, s := range list {
-		if !slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return uses(m, name, place) }) {
+		if !slices.ContainsFunc(s.Mounts, isUse) {
 			continue
 		}
 		u := User{Name: s.ID, Service: s.Labels[labelServiceName]}
@@ -129,7 +155,7 @@ func (c *Client) Users(ctx context.Context, name, place string, beside Beside) (
 		users = append(users, u)
 	}
 	slices.SortFunc(users, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
-	return users, err
+	return users
 }
 
 // Writer is a container that may write to a place.

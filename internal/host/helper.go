@@ -88,7 +88,7 @@ func (f *helperFile) pack() ([]byte, error) {
 	}
 	defer file.Close()
 	var packed bytes.Buffer
-	w := gzip.NewWriter(&packed)
+	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid
 	if _, err := io.Copy(w, file); err != nil {
 		return nil, err
 	}

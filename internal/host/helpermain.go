@@ -13,6 +13,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/requeen/requeen/internal/fill"
 )
 
 // The exit statuses of the helper. cmd hands them to the shell unchanged.
@@ -24,7 +26,7 @@ const (
 
 // RunHelper is what "requeen host-helper ARGS…" does on a host: "check" tells
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
-// unix socket, "unlock --socket PATH [--timeout 60s]" reads the unlock key from
+// unix socket, "fill" serves a fill.Request, "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
 // told on standard error and never holds the key.
@@ -41,6 +43,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 			return helperSays(errors.New("dial-socket needs a path"))
 		}
 		return helperSays(relay(args[1], stdin, stdout))
+	case "fill":
+		return helperSays(fill.Serve(stdin, stdout))
 	case "unlock":
 		return unlockMain(args[1:], stdin)
 	}

@@ -69,12 +69,13 @@ type ResticSnapshot struct {
 	Serve func(ctx context.Context, run func(context.Context, ResticLink) error) error
 }
 
-func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt string) error {
+// restoreSnapshot unpacks one folder as the data of a place, or several folders as they are.
+func (h *Host) restoreSnapshot(ctx context.Context, r DataRestore, attempt, folder, folders string) error {
 	program, err := h.Restic(ctx)
 	if err != nil {
 		return err
 	}
 	return r.Snapshot.Serve(ctx, func(ctx context.Context, link ResticLink) error {
-		return h.refused(h.Run(ctx, link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, r.Snapshot.Folder))))
+		return h.refused(h.Run(ctx, link.attach(h.restoreCommand(r, "unpack", attempt, program, r.Snapshot.ID, folder, folders))))
 	})
 }

@@ -176,7 +176,7 @@ func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill stri
 // unpackData sends the archive. Only when all of it was read may it be taken for whole.
 func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
 	if r.Snapshot != nil {
-		return h.restoreSnapshot(ctx, r, attempt)
+		return h.restoreSnapshot(ctx, r, attempt, r.Snapshot.Folder, "")
 	}
 	archive, err := open(ctx)
 	if err != nil {

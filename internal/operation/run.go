@@ -199,6 +199,10 @@ func (s *Session) effects() effects.Options {
 	for _, r := range s.cfg.Repositories {
 		o.Repositories[r.Name] = repositoryOptions(s.cfg, r, s.journal)
 	}
+	o.Direct = map[string]bool{}
+	for _, b := range s.cfg.Backups {
+		o.Direct[b.Repository] = o.Direct[b.Repository] || b.Direct
+	}
 	o.WithheldKey = schema.WithheldUnlockKey
 	for _, file := range s.cfg.Files {
 		o.Files = append(o.Files, effects.File{Name: file.Name, Bytes: file.Bytes})

@@ -261,6 +261,19 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
 }
 
+// ShareSnapshot is ServeSnapshot for a host that reads from the storage itself, with all rights of its credentials.
+func (r *Repository) ShareSnapshot(ctx context.Context, id, name string, run restic.Remote) error {
+	b, o, err := r.object(ctx, id, name)
+	if err != nil {
+		return err
+	}
+	password, err := r.password(ctx, id, o, b.PlainStored, b.Recipients)
+	if err != nil {
+		return err
+	}
+	return r.restic(o.Snapshot.Repository, password).Share(ctx, run)
+}
+
 // openSnapshot returns the data that restic holds for an object, as a tar archive.
 func (r *Repository) openSnapshot(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
 	password, err := r.password(ctx, id, o, plain, recipients)

@@ -63,14 +63,15 @@ list_data_asides() {
 			esac
 		done <"$r/meta"
 		[ -n "$place" ] || continue
-		over=0 last=- was=-
+		over=0 last=- was=- ended=
 		while IFS=' ' read -r phase _ text; do
 			last=$phase
-			[ "$phase" = restored ] && over=1
+			[ "$phase" = restored ] && over=1 ended=$text
 			[ "$phase" = begun ] && was=${text:--}
 		done <"$r/status"
 		coded_place=$(printf %s "$place" | base64 -w 0)
 		printf 'data_restore=%s %s %s %s %s\n' "${r##*/}" "$last" "$was" "${of:--}" "$coded_place"
+		[ "$ended" != alone ] || continue # the helper has filled an empty place
 		if [ -n "$inside" ]; then inside_data "$r" "$place"; else beside_data "$place.requeen-${r##*/}"; fi | while IFS= read -r line; do
 			printf 'data_aside=%s %s %s %s %s %s\n' "${line%% *}" "$over" "${r##*/}" "${of:--}" \
 				"$(printf %s "${line#* }" | base64 -w 0)" "$coded_place"

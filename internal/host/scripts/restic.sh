@@ -26,9 +26,9 @@ restic_reaches() {
 		refuse 101 "with direct = true this host has to reach the storage itself, and its restic does not: $(printf '%.400s' "${said:-no answer}" | tr '\n' ' ')"
 }
 
-# It ends with requeen, whose lock is all that keeps others from pruning. It sees all snapshots, and must pick no parent.
-backup_directly() ( # ARGUMENT…
-	case " $*" in *' --parent='*) ;; *) set -- "$@" --force ;; esac
+# It ends with requeen, whose lock is all that keeps others from pruning. A backup sees all snapshots, and must pick no parent.
+run_directly() ( # ARGUMENT…
+	case "$*" in *' --parent='* | 'restore '*) ;; *) set -- "$@" --force ;; esac
 	restic_settings
 	exec 5<&0
 	RESTIC_PROGRESS_FPS=1 "$restic" ${RQ_RESTIC_OPTION:+"--option=$RQ_RESTIC_OPTION"} --cache-dir="$restic_cache" --cleanup-cache "$@" <&5 3<&- 4>&- &
@@ -43,7 +43,7 @@ backup_directly() ( # ARGUMENT…
 # That program has ended, to restic, when its standard error is closed: so only the second cat keeps it.
 run_restic() { # ARGUMENT…; once in a session
 	if [ -n "$restic_direct" ]; then
-		backup_directly "$@"
+		run_directly "$@"
 		return
 	fi
 	RESTIC_PROGRESS_FPS=1 "$restic" --option=rclone.program=sh --option=rclone.args=-c \

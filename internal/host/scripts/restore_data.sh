@@ -232,14 +232,18 @@ volume=$volume}"
 }
 
 # restic makes the directory by its name, with its owner and mode. It takes the place of the one around it.
-restore_here() { # SNAPSHOT [FOLDER]. What it prints is why it failed
-	folder=$2
-	set -- "$1" ${folder:+"--include=/$folder"}
+# Several FOLDERS stay as restic makes them, for the helper.
+restore_here() { # SNAPSHOT FOLDER FOLDERS. What it prints is why it failed
+	folder=$2 folders=$3
+	set -- "$1"
+	for f in $folder $folders; do set -- "$@" "--include=/$f"; done
 	tar --no-recursion -cf - . 2>/dev/null | tar --acls -xf - >/dev/null 2>&1 # as unpack_here does
 	! restic_has restore --sparse || set -- "$@" --sparse
 	# restic removes the attributes that a snapshot lacks, and SELinux lets nobody remove its label.
 	! [ -e /sys/fs/selinux/enforce ] || ! restic_has restore --exclude-xattr || set -- "$@" --exclude-xattr=security.selinux
+	[ -z "$folders" ] || yield_to_applications
 	run_restic restore --no-lock --quiet --target=. "$@" 2>&1 || return
+	[ -z "$folders" ] || return 0
 	[ -z "$folder" ] || { mv -T "$folder" ../top && mv -T ../top ../data && cd -P -- "$part/data"; } 2>&1 || return
 	[ "$single" != 1 ] || return 0
 	set --
@@ -248,7 +252,7 @@ restore_here() { # SNAPSHOT [FOLDER]. What it prints is why it failed
 	{ mv -T "$1" ../top && mv -T ../top ../data; } 2>&1
 }
 
-unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER]
+unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	[ -z "$2" ] || restic_session "$2" "$dir"
 	guard_machine "$machine"
 	[ -d "$aside.part.$1/data" ] || refuse 101 "$aside.part.$1 is gone: another attempt has begun"
@@ -256,7 +260,7 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER]
 	part=$aside.part.$1
 	# Whoever owns a directory above may have put a link there since.
 	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
-	said=$(if [ -n "$2" ]; then restore_here "$3" "$4"; else unpack_here; fi) && return
+	said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; else unpack_here; fi) && return
 	cd / && rm -rf "$part" # a disk that is full is not to stay so
 	case $said in
 	*[Nn]'o space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;
@@ -395,7 +399,7 @@ drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
 begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" ;;
-unpack) unpack "$8" "$9" "${10}" "${11}" ;;
+unpack) unpack "$8" "$9" "${10}" "${11}" "${12}" ;;
 finish) finish "$8" "$9" ;;
 *) exit 2 ;;
 esac

@@ -18,11 +18,7 @@ import (
 //
 // That restic leaves a lock where it is killed. The caller keeps runs apart, so every lock here is stale.
 func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
-	storage, ok := store.As[store.Shared](r.Store)
-	if !ok {
-		return Added{}, store.NotShared("they can't reach a directory of this machine")
-	}
-	settings, err := storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
+	settings, err := r.settings(ctx)
 	if err != nil {
 		return Added{}, err
 	}
@@ -35,15 +31,36 @@ func (r Repository) Direct(ctx context.Context, run Remote) (Added, error) {
 			return Added{}, err
 		}
 	}
-	silent, end := net.Pipe() // the host ends its restic when this does
-	defer func() { _ = end.Close() }()
-	if err := run(ctx, login(r.Password, settings), struct {
-		io.Reader
-		io.Writer
-	}{silent, io.Discard}); err != nil {
+	if err := r.runWith(ctx, settings, run); err != nil {
 		return Added{}, err
 	}
 	return r.addedSince(ctx, before)
+}
+
+// Share lets the restic that run starts read from the storage itself.
+func (r Repository) Share(ctx context.Context, run Remote) error {
+	settings, err := r.settings(ctx)
+	if err != nil {
+		return err
+	}
+	return r.runWith(ctx, settings, run)
+}
+
+func (r Repository) settings(ctx context.Context) (map[string]string, error) {
+	storage, ok := store.As[store.Shared](r.Store)
+	if !ok {
+		return nil, store.NotShared("they can't reach a directory of this machine")
+	}
+	return storage.ResticSettings(ctx, strings.TrimSuffix(r.Prefix, "/"))
+}
+
+func (r Repository) runWith(ctx context.Context, settings map[string]string, run Remote) error {
+	silent, end := net.Pipe() // the host ends its restic when this does
+	defer func() { _ = end.Close() }()
+	return run(ctx, login(r.Password, settings), struct {
+		io.Reader
+		io.Writer
+	}{silent, io.Discard})
 }
 
 // login returns the password and the settings as one line. Its words are NAME=VALUE, for printf %b.

@@ -1,0 +1,153 @@
+package effects
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var _ ports.TogetherRestorer = (*World)(nil)
+
+// volumesAtOnce is how many volumes an engine is asked to make side by side.
+const volumesAtOnce = 4
+
+func guardOf(d ports.DataRestore) host.Guard {
+	return host.Guard{Cluster: d.Cluster, Token: d.Token, MachineID: d.Host.MachineID}
+}
+
+// UnpackTogether lays the data of one node's empty places beside them. All are of one repository.
+func (w *World) UnpackTogether(ctx context.Context, list []ports.DataRestore, progress func(ports.StoreProgress)) ([]ports.Unpacked, error) {
+	h, err := w.host(list[0].Node)
+	if err != nil {
+		return nil, err
+	}
+	repo, err := w.repository(ctx, list[0].Repository)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = repo.Close() }()
+	var total atomic.Int64
+	counter := func() func(ports.StoreProgress) { // each transfer counts from 0
+		var counted atomic.Int64
+		return func(p ports.StoreProgress) {
+			progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: total.Add(p.Bytes - counted.Swap(p.Bytes))})
+		}
+	}
+	all, held := make([]host.Unpacking, len(list)), make([]state.BackupData, len(list))
+	for i, d := range list {
+		if all[i], held[i], err = w.unpacking(ctx, repo, d, counter()); err != nil {
+			return nil, err
+		}
+	}
+	if err := w.placeVolumes(ctx, list, held, all); err != nil {
+		return nil, err
+	}
+	laid, err := h.UnpackTogether(ctx, all)
+	out := make([]ports.Unpacked, len(list))
+	for i, u := range all {
+		if slices.Contains(laid, u.ID) {
+			out[i] = ports.Unpacked{Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: u.Bytes}
+		}
+	}
+	return out, err
+}
+
+// unpacking returns how a source is unpacked. A volume has no place yet.
+func (w *World) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
+	held, stored, err := heldData(ctx, repo, d)
+	if err != nil {
+		return host.Unpacking{}, held, err
+	}
+	u := host.Unpacking{DataRestore: hostRestore(d, dataPlace{path: d.Path}), Open: openCounted(repo, d.Backup, held, progress)}
+	u.File, u.Backup, u.SHA256, u.Bytes, u.Files = held.File, d.Backup, stored.SHA256, held.Bytes, held.Files
+	u.Unused = func(context.Context) error { return nil } // nothing is moved
+	switch {
+	case isTree(stored) && w.o.Direct[d.Repository]:
+		u.Snapshot = directSnapshot(repo, d.Backup, stored, progress)
+	case isTree(stored):
+		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
+	}
+	return u, held, nil
+}
+
+// placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.
+func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) error {
+	var volumes []int
+	for i, d := range list {
+		if d.Kind != state.DataVolume {
+			continue
+		}
+		if all[i].Place = ""; volumeAsHeld(d, held[i]).Plain() {
+			volumes = append(volumes, i)
+		}
+	}
+	if len(volumes) == 0 {
+		return nil
+	}
+	return w.guardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
+		eachAtOnce(volumes, volumesAtOnce, func(i int) error { // a volume's own step reports its error
+			v, err := volumeOf(ctx, c, list[i], held[i])
+			if err == nil && v.Plain() {
+				all[i].Place = v.Mountpoint
+			}
+			return err
+		})
+		return nil
+	})
+}
+
+// FillTogether moves unpacked data into those of their places that are empty and unused.
+func (w *World) FillTogether(ctx context.Context, list []ports.DataRestore, laid []ports.Unpacked) (isFilled []bool, err error) {
+	h, err := w.host(list[0].Node)
+	if err != nil {
+		return nil, err
+	}
+	var filled []string
+	err = h.Guarded(ctx, guardOf(list[0]), func(ctx context.Context) error {
+		users, err := w.usersOfEach(ctx, h, list, laid)
+		if err != nil {
+			return err
+		}
+		var unused []host.DataRestore
+		for i, d := range list {
+			if len(users[i]) > 0 {
+				continue
+			}
+			if err := d.Replacing(); err != nil {
+				return err
+			}
+			r := hostRestore(d, dataPlace{path: laid[i].Place})
+			r.File, r.Backup, r.SHA256 = laid[i].File, d.Backup, laid[i].ObjectSHA256
+			unused = append(unused, r)
+		}
+		if len(unused) > 0 {
+			filled, err = h.FillTogether(ctx, unused)
+		}
+		return err
+	})
+	for _, d := range list {
+		isFilled = append(isFilled, slices.Contains(filled, dataRestoreID(d)))
+	}
+	return isFilled, err
+}
+
+// usersOfEach returns the containers that use each place.
+func (w *World) usersOfEach(ctx context.Context, h *host.Host, list []ports.DataRestore, laid []ports.Unpacked) (users [][]engine.User, err error) {
+	places := make([]engine.Place, len(list))
+	for i, d := range list {
+		places[i] = engine.Place{Volume: d.Volume, Path: laid[i].Place}
+	}
+	err = w.onEngineFor(ctx, list[0].Node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		users, err = c.UsersOfEach(ctx, places, func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
+			return h.BesideEach(ctx, list[0].Host.MachineID, paths, dirs)
+		})
+		return err
+	})
+	return users, err
+}

@@ -1,0 +1,157 @@
+package fill
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"github.com/requeen/requeen/internal/changes"
+)
+
+// Place is a directory or a single file that is to be restored.
+type Place struct {
+	ID     string // of its restore's record
+	Path   string
+	IsFile bool
+	Meta   string // the record's description
+	Bytes  int64
+	// Snapshot and Folder are set where one run of restic can unpack the place with others of that snapshot.
+	Snapshot, Folder string
+	// Stage is the ID of the place beside which it is unpacked. Begin sets it.
+	Stage string
+}
+
+func (p Place) beside() string             { return p.Path + ".requeen-" + p.ID }
+func (p Place) unpacked() string           { return p.beside() + ".new" }
+func (p Place) part(attempt string) string { return p.beside() + ".part." + attempt }
+
+// Host is the machine of the places. The caller holds its lock.
+type Host struct {
+	Dir    string // of requeen's records
+	Mounts Mounts
+}
+
+// Begin makes the records of those places that are empty and ordinary, and the directories to unpack them into.
+func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
+	others := h.unfinished()
+	stages, needed := map[[2]string]string{}, map[string]int64{}
+	for _, p := range places {
+		hasOtherRestore := slices.ContainsFunc(others[p.Path], func(id string) bool { return id != p.ID })
+		if hasOtherRestore || !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
+			continue
+		}
+		mount := h.Mounts.of(p.Path)
+		if needed[mount]+p.Bytes > changes.Free(nearestDirectory(p.Path)) {
+			continue
+		}
+		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}
+		p.Stage = cmp.Or(stages[key], p.ID)
+		if h.begin(attempt, p) == nil {
+			stages[key], begun = p.Stage, append(begun, p)
+			needed[mount] += p.Bytes
+		}
+	}
+	return begun, h.syncRecords(begun)
+}
+
+func (h Host) begin(attempt string, p Place) error {
+	siblings, _ := os.ReadDir(filepath.Dir(p.Path))
+	for _, entry := range siblings {
+		name := filepath.Join(filepath.Dir(p.Path), entry.Name())
+		if isLeftOver := name == p.unpacked() || isPartOf(name, p); isLeftOver {
+			if err := os.RemoveAll(name); err != nil {
+				return err
+			}
+		}
+	}
+	if err := h.record(p).create(p.Meta); err != nil {
+		return err
+	}
+	if err := makeParents(filepath.Dir(p.Path)); err != nil || p.Stage != p.ID {
+		return err
+	}
+	return errors.Join(os.Mkdir(p.part(attempt), 0o700), os.Mkdir(p.part(attempt)+"/data", 0o700))
+}
+
+// Lay moves the whole places out of the directories that they were unpacked into, each beside its own place. It
+// removes those directories.
+func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place, err error) {
+	parts := map[string]string{}
+	for _, p := range places {
+		parts[p.ID] = p.part(attempt)
+	}
+	for _, p := range places {
+		if !slices.Contains(whole, p.ID) || h.record(p).phase() != phaseBegun {
+			continue
+		}
+		if top, err := topOf(parts[p.Stage]+"/data", p); err == nil && os.Rename(top, p.unpacked()) == nil {
+			laid = append(laid, p)
+		}
+	}
+	var disks []string
+	for _, p := range places {
+		if p.Stage == p.ID {
+			err = errors.Join(err, os.RemoveAll(parts[p.ID]))
+			disks = append(disks, filepath.Dir(p.Path))
+		}
+	}
+	if err != nil || len(laid) == 0 {
+		return nil, err
+	}
+	if said, err := exec.Command("sync", append([]string{"-f", "--"}, disks...)...).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("the unpacked data can't be synced: %s: %w", said, err)
+	}
+	return laid, h.mark(laid, phaseUnpacked, "")
+}
+
+// topOf returns the directory or file that takes a place. An archive has a directory's content, and a folder of a
+// snapshot the directory itself.
+func topOf(data string, p Place) (string, error) {
+	if p.Folder == "" && !p.IsFile {
+		return data, nil
+	}
+	folder := filepath.Join(data, p.Folder)
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return "", err
+	}
+	if len(entries) != 1 || !isOfKind(entries[0], p) {
+		return "", fmt.Errorf("%s holds something else than %s", folder, p.Path)
+	}
+	return filepath.Join(folder, entries[0].Name()), nil
+}
+
+func isOfKind(entry os.DirEntry, p Place) bool {
+	if p.IsFile {
+		return entry.Type().IsRegular()
+	}
+	return entry.IsDir()
+}
+
+// Fill moves the data that lie beside their places into those that are still empty.
+func (h Host) Fill(places []Place) (filled []Place, err error) {
+	places = slices.DeleteFunc(slices.Clone(places), func(p Place) bool {
+		_, err := os.Lstat(p.unpacked())
+		return err != nil || !h.record(p).describes(p.Meta) || h.record(p).phase() != phaseUnpacked || !h.isVacant(p)
+	})
+	if err := h.mark(places, phaseSwapping, ""); err != nil {
+		return nil, err
+	}
+	var paths, parents []string
+	for _, p := range places {
+		if removeEmpty(p.Path) && os.Rename(p.unpacked(), p.Path) == nil {
+			filled, paths, parents = append(filled, p), append(paths, p.Path), append(parents, filepath.Dir(p.Path))
+		}
+	}
+	if err := syncAll(parents); err != nil {
+		return nil, err
+	}
+	if len(paths) > 0 {
+		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run() // only hosts with SELinux have it
+	}
+	return filled, h.mark(filled, phaseRestored, nothingAside)
+}

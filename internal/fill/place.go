@@ -1,0 +1,72 @@
+package fill
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+)
+
+// isVacant reports whether a place is missing or an empty directory, and no link or mount is in the way.
+func (h Host) isVacant(p Place) bool {
+	above := nearestDirectory(p.Path)
+	if resolved, err := filepath.EvalSymlinks(above); err != nil || resolved != above || h.Mounts.areInTheWay(p.Path) {
+		return false
+	}
+	info, err := os.Lstat(p.Path)
+	if err != nil || !info.IsDir() {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	dir, err := os.Open(p.Path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = dir.Close() }()
+	_, err = dir.Readdirnames(1)
+	return errors.Is(err, io.EOF)
+}
+
+// nearestDirectory returns the nearest path above a place that exists.
+func nearestDirectory(place string) string {
+	for {
+		place = filepath.Dir(place)
+		if _, err := os.Lstat(place); err == nil || place == filepath.Dir(place) {
+			return place
+		}
+	}
+}
+
+func isPartOf(name string, p Place) bool { return strings.HasPrefix(name, p.part("")) }
+
+// makeParents makes missing directories readable by all, whatever the umask is.
+func makeParents(dir string) error {
+	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeParents(filepath.Dir(dir)); err != nil {
+		return err
+	}
+	return errors.Join(os.Mkdir(dir, 0o755), os.Chmod(dir, 0o755))
+}
+
+// removeEmpty reports whether nothing is at a path any more. It removes only an empty directory.
+func removeEmpty(path string) bool {
+	err := syscall.Rmdir(path)
+	return err == nil || errors.Is(err, fs.ErrNotExist)
+}
+
+func syncAll(paths []string) error {
+	for _, path := range paths {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

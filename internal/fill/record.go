@@ -1,0 +1,115 @@
+package fill
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// The phases of a restore, in their order.
+const (
+	phaseBegun    = "begun"
+	phaseUnpacked = "unpacked"
+	phaseSwapping = "swapping"
+	phaseRestored = "restored"
+)
+
+// nothingAside follows phaseRestored. It saves each observation the search for what was set aside.
+const nothingAside = "alone"
+
+// record is the directory in which a host keeps how far one restore has come.
+type record string
+
+func (h Host) record(p Place) record { return record(filepath.Join(h.Dir, "restores", p.ID)) }
+
+func (r record) meta() string   { return filepath.Join(string(r), "meta") }
+func (r record) status() string { return filepath.Join(string(r), "status") }
+
+func (r record) describes(meta string) bool {
+	text, err := os.ReadFile(r.meta())
+	return err == nil && string(text) == meta+"\n"
+}
+
+// phase returns the last phase, or "" if there is no record.
+func (r record) phase() (last string) {
+	text, _ := os.ReadFile(r.status())
+	for line := range strings.Lines(string(text)) {
+		last, _, _ = strings.Cut(line, " ")
+	}
+	return last
+}
+
+// canBegin reports whether the restore is new, or was interrupted before anything was unpacked.
+func (r record) canBegin(meta string) bool {
+	_, err := os.Lstat(string(r))
+	return errors.Is(err, fs.ErrNotExist) || r.describes(meta) && r.phase() == phaseBegun
+}
+
+// create makes the record unless it is there. It gets its name only when it is whole.
+func (r record) create(meta string) error {
+	if r.describes(meta) {
+		return nil
+	}
+	fresh := record(filepath.Join(filepath.Dir(string(r)), ".new."+filepath.Base(string(r))))
+	err := errors.Join(os.RemoveAll(string(fresh)), os.MkdirAll(string(fresh), 0o700),
+		os.WriteFile(fresh.meta(), []byte(meta+"\n"), 0o600), fresh.note(phaseBegun, "empty"))
+	if err == nil {
+		err = syncAll([]string{fresh.meta(), fresh.status(), string(fresh)})
+	}
+	if err != nil {
+		return err
+	}
+	return os.Rename(string(fresh), string(r))
+}
+
+func (r record) note(phase, text string) error {
+	f, err := os.OpenFile(r.status(), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	now := time.Now()
+	_, err = fmt.Fprintf(f, "%s %d.%09d %s\n", phase, now.Unix(), now.Nanosecond(), text)
+	return errors.Join(err, f.Close())
+}
+
+// mark adds a phase to the records of places, durably.
+func (h Host) mark(places []Place, phase, text string) error {
+	var files []string
+	for _, p := range places {
+		if err := h.record(p).note(phase, text); err != nil {
+			return err
+		}
+		files = append(files, h.record(p).status())
+	}
+	return syncAll(files)
+}
+
+func (h Host) syncRecords(places []Place) error {
+	if len(places) == 0 {
+		return nil
+	}
+	return syncAll([]string{filepath.Join(h.Dir, "restores"), h.Dir})
+}
+
+// unfinished returns the IDs of the restores that are not over, by their places.
+func (h Host) unfinished() map[string][]string {
+	byPlace := map[string][]string{}
+	entries, _ := os.ReadDir(filepath.Join(h.Dir, "restores"))
+	for _, entry := range entries {
+		r := h.record(Place{ID: entry.Name()})
+		if strings.HasPrefix(entry.Name(), ".") || r.phase() == phaseRestored {
+			continue
+		}
+		meta, _ := os.ReadFile(r.meta())
+		for line := range strings.SplitSeq(string(meta), "\n") {
+			if place, is := strings.CutPrefix(line, "place="); is {
+				byPlace[place] = append(byPlace[place], entry.Name())
+			}
+		}
+	}
+	return byPlace
+}

@@ -1,0 +1,123 @@
+package host
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/host/scripts"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// unpacksAtOnce is how many archives and snapshots one host unpacks side by side.
+const unpacksAtOnce = 3
+
+// Unpacking is a restore with its archive, which is opened unless the restore has a Snapshot.
+type Unpacking struct {
+	DataRestore
+	Open func(context.Context) (io.ReadCloser, error)
+}
+
+func (r DataRestore) place() fill.Place {
+	before, after := r.meta()
+	p := fill.Place{ID: r.ID, Path: r.Place, IsFile: r.File, Bytes: r.Bytes, Meta: before + "\nplace=" + r.Place + "\n" + after}
+	if r.Snapshot != nil && r.Snapshot.Folder != "" {
+		p.Snapshot, p.Folder = r.Snapshot.ID, r.Snapshot.Folder
+	}
+	return p
+}
+
+// UnpackTogether lays the data of empty places beside them, with one run of restic for those of one snapshot and disk.
+// It returns the IDs of these restores. RestoreData restores the others, or says why it can't.
+func (h *Host) UnpackTogether(ctx context.Context, all []Unpacking) ([]string, error) {
+	byID := map[string]Unpacking{}
+	q := fill.Request{Act: fill.Begin, Attempt: rand.Text()}
+	for _, u := range all {
+		if u.validate() == nil {
+			byID[u.ID], q.Places = u, append(q.Places, u.place())
+		}
+	}
+	if len(q.Places) == 0 {
+		return nil, nil
+	}
+	begun, err := h.fill(ctx, all[0].DataRestore, q)
+	if err != nil || len(begun) == 0 {
+		return nil, err
+	}
+	var (
+		wg   sync.WaitGroup
+		mu   sync.Mutex
+		free = make(chan struct{}, unpacksAtOnce)
+	)
+	for _, first := range slices.Backward(begun) { // the large ones first
+		if first.Stage != first.ID {
+			continue
+		}
+		staged := slices.DeleteFunc(slices.Clone(begun), func(p fill.Place) bool { return p.Stage != first.ID })
+		free <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-free }()
+			if h.unpackStage(ctx, byID[first.ID], q.Attempt, staged) == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				q.Whole = append(q.Whole, placeIDs(staged)...)
+			}
+		})
+	}
+	wg.Wait()
+	q.Act, q.Places = fill.Lay, begun
+	laid, err := h.fill(ctx, all[0].DataRestore, q)
+	return placeIDs(laid), err
+}
+
+// unpackStage unpacks places beside the first of them.
+func (h *Host) unpackStage(ctx context.Context, first Unpacking, attempt string, staged []fill.Place) error {
+	if staged[0].Folder == "" {
+		return h.unpackData(ctx, first.DataRestore, attempt, first.Open)
+	}
+	folders := lists.Map(staged, func(p fill.Place) string { return p.Folder })
+	return h.restoreSnapshot(ctx, first.DataRestore, attempt, "", strings.Join(folders, " "))
+}
+
+// FillTogether moves the data that UnpackTogether has laid beside their places into those that are still empty, and
+// returns the IDs of these restores. The caller holds the host's lock by Guarded, and has seen that no place is in use.
+func (h *Host) FillTogether(ctx context.Context, all []DataRestore) ([]string, error) {
+	filled, err := h.fill(ctx, all[0], fill.Request{Act: fill.Fill, Places: lists.Map(all, DataRestore.place)})
+	return placeIDs(filled), err
+}
+
+func placeIDs(places []fill.Place) []string {
+	return lists.Map(places, func(p fill.Place) string { return p.ID })
+}
+
+// fill runs one stage, under the guards of a restore.
+func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) (passed []fill.Place, err error) {
+	helper, err := h.EnsureHelper(ctx)
+	if err != nil {
+		return nil, err
+	}
+	q.Dir = h.pool.stateDir()
+	request, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	locks := "1"
+	if q.Act == fill.Fill {
+		locks = "0"
+	}
+	out, err := h.Output(ctx, ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
+		Args: []string{q.Dir, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, helper, locks}})
+	if err != nil {
+		return nil, h.refused(err)
+	}
+	return passed, json.Unmarshal([]byte(words.LastLine(out)), &passed)
+}
