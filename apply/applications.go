@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
@@ -17,12 +18,20 @@ import (
 // repository.
 const loadsAtOnce = 4
 
+// loadsObservedFor is how long one observation serves the images that are loaded in a row. A load only adds an
+// image, under the host's own guard.
+const loadsObservedFor = 10 * time.Second
+
 // guardLoad is guardDataRestore for all nodes of the step.
 func guardLoad(ctx context.Context, t *task) error {
-	if err := guardDataRestore(ctx, t); err != nil {
-		return err
+	followsLoad := t.step.ID > 1 && t.plan.Steps[t.step.ID-2].Kind == plan.LoadImage
+	if isObserved := followsLoad && t.Clock.Now().Before(t.ahead.loadsObserved.Add(loadsObservedFor)); !isObserved {
+		if err := guardDataRestore(ctx, t); err != nil {
+			return err
+		}
+		t.ahead.loadsObserved = t.Clock.Now()
 	}
-	for _, name := range t.step.With {
+	for _, name := range append([]string{t.step.Node}, t.step.With...) {
 		if changes := t.otherMachineOf(name); len(changes) > 0 {
 			return t.stale(changes)
 		}
@@ -32,6 +41,9 @@ func guardLoad(ctx context.Context, t *task) error {
 
 // loadImage loads the step's image on each of its nodes that can be reached. The swarm starts no task on the others.
 func loadImage(ctx context.Context, t *task) error {
+	if t.plan.Recovery != nil {
+		t.unpackAhead(ctx)
+	}
 	var loads []ports.ImageLoad
 	for _, name := range append([]string{t.step.Node}, t.step.With...) {
 		if t.unreached(name) {

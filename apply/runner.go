@@ -47,6 +47,8 @@ type workAhead struct {
 	fenced    map[int]fenced // by step: managers that were stopped beside another one
 	unpacking *unpacking
 	filled    map[int]DataRestored // by step: data that are in their place
+
+	loadsObserved time.Time // when the guard of an image's step observed last
 }
 
 // Start runs a plan, or goes on with it where its journal shows that an earlier
