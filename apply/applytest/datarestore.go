@@ -30,6 +30,8 @@ type appData struct {
 	// disturbed are the sources that were read last while somebody had scaled up a service
 	// which was to be at rest.
 	disturbed map[string]bool
+	// RestoresTogether makes the processes a ports.TogetherRestorer.
+	RestoresTogether bool
 }
 
 // Place is where data are.

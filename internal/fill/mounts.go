@@ -1,6 +1,7 @@
 package fill
 
 import (
+	"cmp"
 	"os"
 	"os/exec"
 	"regexp"
@@ -12,9 +13,9 @@ import (
 // Mounts are the directories on which something is mounted, and those on which something is meant to be.
 type Mounts struct{ Mounted, Declared []string }
 
-// ReadMounts asks the kernel, /etc/fstab and systemd.
+// ReadMounts asks the kernel, /etc/fstab and systemd. As for the scripts, mount_table names another file than the kernel's.
 func ReadMounts() (Mounts, error) {
-	table, err := os.ReadFile("/proc/self/mountinfo")
+	table, err := os.ReadFile(cmp.Or(os.Getenv("mount_table"), "/proc/self/mountinfo"))
 	if err != nil {
 		return Mounts{}, err
 	}
