@@ -82,7 +82,11 @@ func (s *server) recovery(ctx context.Context, name string, way func(context.Con
 	if err := s.lab.WaitServer(ctx, s.shape); err != nil {
 		return 0, err
 	}
-	have, err := s.lab.ServerChecksums(ctx, s.shape)
+	var have string
+	_ = s.eventually(ctx, time.Minute, "the checksums", func() bool { // a new cluster may replace tasks that have answered
+		have, err = s.lab.ServerChecksums(ctx, s.shape)
+		return err == nil
+	})
 	if err == nil && have != want {
 		err = fmt.Errorf("%s: the applications had\n%s\nand have\n%s", name, want, have)
 	}
@@ -152,7 +156,8 @@ func (s *server) deployMedia(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	image := s.shape.Applications()[0].Image
+	applications := s.shape.Applications()
+	image := applications[len(applications)-1].Image // of one without a database
 	if _, err := s.lab.Run(ctx, "m1", fmt.Sprintf(`docker service create -dq --no-resolve-image --name %s --mount src=%[1]s,dst=/srv --stop-signal KILL \
 --publish mode=host,target=%[2]d,published=%[2]d %[3]s httpd -f -p %[2]d -h /www`, mediaName, mediaPort, image)); err != nil {
 		return "", err
