@@ -46,7 +46,7 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)
-				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, judgedWords(n.Block, s.DrillCommands))
+				reason += fmt.Sprintf(". Before storing it, test-boots it on %s, isolated from the live swarm: %s%s", s.Drill, why, judgedWords(n, s.DrillCommands))
 			}
 		}
 		s.Reason = words.Sentence(reason)

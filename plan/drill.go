@@ -56,8 +56,8 @@ func drillCommands(b schema.Backup, node string) (list []DataCommand) {
 }
 
 // judgedWords say what a drill does with a block's data, as a further sentence; "" where it has none.
-func judgedWords(b schema.Backup, commands []DataCommand) string {
-	if len(b.Data) == 0 {
+func judgedWords(n *cluster.Need, commands []DataCommand) string {
+	if len(n.Sources) == 0 {
 		return ""
 	}
 	text := ". Its application data is unpacked there, too"

@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -106,9 +105,7 @@ func (p *planner) namesLostNode(to *data.Destination) bool {
 
 // wasRestored reports whether a host remembers a finished restore of the data.
 func wasRestored(d data.Restored) bool {
-	return slices.ContainsFunc(d.Node.Host.DataRestores, func(r state.HostRestore) bool {
-		return r.Phase == state.RestoreDone && strings.HasSuffix(r.ID, "."+state.SourceKey(d.Held.ID()))
-	})
+	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
 }
 
 // refusal says why a host does not join, nil where it does.

@@ -114,3 +114,29 @@ func TestContentOfAPlace(t *testing.T) {
 		}
 	}
 }
+
+// A restore makes its volumes before their data are there. A plan after an interruption must not take them for filled.
+func TestAVolumeThatAwaitsItsDataIsEmpty(t *testing.T) {
+	record := func(id string, phase state.RestorePhase) state.HostRestore {
+		return state.HostRestore{ID: id + ".volume.db", Phase: phase, WasEmpty: true}
+	}
+	user := []state.LocalContainer{{Name: "db.1", Mounts: []state.DataMount{{Type: state.MountVolume, Source: "db"}}}}
+	for name, c := range map[string]struct {
+		records    []state.HostRestore
+		containers []state.LocalContainer
+		want       cluster.Content
+	}{
+		"begun":                  {[]state.HostRestore{record("1", state.RestoreBegun)}, nil, cluster.ContentEmpty},
+		"unpacked":               {[]state.HostRestore{record("1", state.RestoreUnpacked)}, nil, cluster.ContentEmpty},
+		"lost again since":       {[]state.HostRestore{record("1", state.RestoreDone), record("2", state.RestoreBegun)}, nil, cluster.ContentEmpty},
+		"restored since":         {[]state.HostRestore{record("1", state.RestoreBegun), record("2", state.RestoreDone)}, nil, cluster.ContentData},
+		"a task has used it":     {[]state.HostRestore{record("1", state.RestoreBegun)}, user, cluster.ContentData},
+		"it had data all along":  {[]state.HostRestore{{ID: "1.volume.db", Phase: state.RestoreUnpacked}}, nil, cluster.ContentData},
+		"a record of other data": {[]state.HostRestore{{ID: "1.volume.other", Phase: state.RestoreBegun, WasEmpty: true}}, nil, cluster.ContentData},
+	} {
+		n := cluster.Node{Host: state.Host{DataRestores: c.records, Storage: &state.Storage{Volumes: []state.LocalVolume{{Name: "db"}}, Containers: c.containers}}}
+		if got := n.Content(&cluster.Source{Kind: state.DataVolume, Name: "db", Volume: "db"}); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}

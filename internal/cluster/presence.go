@@ -2,7 +2,9 @@ package cluster
 
 import (
 	"slices"
+	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -76,7 +78,7 @@ func (c *Cluster) HoldersOf(b *state.Backup, held state.BackupData) (list []*Nod
 // Content is what a node has in the place of a volume or a path.
 type Content int
 
-// The contents of a place. A volume is never ContentEmpty: engines do not report what is in one.
+// The contents of a place. Engines do not report what is in a volume, so only one that awaits its data is ContentEmpty.
 const (
 	ContentUnknown Content = iota
 	ContentMissing
@@ -99,6 +101,8 @@ func (n *Node) Content(s *Source) Content {
 	switch {
 	case wasAsked && v.Looked == state.Absent:
 		return ContentMissing
+	case n.awaitsData(s):
+		return ContentEmpty
 	case wasAsked:
 		return ContentData
 	case storage == nil:
@@ -111,6 +115,28 @@ func (n *Node) Content(s *Source) Content {
 		return ContentMissing
 	}
 	return ContentData
+}
+
+// awaitsData reports whether an interrupted restore has made a volume, which no container has mounted since.
+func (n *Node) awaitsData(s *Source) bool {
+	storage := n.Host.Storage
+	if s.Kind != state.DataVolume || storage == nil || storage.Volume(s.Volume) == nil {
+		return false
+	}
+	mounts := func(c state.LocalContainer) bool {
+		return slices.ContainsFunc(c.Mounts, func(m state.DataMount) bool { return m.Source == s.Volume })
+	}
+	records := n.RestoresOf(s.ID())
+	isFinished := func(r state.HostRestore) bool { return !r.WasEmpty || r.Phase == state.RestoreDone }
+	return len(records) > 0 && !isFinished(slices.MaxFunc(records, byID)) && !slices.ContainsFunc(storage.Containers, mounts)
+}
+
+// byID orders the records of one source by time, with which their IDs begin.
+func byID(a, b state.HostRestore) int { return strings.Compare(a.ID, b.ID) }
+
+// RestoresOf returns the records that the node's host has of the restores of a source.
+func (n *Node) RestoresOf(source string) []state.HostRestore {
+	return lists.Filter(n.Host.DataRestores, func(r state.HostRestore) bool { return strings.HasSuffix(r.ID, "."+state.SourceKey(source)) })
 }
 
 // Has reports whether a node has a volume or a path. An empty directory counts only where the backup's

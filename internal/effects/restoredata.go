@@ -177,7 +177,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 			return err
 		}
 		r := hostRestore(d, place)
-		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.Bytes, held.Files
+		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
 		if isTree(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 		}

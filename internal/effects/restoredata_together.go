@@ -45,14 +45,23 @@ func (w *World) UnpackTogether(ctx context.Context, list []ports.DataRestore, pr
 			return nil, err
 		}
 	}
-	if err := w.placeVolumes(ctx, list, held, all); err != nil {
+	if _, err := h.EnsureHelper(ctx); err != nil { // before a volume is made
 		return nil, err
 	}
-	laid, err := h.UnpackTogether(ctx, all)
+	made, err := w.placeVolumes(ctx, list, held, all)
+	var begun host.Begun
+	if err == nil {
+		begun, err = h.BeginTogether(ctx, all)
+	}
+	w.removeUnrecorded(ctx, list, made, begun.IDs())
+	if err != nil {
+		return nil, err
+	}
+	laid, err := h.UnpackTogether(ctx, begun)
 	out := make([]ports.Unpacked, len(list))
 	for i, u := range all {
 		if slices.Contains(laid, u.ID) {
-			out[i] = ports.Unpacked{Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: u.Bytes}
+			out[i] = ports.Unpacked{Place: u.Place, File: u.File, ObjectSHA256: u.SHA256, Files: u.Files, Bytes: held[i].Bytes}
 		}
 	}
 	return out, err
@@ -65,7 +74,7 @@ func (w *World) unpacking(ctx context.Context, repo *repository.Repository, d po
 		return host.Unpacking{}, held, err
 	}
 	u := host.Unpacking{DataRestore: hostRestore(d, dataPlace{path: d.Path}), Open: openCounted(repo, d.Backup, held, progress)}
-	u.File, u.Backup, u.SHA256, u.Bytes, u.Files = held.File, d.Backup, stored.SHA256, held.Bytes, held.Files
+	u.File, u.Backup, u.SHA256, u.Bytes, u.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
 	u.Unused = func(context.Context) error { return nil } // nothing is moved
 	switch {
 	case isTree(stored) && w.o.Direct[d.Repository]:
@@ -77,7 +86,8 @@ func (w *World) unpacking(ctx context.Context, repo *repository.Repository, d po
 }
 
 // placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.
-func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) error {
+func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held []state.BackupData, all []host.Unpacking) (isMade []bool, err error) {
+	isMade = make([]bool, len(list))
 	var volumes []int
 	for i, d := range list {
 		if d.Kind != state.DataVolume {
@@ -88,11 +98,14 @@ func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held
 		}
 	}
 	if len(volumes) == 0 {
-		return nil
+		return isMade, nil
 	}
-	return w.guardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
+	return isMade, w.guardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
 		eachAtOnce(volumes, volumesAtOnce, func(i int) error { // a volume's own step reports its error
-			v, err := volumeOf(ctx, c, list[i], held[i])
+			v, err := c.Volume(ctx, list[i].Volume)
+			if isMade[i] = err == nil && v.Looked == state.Absent; isMade[i] {
+				v, err = volumeOf(ctx, c, list[i], held[i])
+			}
 			if err == nil && v.Plain() {
 				all[i].Place = v.Mountpoint
 			}
@@ -100,6 +113,21 @@ func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held
 		})
 		return nil
 	})
+}
+
+// removeUnrecorded removes the volumes that were made a moment ago, and whose restores have not begun. Without the
+// host's record a later plan would take such a volume for one that has its data.
+func (w *World) removeUnrecorded(ctx context.Context, list []ports.DataRestore, isMade []bool, begun []string) {
+	for i, d := range list {
+		if isMade[i] && !slices.Contains(begun, dataRestoreID(d)) {
+			err := w.onEngineFor(context.WithoutCancel(ctx), d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+				return c.RemoveVolume(ctx, d.Volume)
+			})
+			if engineSilent(err) {
+				return
+			}
+		}
+	}
 }
 
 // FillTogether moves unpacked data into those of their places that are empty and unused.

@@ -42,7 +42,7 @@ type Options struct {
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
 	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil
-	// Direct has the repositories, by name, that hosts reach themselves.
+	// Direct has the repositories, by name, that hosts reach themselves in every incremental block.
 	Direct map[string]bool
 	// ConfiguredKey is the unlock key of the configuration; ok is false when
 	// there is none.

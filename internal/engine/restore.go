@@ -105,6 +105,11 @@ func (c *Client) CreateVolume(ctx context.Context, v state.Volume) error {
 	})
 }
 
+// RemoveVolume removes a volume. It fails where a container mounts the volume.
+func (c *Client) RemoveVolume(ctx context.Context, name string) error {
+	return c.do(ctx, "remove volume", func(ctx context.Context) error { return c.api.VolumeRemove(ctx, name, false) })
+}
+
 // User is a container that is up and uses a volume or a directory.
 type User struct {
 	Name    string // of the container

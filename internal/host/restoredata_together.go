@@ -36,23 +36,38 @@ func (r DataRestore) place() fill.Place {
 	return p
 }
 
-// UnpackTogether lays the data of empty places beside them, with one run of restic for those of one snapshot and disk.
-// It returns the IDs of these restores. RestoreData restores the others, or says why it can't.
-func (h *Host) UnpackTogether(ctx context.Context, all []Unpacking) ([]string, error) {
-	byID := map[string]Unpacking{}
-	q := fill.Request{Act: fill.Begin, Attempt: rand.Text()}
+// Begun are restores of empty places of which the host has records.
+type Begun struct {
+	byID    map[string]Unpacking
+	attempt string
+	places  []fill.Place
+}
+
+// IDs returns those of the restores.
+func (b Begun) IDs() []string { return placeIDs(b.places) }
+
+// BeginTogether begins the restores whose places are empty. RestoreData restores the others, or says why it can't.
+func (h *Host) BeginTogether(ctx context.Context, all []Unpacking) (b Begun, err error) {
+	b = Begun{byID: map[string]Unpacking{}, attempt: rand.Text()}
+	q := fill.Request{Act: fill.Begin, Attempt: b.attempt}
 	for _, u := range all {
 		if u.validate() == nil {
-			byID[u.ID], q.Places = u, append(q.Places, u.place())
+			b.byID[u.ID], q.Places = u, append(q.Places, u.place())
 		}
 	}
-	if len(q.Places) == 0 {
+	if len(q.Places) > 0 {
+		b.places, err = h.fill(ctx, all[0].DataRestore, q)
+	}
+	return b, err
+}
+
+// UnpackTogether lays the data beside their places, with one run of restic for those of one snapshot and disk.
+// It returns the IDs of the restores that are unpacked.
+func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
+	if len(b.places) == 0 {
 		return nil, nil
 	}
-	begun, err := h.fill(ctx, all[0].DataRestore, q)
-	if err != nil || len(begun) == 0 {
-		return nil, err
-	}
+	q, begun := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: b.places}, b.places
 	var (
 		wg   sync.WaitGroup
 		mu   sync.Mutex
@@ -66,7 +81,7 @@ func (h *Host) UnpackTogether(ctx context.Context, all []Unpacking) ([]string, e
 		free <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-free }()
-			if h.unpackStage(ctx, byID[first.ID], q.Attempt, staged) == nil {
+			if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				q.Whole = append(q.Whole, placeIDs(staged)...)
@@ -74,8 +89,7 @@ func (h *Host) UnpackTogether(ctx context.Context, all []Unpacking) ([]string, e
 		})
 	}
 	wg.Wait()
-	q.Act, q.Places = fill.Lay, begun
-	laid, err := h.fill(ctx, all[0].DataRestore, q)
+	laid, err := h.fill(ctx, b.byID[begun[0].ID].DataRestore, q)
 	return placeIDs(laid), err
 }
 

@@ -29,7 +29,11 @@ func unpackingOf(r DataRestore, archive io.Reader) Unpacking {
 
 func (d *dataHost) unpackTogether(want []string, all ...Unpacking) {
 	d.t.Helper()
-	if laid, err := d.host.UnpackTogether(d.t.Context(), all); err != nil || !slices.Equal(laid, want) {
+	begun, err := d.host.BeginTogether(d.t.Context(), all)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	if laid, err := d.host.UnpackTogether(d.t.Context(), begun); err != nil || !slices.Equal(laid, want) {
 		d.t.Fatalf("unpacked are %q, want %q: %v", laid, want, err)
 	}
 }
@@ -96,7 +100,7 @@ func TestTogetherKeepsDataThatCameMeanwhile(t *testing.T) {
 func TestTogetherRefusesAnotherMachine(t *testing.T) {
 	d := newEmptyHost(t)
 	d.r.MachineID = "machine2"
-	if laid, err := d.host.UnpackTogether(t.Context(), []Unpacking{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(laid) > 0 {
-		t.Errorf("unpacked are %q: %v", laid, err)
+	if begun, err := d.host.BeginTogether(t.Context(), []Unpacking{unpackingOf(d.r, d.whole())}); !errors.Is(err, ErrGuard) || len(begun.IDs()) > 0 {
+		t.Errorf("begun are %q: %v", begun.IDs(), err)
 	}
 }

@@ -201,7 +201,10 @@ func (s *Session) effects() effects.Options {
 	}
 	o.Direct = map[string]bool{}
 	for _, b := range s.cfg.Backups {
-		o.Direct[b.Repository] = o.Direct[b.Repository] || b.Direct
+		isDirect, isKnown := o.Direct[b.Repository]
+		if b.Incremental {
+			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)
+		}
 	}
 	o.WithheldKey = schema.WithheldUnlockKey
 	for _, file := range s.cfg.Files {

@@ -260,7 +260,10 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	part=$aside.part.$1
 	# Whoever owns a directory above may have put a link there since.
 	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
-	said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; else unpack_here; fi) && return
+	if said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; else unpack_here; fi); then
+		sync -f "$part" # now, so that the sync under the host's lock is short
+		return 0
+	fi
 	cd / && rm -rf "$part" # a disk that is full is not to stay so
 	case $said in
 	*[Nn]'o space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;

@@ -202,15 +202,18 @@ func (d Restored) hasSamePlace(o Restored) bool {
 	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
-// takesRoom reports whether the data go below the engine's data root.
-func (d Restored) takesRoom() bool { return d.Place.Kind == schema.DataVolume && !d.Held.Mounted }
+// takesRoom reports whether the data go below the engine's data root, and no interrupted restore has unpacked them there.
+func (d Restored) takesRoom() bool {
+	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
+	return d.Place.Kind == schema.DataVolume && !d.Held.Mounted && !slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
+}
 
 // roomWith returns the bytes that a volume needs on its node, with the others that go there.
 func (d Restored) roomWith(others []Restored) int64 {
-	sum := d.Held.Bytes + cluster.ExtraRoom
+	sum := d.Held.SizeOnDisk() + cluster.ExtraRoom
 	for _, o := range others {
 		if o.Node == d.Node && o.takesRoom() {
-			sum += o.Held.Bytes
+			sum += o.Held.SizeOnDisk()
 		}
 	}
 	return sum
