@@ -22,6 +22,8 @@ const (
 	// refuse its tasks, until no more waiting helps.
 	unplacedTime = 30 * time.Second
 	refusals     = 4
+	// longestPause lies between two observations of the services.
+	longestPause = 10 * time.Second
 )
 
 // serviceWatch is what has been seen of one service.
@@ -41,9 +43,11 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 	watches := map[string]*serviceWatch{}
 	var list []*serviceWatch
 	for shown := ""; ; {
+		began := t.Clock.Now()
 		if err := t.look(ctx); err != nil {
 			return "", err
 		}
+		pause := max(t.req.PollEvery, time.Second, 2*t.Clock.Now().Sub(began)) // the starting tasks need the processors
 		list = t.watch(watches)
 		waiting := slices.DeleteFunc(slices.Clone(list), func(w *serviceWatch) bool { return w.runs || w.isHopeless(t.Clock.Now()) })
 		if t.seen.Swarm != nil && len(waiting) == 0 || !t.Clock.Now().Before(t.deadline) {
@@ -56,7 +60,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 		if t.stopAsked() {
 			return "", ErrInterrupted
 		}
-		if err := errors.Join(t.sleep(ctx, max(t.req.PollEvery, time.Second)), t.mayAct()); err != nil {
+		if err := errors.Join(t.sleep(ctx, min(pause, longestPause)), t.mayAct()); err != nil {
 			return "", err
 		}
 	}
