@@ -113,7 +113,7 @@ func (s *server) measureSources(ctx context.Context, r *report) error {
 	if err != nil {
 		return err
 	}
-	s.shape.Sources *= 10
+	s.shape.Sources, s.shape.Bytes = 10*few, 10*s.shape.Bytes // each source keeps its files
 	if err := s.deploy(ctx); err != nil {
 		return err
 	}
