@@ -178,7 +178,7 @@ torture-others:
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
-	$(TORTURE) -run 'TestOrdinaryServer$$'
+	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines'
 	$(TORTURE) -run 'TestSchedule(Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestArchitectures|TestContainer'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore

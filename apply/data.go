@@ -134,6 +134,9 @@ func (t *task) backupData(s plan.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
 		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump,
 		Application: s.Application, OtherApplications: s.OtherApplications}
+	if s.Anonymous {
+		d.Anonymous = s.Volume
+	}
 	if s.Image != nil {
 		image := *s.Image // the reading adds to it
 		d.Image = &image

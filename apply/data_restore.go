@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -19,12 +20,14 @@ import (
 // All of them can be begun anew: the services carry what they wait for, and the host
 // keeps what was restored.
 var dataRestoreKinds = map[plan.Kind]kind{
-	plan.Quiesce:       {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
-	plan.RestoreVolume: {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
-	plan.LoadImage:     {guard: guardLoad, act: loadImage},
-	plan.Adapt:         {guard: guardDataRestore, act: adaptServices},
-	plan.AwaitServices: {wait: awaitAll},
-	plan.Resume:        {guard: guardDataRestore, act: releaseServices, wait: waitReleased},
+	plan.Quiesce:           {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
+	plan.RestoreVolume:     {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
+	plan.LoadImage:         {guard: guardLoad, act: loadImage},
+	plan.Adapt:             {guard: guardDataRestore, act: adaptServices},
+	plan.StopContainers:    {guard: guardDataRestore, act: stopContainers},
+	plan.RestoreContainers: {guard: guardDataRestore, act: restoreContainers},
+	plan.AwaitServices:     {wait: awaitAll},
+	plan.Resume:            {guard: guardDataRestore, act: releaseServices, wait: waitReleased},
 }
 
 // dataRestore is what the port is told of the step.
@@ -33,7 +36,7 @@ func (t *task) dataRestore() DataRestore {
 	record := restoreRecord(t.plan, r.ID)
 	return DataRestore{Shape: t.shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, Services: r.Services, Homes: t.services.homes, Repository: t.step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
-		Replacing: t.replaces, Dump: r.Dump, Gone: r.Gone}
+		Replacing: t.replaces, Dump: r.Dump, Gone: r.Gone, Stopping: t.containersToStop()}
 }
 
 // replaces journals that the step begins to replace what is there: until then its run can be given up.
@@ -46,6 +49,10 @@ func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 		d := s.DataRestore
 		if d == nil || d.ID != id {
 			continue
+		}
+		if s.Kind == plan.RestoreContainers {
+			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })
+			r.ID, r.Repository, r.Sources, r.Gone = d.ID, s.Repository, append(r.Sources, sources...), append(r.Gone, sources...)
 		}
 		if !s.RestoresSource() {
 			if r.ID != "" { // a source may come from an earlier backup than the restore's own
@@ -60,6 +67,7 @@ func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 			r.Gone = append(r.Gone, source)
 		}
 	}
+	r.Stopped = stoppedContainers(p, id)
 	return r
 }
 
@@ -188,6 +196,9 @@ func withholdServices(ctx context.Context, t *task) error {
 
 func releaseServices(ctx context.Context, t *task) error {
 	t.forgetLeft(ctx)
+	if err := t.startStopped(ctx); err != nil {
+		return err
+	}
 	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
 	return t.dataTell(ctx, "Scaling the services back", t.Recoverer.Release)
 }
@@ -295,6 +306,9 @@ func (t *task) restoreUnused(ctx context.Context, tell func(StoreProgress)) (Dat
 		}
 		if len(used.Strangers) > 0 || !t.Clock.Now().Before(late) {
 			return restored, dataUsed(used)
+		}
+		if err := t.stopAgain(ctx, used.Containers); err != nil {
+			return restored, err
 		}
 		if !told {
 			if err := t.look(ctx); err != nil {

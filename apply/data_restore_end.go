@@ -42,7 +42,7 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 		if len(steps) == 0 || !r.journal.Intended(s.ID) || r.journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}
-		who := strings.Join(r.withheldBy(s), ", ")
+		who := strings.Join(slices.Concat(r.withheldBy(s), stoppedContainers(r.plan, s.DataRestore.ID)), ", ")
 		reasons := []string{errNoEffects.Error()}
 		if again := runAgain(r.seen, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
@@ -186,6 +186,9 @@ func (r *runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
 		case replaced:
 			return fmt.Errorf("%s on %s is restored already", sourceOf(s), s.Node)
 		}
+	}
+	if err := first.startStopped(ctx); err != nil {
+		return err
 	}
 	if err := first.dataTell(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
 		return err

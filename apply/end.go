@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -324,6 +325,9 @@ func (r *runner) failedSources() error {
 		isDeclared := func(l LeftOut) bool { return b.Source(l.Source) == nil || !b.Source(l.Source).Found }
 		for _, text := range sayLeftOut(b.ID, slices.DeleteFunc(slices.Clone(r.result.LeftOut[b.ID]), isDeclared)) {
 			texts = append(texts, text+".")
+		}
+		if missing := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Missing }); len(missing) > 0 {
+			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: the engine could not be asked.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
 		}
 		for _, d := range b.Data {
 			for _, db := range d.Databases {

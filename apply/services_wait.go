@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -26,9 +28,11 @@ const (
 	longestPause = 10 * time.Second
 )
 
-// serviceWatch is what has been seen of one service.
+// serviceWatch is what has been seen of one service, or of one container outside the swarm.
 type serviceWatch struct {
 	name     string
+	node     string               // of a container
+	hasEnded bool                 // of a container that nothing starts again
 	running  map[string]time.Time // since when, by the ID of a task
 	refused  map[string]bool      // the IDs of tasks that their nodes refused
 	unplaced time.Time            // since when the swarm finds no node
@@ -48,7 +52,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 			return "", err
 		}
 		pause := max(t.req.PollEvery, time.Second, 2*t.Clock.Now().Sub(began)) // the starting tasks need the processors
-		list = t.watch(watches)
+		list = append(t.watch(watches), t.watchContainers(ctx, watches)...)
 		waiting := slices.DeleteFunc(slices.Clone(list), func(w *serviceWatch) bool { return w.runs || w.isHopeless(t.Clock.Now()) })
 		if t.seen.Swarm != nil && len(waiting) == 0 || !t.Clock.Now().Before(t.deadline) {
 			break
@@ -144,17 +148,22 @@ func noFailure(a *state.Application, isAtRest bool) string {
 
 // isHopeless reports whether the swarm has given the same answer for long enough.
 func (w *serviceWatch) isHopeless(now time.Time) bool {
-	return len(w.running) == 0 && (len(w.refused) >= refusals || !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime)
+	return w.hasEnded || len(w.running) == 0 && (len(w.refused) >= refusals || !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime)
 }
 
 func tally(list []*serviceWatch) string {
-	running := 0
-	for _, w := range list {
-		if w.runs {
-			running++
-		}
+	services := lists.Filter(list, func(w *serviceWatch) bool { return w.node == "" })
+	containers := lists.Filter(list, func(w *serviceWatch) bool { return w.node != "" })
+	count := func(list []*serviceWatch, one, many string) string {
+		return fmt.Sprintf("%d of %s", len(lists.Filter(list, func(w *serviceWatch) bool { return w.runs })), words.Count(len(list), one, many))
 	}
-	return fmt.Sprintf("%d of %s", running, words.Count(len(list), "service runs", "services run"))
+	switch {
+	case len(containers) == 0:
+		return count(services, "service runs", "services run")
+	case len(services) == 0:
+		return count(containers, "container runs", "containers run")
+	}
+	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " run"
 }
 
 const notRunning = " does not run: "
@@ -162,8 +171,12 @@ const notRunning = " does not run: "
 func (t *task) complainOfServices(list []*serviceWatch) error {
 	var texts []string
 	for _, w := range list {
-		if !w.runs {
+		switch {
+		case w.runs:
+		case w.node == "":
 			texts = append(texts, words.Sentence("Service "+w.name+notRunning+diag.Hide(w.reason)))
+		case !t.hasComplainedOf(w):
+			texts = append(texts, words.Sentence(containerDown(w.name, w.node, diag.Hide(w.reason))))
 		}
 	}
 	for _, text := range slices.Concat(texts, t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
@@ -269,7 +282,7 @@ func (r *runner) servicesNotBack() error {
 	var texts []string
 	for _, s := range r.plan.Steps {
 		for _, c := range r.journal.Complaints[s.ID] {
-			if s.Kind == plan.AwaitServices {
+			if s.Kind == plan.AwaitServices || strings.HasPrefix(c.Text, containerWord) {
 				texts = appendNew(texts, words.Sentence(c.Text))
 			}
 		}
@@ -281,13 +294,16 @@ func (r *runner) servicesNotBack() error {
 		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")
 	}
 	row, _ := diag.Lookup(diag.ServicesDown)
-	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "All steps are done, and " + r.serviceTally(), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
+	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: "All steps are done, and " + cmp.Or(r.serviceTally(), "not all containers run"), Detail: strings.Join(texts, "\n"), Remedy: row.Remedy}
 	if r.plan.Recovery != nil {
-		d.Summary = "The swarm is back, and " + r.serviceTally()
+		d.Summary = "The swarm is back, and " + cmp.Or(r.serviceTally(), "not all containers run")
 	}
 	if !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, notRunning) }) {
 		d.Summary += ", but not all data are back"
 		d.Remedy = "Restore the data as the message says, unless you can do without them"
+	}
+	if !slices.ContainsFunc(texts, func(text string) bool { return !strings.HasPrefix(text, containerWord) }) {
+		d.Remedy = "Fix what the message names. Nothing starts a container outside the swarm for you"
 	}
 	if len(r.plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"

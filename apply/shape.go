@@ -348,6 +348,9 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt) && p.Applications == nil {
 			return errors.New("nothing here can load images or adapt services")
 		}
+		if awaitsContainers := s.Await != nil && len(s.Await.Containers) > 0; (len(s.Containers) > 0 || awaitsContainers) && p.Containers == nil {
+			return errNoContainers
+		}
 		if s.Schedules() && p.Scheduler == nil {
 			return errors.New("nothing here can put a schedule on a host")
 		}

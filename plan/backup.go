@@ -43,6 +43,9 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 	step := func(kind Kind, risk Risk, timeout time.Duration, reason string) {
 		s := Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: seconds(timeout), Live: live}
 		if kind == Verify {
+			if s.StoredContainers = p.cluster.ContainersOf(n.Block); len(s.StoredContainers) > 0 {
+				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
+			}
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)

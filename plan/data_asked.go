@@ -97,24 +97,30 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(*u)
 		return
 	}
-	if !slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return p.wantsPart(d.ID()) }) {
+	if !data.Holds(c.Backup, p.wantsPart) {
 		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return
 	}
-	former, withheld, u := p.data.Former(goal, list)
-	if u != nil {
+	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveDestination(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
+	r.Images = p.data.ImageLoads(c.Backup, r.To, p.wantsPart, true)
+	lacks, u := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
+	if u == nil {
+		r.InPlaceOf, r.Withheld, u = p.data.Former(goal, r.List)
+	}
+	switch {
+	case u != nil:
 		p.unmet(*u)
-		return
-	}
-	to := p.data.LiveDestination(c.Backup)
-	images := p.data.ImageLoads(c.Backup, to, p.wantsPart, true)
-	if len(list)+len(images) == 0 {
+	case len(lacks) > 0:
+		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
+	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
+		p.data.RestoreSteps(r)
+		p.awaitServices(r, ServiceWait{Containers: r.Awaited()})
+	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
+		p.allThere = "the containers are as in backup " + c.Backup.ID
+	default:
 		p.allThere = "every node that needs them has the images of backup " + c.Backup.ID
-		return
 	}
-	p.data.RestoreSteps(data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, Images: images, To: to, Replace: true, Through: through,
-		Why: "You asked for a data restore", Withheld: withheld, InPlaceOf: former})
 }
 
 // dataSummary names what is restored, and the steps in their order.
@@ -135,6 +141,8 @@ func (p *planner) dataSummary() string {
 			parts = append(parts, sources[len(sources)-1])
 		case Quiesce:
 			parts = append(parts, strings.TrimSpace("quiesce "+words.List(r.Services)))
+		case StopContainers, RestoreContainers:
+			parts = append(parts, s.Kind.Word()+" "+s.Node)
 		case AwaitServices:
 		case Adapt:
 			parts = append(parts, "adapt services")

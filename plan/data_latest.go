@@ -18,11 +18,21 @@ import (
 func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing }
 	repository := p.cluster.Observed.Repository(c.Repository)
-	if repository == nil || !slices.ContainsFunc(c.Backup.Data, isLacking) {
+	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
+	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
 		return c
 	}
 	b := *c.Backup
-	b.Data, b.Stored = slices.Clone(b.Data), slices.Clone(b.Stored)
+	b.Data, b.Stored, b.Containers = slices.Clone(b.Data), slices.Clone(b.Stored), slices.Clone(b.Containers)
+	for i, held := range b.Containers {
+		if !held.Missing {
+			continue
+		}
+		if earlier := p.newestBefore(&b, func(o *state.Backup) bool { return holdsContainer(o, held.ID()) && p.copyIn(repository, o) != nil }); earlier != nil {
+			b.Containers[i] = *earlier.Backup.Container(held.ID())
+			b.Containers[i].Earlier = earlier.Backup.ID
+		}
+	}
 	for i, d := range b.Data {
 		if !isLacking(d) {
 			continue
@@ -40,6 +50,10 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+func holdsContainer(b *state.Backup, id string) bool {
+	return b.Container(id) != nil && !b.Container(id).Missing
 }
 
 // newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
@@ -82,7 +96,8 @@ func (p *planner) latestData() []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.in.Only), func(id string) bool {
-		return id == PartSwarm || IsObject(id) || strings.Contains(id, "*") || !p.wantsPart(id)
+		isContainer := strings.HasPrefix(id, state.ContainerPart+".")
+		return id == PartSwarm || IsObject(id) || isContainer || strings.Contains(id, "*") || !p.wantsPart(id)
 	})
 }
 

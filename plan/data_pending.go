@@ -96,8 +96,14 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Continues: true}
 	next.To = p.data.LiveDestination(c.Backup)
 	next.Images = p.data.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
+	lacks, u := p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
+	if u != nil {
+		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
+		return
+	}
 	if len(r.Again) == 0 {
 		p.data.RestoreSteps(next)
+		p.awaitServices(next, ServiceWait{Containers: next.Awaited(), Lacks: lacks})
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)

@@ -173,7 +173,7 @@ func (p *planner) restorePartsAsked() {
 	case u != nil:
 		p.unmet(*u)
 	case b.refused:
-	case len(b.made)+len(b.updated)+len(r.List)+len(r.Images) == 0:
+	case len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0:
 		b.nothingToDo()
 	default:
 		b.steps(r)

@@ -133,7 +133,11 @@ func (b *objectsBack) chooseData() (r data.Restore, u *Unmet) {
 		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
 	r.Images = append(b.data.ImageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
-	return r, nil
+	b.lacks, u = b.data.ChooseContainers(&r, func(c data.Container) bool {
+		isMissing := slices.Contains(b.in.Only, PartMissing) && b.cluster.ContainerPresence(c.Held) == state.Absent
+		return isMissing || b.wantsPart(c.Held.ID())
+	})
+	return r, u
 }
 
 func fillRank(d data.Restored) int {

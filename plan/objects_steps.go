@@ -29,6 +29,7 @@ type objectsBack struct {
 	stay    []string // the parts that keep another value than in the backup, which is told
 	// withData tells that data are asked for, too.
 	withData bool
+	lacks    []string // say which containers do not come back
 }
 
 // objectMade is an object that is made, or a service that is updated.
@@ -231,6 +232,8 @@ func (b *objectsBack) steps(r data.Restore) {
 	isEarly := func(o objectMade) bool {
 		return len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name))
 	}
+	isForContainers := func(o objectMade) bool { return o.Kind == "network" && len(r.Containers) > 0 && !isEarly(o) }
+	r.BeforeContainers = func() { b.createSome("network", isForContainers) }
 	r.BeforeDumps = func() {
 		for _, kind := range ObjectKinds {
 			b.createSome(kind, isEarly)
@@ -245,10 +248,11 @@ func (b *objectsBack) steps(r data.Restore) {
 		if kind == "service" { // one that is made may need a port which an update frees
 			b.update()
 		}
-		b.createSome(kind, func(o objectMade) bool { return !isEarly(o) })
+		b.createSome(kind, func(o objectMade) bool { return !isEarly(o) && !isForContainers(o) })
 	}
 	b.adaptServices(r, servers)
 	b.awaitCreated()
+	b.awaitServices(r, ServiceWait{Containers: r.Awaited(), Lacks: b.lacks})
 	b.drivers()
 	b.clusterVolumes()
 	b.images()

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -119,10 +120,12 @@ func (p *recovering) applicationSteps(r data.Restore, store *state.Store, lacks 
 	r.ID, r.Recovers, r.To = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
+		lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsOnNewHost()) })
+		lacks = append(lacks, lost...)
 	}
 	p.data.RestoreSteps(r)
-	p.containersHazard(r)
-	wait := ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
+	p.data.ContainersHazard(r)
+	wait := ServiceWait{All: !r.To.Known, Containers: r.Awaited(), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
 	for _, text := range wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
@@ -200,19 +203,6 @@ func isListed(store *state.Store, nodeID string) bool {
 	return listed
 }
 
-// containersHazard names the containers outside the swarm whose data come back without them.
-func (p *planner) containersHazard(r data.Restore) {
-	var names []string
-	for _, d := range r.List {
-		names = append(names, d.Held.Containers...)
-	}
-	slices.Sort(names)
-	if names = slices.Compact(names); len(names) > 0 {
-		p.hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but requeen does not bring %s back",
-			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8), words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
-	}
-}
-
 // lackingFound says which found data the backup was made without, and that no surviving host has.
 func (p *planner) lackingFound(r data.Restore) (texts []string) {
 	b := r.From.Backup
@@ -248,7 +238,7 @@ func (p *planner) workingVolumes(b *state.Backup, to *data.Destination) (list []
 
 // awaitServices plans the wait for the services, where there may be any.
 func (p *planner) awaitServices(r data.Restore, wait ServiceWait) {
-	if !wait.All && len(wait.Services)+len(wait.Lacks) == 0 {
+	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
 	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
@@ -256,12 +246,17 @@ func (p *planner) awaitServices(r data.Restore, wait ServiceWait) {
 	if wait.All {
 		which = "the services"
 	}
+	named := wait.Services
+	if len(wait.Containers) > 0 {
+		which += " and " + words.Count(len(wait.Containers), "container", "containers")
+		named = slices.Concat(named, lists.Map(wait.Containers, func(c ContainerAt) string { return c.Name }))
+	}
 	if r.Recovers {
 		p.step(r.Through, AwaitServices, Safe, limit, "Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why", words.Span(limit), which).Await = &wait
 		return
 	}
 	id := p.data.Step(r.Through, AwaitServices, Safe, limit, DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(wait.Services), "the services"))
+		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(named), "the services"))
 	p.plan.Steps[id-1].Await = &wait
 }
 

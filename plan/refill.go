@@ -16,11 +16,12 @@ import (
 // refill is what empty hosts get before they join a swarm that lives: the data and images of the nodes whose
 // places they take. No task runs there yet, so none can start without them, and no service has to be stopped.
 type refill struct {
-	hosts    []*cluster.Node
-	to       *data.Destination
-	restores []data.Restore // one for each backup
-	lacks    []string       // say which data do not come back
-	unmet    *Unmet         // why the data can't come
+	hosts      []*cluster.Node
+	to         *data.Destination
+	restores   []data.Restore // one for each backup
+	containers data.Restore   // of the newest backup, with its containers alone
+	lacks      []string       // say which data do not come back
+	unmet      *Unmet         // why the data can't come
 }
 
 // protectsApplications reports whether a backup is of a block that has applications.
@@ -63,6 +64,11 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 			f.restores = nil
 			return
 		}
+	}
+	if p.unreadable(newest) == "" {
+		f.containers = data.Restore{ID: p.data.NewRestoreID(newest), From: p.completed(newest), To: f.to}
+		lost, _ := p.data.ChooseContainers(&f.containers, func(c data.Container) bool { return slices.Contains(hosts, c.Node) && p.wantsPart(c.Held.ID()) })
+		f.lacks = append(f.lacks, lost...)
 	}
 	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
 		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
@@ -157,7 +163,7 @@ func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id stri
 		}
 	}
 	for _, load := range p.data.ImageLoads(b, f.to, wanted, false) {
-		onHosts := slices.DeleteFunc(slices.Clone(load.Nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, load.Held) })
+		onHosts := slices.DeleteFunc(slices.Clone(load.Nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, b, load.Held) })
 		if len(onHosts) == 0 {
 			continue
 		}
@@ -178,13 +184,15 @@ func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id stri
 
 // needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
 // any other node the image would let a service start without its data.
-func (p *planner) needsImage(f *refill, n *cluster.Node, held state.BackupData) bool {
+func (p *planner) needsImage(f *refill, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	isBound := func(a *state.Application) bool {
 		takers := f.to.Takers(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.DestinationNode) bool { return !slices.Contains(f.hosts, o.Declared) })
 		return a.Mode == state.ModeGlobal || !hasOther
 	}
-	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n
+	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+		return c.Image == held.Image.Reference && p.cluster.Successor(c.Node, c.NodeID) == n
+	})
 	return slices.Contains(f.hosts, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(f.to, held.Image.Reference), isBound))
 }
 
@@ -218,7 +226,7 @@ func (p *planner) fillSteps() {
 		for _, d := range r.List {
 			p.data.RestoreVolumeStep(r, d)
 		}
-		p.containersHazard(r)
+		p.data.ContainersHazard(r)
 	}
 }
 
@@ -233,7 +241,8 @@ func (p *planner) startSteps() {
 		all.List, all.Images = slices.Concat(all.List, r.List), slices.Concat(all.Images, r.Images)
 	}
 	p.data.AdaptStep(all, nil)
-	wait := ServiceWait{Lacks: f.lacks}
+	p.data.ContainerSteps(f.containers, f.containers.Containers, nil)
+	wait := ServiceWait{Containers: f.containers.Awaited(), Lacks: f.lacks}
 	for i := range f.to.Services {
 		a := &f.to.Services[i]
 		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })

@@ -17,12 +17,20 @@ const (
 	ImagesNone  = "none"
 )
 
+// The containers outside the swarm that an applications block stores.
+const (
+	ContainersAll  = "all"
+	ContainersNone = "none"
+)
+
 // Applications is the applications block of a backup: it takes the volumes, files and images that
 // services and containers use, found anew at each run.
 type Applications struct {
 	Exclude      []string // patterns of sources, such as volume.cache_*
 	ExcludeFiles []string // patterns of files in every found source
 	Images       string   // ImagesLocal, ImagesAll or ImagesNone
+	// NoContainers reports that no container outside the swarm is stored.
+	NoContainers bool `json:",omitempty"`
 	Timeout      time.Duration
 	// PauseMax is how long the containers of a found volume or directory may be paused; 0 = it is read live.
 	PauseMax time.Duration `json:",omitempty"`
@@ -36,13 +44,15 @@ const (
 
 var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
-	doc: "Backs up what the applications use: named volumes, bind-mounted files and directories, and images that no registry has. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](application-data.md) has the rules.",
+	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](application-data.md) has the rules.",
 	attrs: []attrSpec{
-		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
+		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
 			misuse: []string{badFilePattern}},
-		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
+		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services and containers are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
+			misuse: []string{"anything else"}},
+		{name: "containers", typ: `"all" or "none"`, def: `"all"`, doc: "Whether [containers outside the swarm](containers.md) are stored, with their images, anonymous volumes and Compose files. Their named volumes and bind mounts are stored either way.",
 			misuse: []string{"anything else"}},
 		{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long the reading of each source may take.",
 			misuse: []string{"less than a second, or more than a week"}},
@@ -59,10 +69,11 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 	if s := l.choice(c, "images", "value of images", []string{ImagesLocal, ImagesAll, ImagesNone}, scope{}); s != "" {
 		a.Images = s
 	}
+	a.NoContainers = l.choice(c, "containers", "value of containers", []string{ContainersAll, ContainersNone}, scope{}) == ContainersNone
 	f := l.strs(c, "exclude", scope{})
 	for i, pattern := range f.val {
 		if !isSourcePattern(pattern) {
-			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume, a directory or an image.", pattern),
+			l.err(itemRange(c.attrs["exclude"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume, a directory, an image or a container.", pattern),
 				`Write the name as the plan lists it, such as "volume.shop_cache", "directory./var/log" or "image.*".`)
 		}
 	}
@@ -79,7 +90,7 @@ func isSourcePattern(pattern string) bool {
 	if kind == DataDirectory {
 		return name[0] == '/' || name[0] == '*'
 	}
-	return kind == DataVolume || kind == DataImage
+	return kind == DataVolume || kind == DataImage || kind == "container"
 }
 
 func (l *loader) readFilePatterns(c *content, name string) []string {
@@ -119,6 +130,9 @@ func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 	in.texts("exclude_files", a.ExcludeFiles)
 	if a.Images != ImagesLocal {
 		in.text("images", a.Images)
+	}
+	if a.NoContainers {
+		in.text("containers", ContainersNone)
 	}
 	if a.Timeout != DefaultDataTimeout {
 		in.duration("timeout", a.Timeout)

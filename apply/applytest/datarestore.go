@@ -30,6 +30,9 @@ type appData struct {
 	// disturbed are the sources that were read last while somebody had scaled up a service
 	// which was to be at rest.
 	disturbed map[string]bool
+	// Containers are those outside the swarm, and HeldContainers those of the backups.
+	Containers     map[string]*Container
+	HeldContainers map[string]Container
 	// RestoresTogether makes the processes a ports.TogetherRestorer.
 	RestoresTogether bool
 }
@@ -262,6 +265,13 @@ func (w *World) usedBy(d ports.DataRestore, key string) error {
 	for name, a := range w.Apps {
 		if a.Uses == key && w.up(a) {
 			used.Containers = append(used.Containers, name+".1")
+		}
+	}
+	for id, c := range w.Containers {
+		if name, _ := state.SplitContainerID(id); c.Uses == key && c.Running {
+			if used.Containers = append(used.Containers, name); !slices.Contains(d.Stopping, name) {
+				used.Strangers = append(used.Strangers, name)
+			}
 		}
 	}
 	if stranger := w.Places[key].Stranger; stranger != "" {

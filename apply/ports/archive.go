@@ -55,6 +55,8 @@ type StoreRequest struct {
 	ToolVersion   string
 	Data          []StoredData       // read before the stop, and stored under the same ID
 	Nodes         []state.BackupNode // the declared ones that are in the swarm
+	// Containers are those outside the swarm whose definitions are stored.
+	Containers []state.BackupContainer
 	// Omitted is what applications use and no backup block takes, nil for nothing.
 	Omitted *state.BackupOmissions
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it

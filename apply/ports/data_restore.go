@@ -16,6 +16,8 @@ type DataRestore struct {
 	Label     string // the value of state.ScaleWaitsLabel
 	// Record is what the swarm's own spec says of the restore until it is over.
 	Record state.RestoreRecord
+	// Stopping are the containers outside the swarm that the restore stops on the node. They are no Strangers.
+	Stopping []string
 	// InPlaceOf are the IDs of former restores that end with this one.
 	InPlaceOf []string
 	Services  []string

@@ -27,6 +27,8 @@ type Ports struct {
 	Data Data
 	// Applications may be nil where no plan loads images or adapts services.
 	Applications Applications
+	// Containers may be nil where no plan has steps on containers outside the swarm.
+	Containers Containers
 	// ImageHolders may be nil: then no container keeps the image of a service that has no task.
 	ImageHolders ImageHolders
 	Clock        Clock

@@ -2,6 +2,7 @@ package applications
 
 import (
 	"cmp"
+	"maps"
 	"net/url"
 	"path"
 	"slices"
@@ -106,10 +107,17 @@ func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
 	switch {
 	case s.Labelled || state.NamedBy(a.Exclude, s.ID()) || state.NamedBy(a.Exclude, s.onNode()):
 		return true
+	case s.isAccessory && !slices.ContainsFunc(s.Containers, func(name string) bool { return TakesContainer(a, name, s.Node) }):
+		return true
 	case s.Kind == state.DataImage:
 		return a.Images == schema.ImagesNone || a.Images == schema.ImagesLocal && s.Served
 	}
 	return s.directory() != "" && slices.ContainsFunc(inv.excludedPaths(a, s.Node), func(dir string) bool { return state.Within(s.directory(), dir) })
+}
+
+// TakesContainer reports whether a block stores a container outside the swarm.
+func TakesContainer(a *schema.Applications, name, node string) bool {
+	return !a.NoContainers && !state.NamedBy(a.Exclude, state.ContainerID(name, node))
 }
 
 // onNode returns the source's ID with its node, whether or not its name has that.
@@ -173,19 +181,24 @@ func Listed(cluster string, repositories []state.Repository) []state.BackupData 
 
 // NewestData returns all sources of the newest backup of each block.
 func NewestData(cluster string, repositories []state.Repository) (list []state.BackupData) {
+	newest := NewestBackups(cluster, repositories)
+	for _, block := range slices.Sorted(maps.Keys(newest)) {
+		list = append(list, newest[block].Data...)
+	}
+	return list
+}
+
+// NewestBackups returns the newest backup of each block, by the block's name.
+func NewestBackups(cluster string, repositories []state.Repository) map[string]*state.Backup {
 	newest := map[string]*state.Backup{}
-	var blocks []string
 	for _, r := range repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isRegular := b.Problem == nil && b.Kind == state.KindRegular && b.Cluster == cluster
 			if isRegular && (newest[b.Backup] == nil || b.TakenAt.After(newest[b.Backup].TakenAt)) {
-				newest[b.Backup], blocks = b, with(blocks, b.Backup)
+				newest[b.Backup] = b
 			}
 		}
 	}
-	for _, block := range blocks {
-		list = append(list, newest[block].Data...)
-	}
-	return list
+	return newest
 }

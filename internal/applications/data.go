@@ -9,7 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// volumes finds the named volumes of a node that a service names or a container mounts.
+// volumes finds the volumes of a node that a service names or a container mounts.
 func (f *finder) volumes(n *Node) {
 	storage := n.storage()
 	use := func(v *state.LocalVolume, u user) {
@@ -46,7 +46,13 @@ func (f *finder) volumes(n *Node) {
 	for i := range storage.Containers {
 		c := &storage.Containers[i]
 		for _, m := range c.Mounts {
-			if !f.isOfOneTask(c, m) {
+			switch {
+			case m.AnonymousAt != "":
+				mounted(m, f.maker(c))
+				if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
+					s.Owner = cmp.Or(s.Owner, c.Name+":"+m.AnonymousAt)
+				}
+			case !f.isOfOneTask(c, m):
 				mounted(m, f.containerUser(c))
 			}
 		}
@@ -55,10 +61,10 @@ func (f *finder) volumes(n *Node) {
 }
 
 // absentContainers calls use for the sources that the newest backups list with containers outside the swarm
-// which a node does not have now. A recovery brings back none, and docker compose down removes them.
+// which a node does not have now, as after docker compose down. No later container gets their anonymous volumes.
 func (f *finder) absentContainers(n *Node, kind string, use func(subject string, u user)) {
 	for _, d := range f.Listed {
-		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; d.Kind != kind || !mayBeHere {
+		if mayBeHere := d.Node == n.Name || f.node(d.Node) == nil; d.Kind != kind || !mayBeHere || d.Anonymous != "" {
 			continue
 		}
 		for _, name := range d.Containers {
@@ -151,6 +157,11 @@ func (f *finder) binds(n *Node) (list []bind) {
 		for _, m := range c.Mounts {
 			if m.Type == state.MountBind && !f.isOfOneTask(c, m) {
 				add(m.Source, f.containerUser(c))
+			}
+		}
+		for _, file := range c.ProjectFiles {
+			if c.IsStandalone() {
+				add(file, f.maker(c))
 			}
 		}
 	}
@@ -254,7 +265,7 @@ func (f *finder) carryOver() {
 		anywhere[key], inUse[key] = true, inUse[key] || s.inUse || s.Shared || s.Kind == state.DataImage
 	}
 	for _, d := range f.Listed {
-		subject := state.SourceSubject(d.Name)
+		subject := d.Subject()
 		if d.Image != nil {
 			subject = d.Image.Reference
 		}
@@ -263,10 +274,12 @@ func (f *finder) carryOver() {
 		isThere := f.sources[key] != nil || inUse[onAnyNode] || n == nil && anywhere[onAnyNode]
 		isUnchecked := n != nil && n.Connected && n.storage() == nil
 		switch {
-		case isUnchecked && d.Kind != state.DataImage:
+		case isUnchecked && (d.Kind != state.DataImage || len(d.Containers) > 0 && !isThere):
 			s := f.source(key)
 			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
-			s.Containers = d.Containers
+			if s.Containers = d.Containers; d.Anonymous != "" {
+				s.Owner = state.SourceSubject(d.Name)
+			}
 		case isThere || len(users) == 0:
 		default:
 			s := f.source(key)

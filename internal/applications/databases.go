@@ -41,7 +41,7 @@ func (s *Source) place(storage *state.Storage) string {
 // knownSQLite adds the SQLite files that the newest backup has met. To find them takes a walk through the source.
 func (f *finder) knownSQLite() {
 	for _, d := range f.Listed {
-		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: state.SourceSubject(d.Name)}]
+		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]
 		for _, db := range d.Databases {
 			if s != nil && db.Kind == state.SQLite {
 				s.Databases = append(s.Databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})

@@ -10,18 +10,19 @@ import (
 )
 
 // images finds the image of each service: the one that its tasks run, else the one that they would start
-// from. Nodes may have different images under one tag, and each is a source then.
+// from. It also finds those of containers outside the swarm. Nodes may have different images under one tag, and each is a source then.
 func (f *finder) images() {
 	read := map[sourceKey]*Source{}
-	add := func(a *state.Application, n *Node, image *state.LocalImage) {
-		key := sourceKey{kind: state.DataImage, subject: a.Image, variant: image.ID}
+	use := func(reference string, n *Node, image *state.LocalImage, u user) {
+		key := sourceKey{kind: state.DataImage, subject: reference, variant: image.ID}
 		if read[key] == nil {
-			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: a.Image, variant: image.ID})
-			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(a.Image, n, image)
+			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
+			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(reference, n, image)
 			read[key] = s
 		}
-		read[key].usedBy(serviceUser(a))
+		read[key].usedBy(u)
 	}
+	add := func(a *state.Application, n *Node, image *state.LocalImage) { use(a.Image, n, image, serviceUser(a)) }
 	running := map[string]bool{}
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
@@ -29,6 +30,9 @@ func (f *finder) images() {
 			continue
 		}
 		for _, c := range n.storage().Containers {
+			if image := n.storage().Resolve(c.ImageID); c.IsStandalone() && image != nil {
+				use(c.Image, n, image, f.maker(&c))
+			}
 			if a := f.services[c.Service]; a != nil && c.Running {
 				if image := imageOf(a, c, n.storage()); image != nil {
 					add(a, n, image)

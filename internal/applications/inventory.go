@@ -63,16 +63,20 @@ type Source struct {
 	// Databases are those that run on it, with the method that is tried first.
 	Databases []state.Database
 
+	// Owner is CONTAINER:PATH of an anonymous volume, whose Subject is the engine's name for it.
+	Owner string
+
 	ImageID string
 	// Served reports that a registry outside the swarm is known to have the image.
 	Served bool
 
-	inUse  bool   // a running container mounts it
-	wanted bool   // something uses it that is not labelled
-	device string // the directory behind a volume with the option o=bind
-	real   string // a path without links
-	mount  string // the mount point of a path's file system
-	server string // the share that a path lies on
+	inUse       bool   // a running container mounts it
+	wanted      bool   // something uses it that is not labelled
+	isAccessory bool   // it is stored only to make containers outside the swarm again
+	device      string // the directory behind a volume with the option o=bind
+	real        string // a path without links
+	mount       string // the mount point of a path's file system
+	server      string // the share that a path lies on
 }
 
 // ID returns the name by which plans and flags call the source.
@@ -159,6 +163,7 @@ func (f *finder) node(name string) *Node {
 type user struct {
 	service, container string
 	running, labelled  bool
+	needsToBeMade      bool // it needs the source only to be made again
 }
 
 func serviceUser(a *state.Application) user { return user{service: a.Name, labelled: a.Excluded} }
@@ -174,7 +179,16 @@ func (f *finder) containerUser(c *state.LocalContainer) user {
 	return u
 }
 
+// maker returns the user of what a container outside the swarm needs only to be made again.
+func (f *finder) maker(c *state.LocalContainer) user {
+	u := f.containerUser(c)
+	u.needsToBeMade = true
+	return u
+}
+
 func (s *Source) usedBy(u user) {
+	isFirst := len(s.Services)+len(s.Containers) == 0
+	s.isAccessory = u.needsToBeMade && (isFirst || s.isAccessory)
 	s.inUse, s.wanted = s.inUse || u.running, s.wanted || !u.labelled
 	s.Services, s.Containers = with(s.Services, u.service), with(s.Containers, u.container)
 }
@@ -245,6 +259,7 @@ func (s *Source) rank() int {
 
 // absorb takes over the users of a source that is backed up with this one.
 func (s *Source) absorb(other *Source) {
+	s.isAccessory = s.isAccessory && other.isAccessory
 	s.Services, s.Containers = slices.Clone(s.Services), slices.Clone(s.Containers)
 	for _, name := range other.Services {
 		s.Services = with(s.Services, name)

@@ -42,7 +42,7 @@ func (s *Source) plainName() string {
 		tag, _ := state.SplitImage(s.Subject)
 		return state.SourceName(tag, "")
 	}
-	return state.SourceName(s.Subject, "")
+	return state.SourceName(cmp.Or(s.Owner, s.Subject), "")
 }
 
 // imageMark tells apart the images that have one tag: by their IDs, or by their digests where one image

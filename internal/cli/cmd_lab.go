@@ -17,7 +17,7 @@ namespace and address. It needs root on Debian 12; it touches no engine,
 interface, firewall rule or file of the machine.`,
 	}
 	cmd.AddCommand(newLabUpCommand(), newLabStatusCommand(), newLabSSHCommand(), newLabBreakCommand(), newLabHealCommand(),
-		newLabAddCommand(), newLabAppCommand(), newLabServerCommand(), newLabSnapshotCommand(), newLabResetCommand(), newLabDownCommand())
+		newLabAddCommand(), newLabAppCommand(), newLabServerCommand(), newLabPanelCommand(), newLabSnapshotCommand(), newLabResetCommand(), newLabDownCommand())
 	return cmd
 }
 

@@ -30,13 +30,15 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 	if !held.Found {
 		return &Source{}, false
 	}
-	node := ""
+	node, subject := "", held.Subject()
 	if found != nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
-		node = found.Node
+		if node = found.Node; found.IsAnonymous { // its container may have been made anew, with another volume
+			subject = found.Volume
+		}
 	} else if n := c.Successor(held.Node, held.NodeID); n != nil {
 		node = n.Declared.Name
 	}
-	return foundAt(held.Kind, held.Name, state.SourceSubject(held.Name), node), node != ""
+	return foundAt(held.Kind, held.Name, subject, node), node != ""
 }
 
 // Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it

@@ -231,33 +231,35 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 	return held, stored, nil
 }
 
-// mostDataFile bounds the list of a backup's data, in bytes.
-const mostDataFile = 16 << 20
+// mostDataFile bounds the list of a backup's data or containers, in bytes.
+const mostDataFile = 64 << 20
 
 // dataFile reads the list of a backup's data that is encrypted beside it.
-func dataFile(ctx context.Context, repo dataReader, backup string) (list []state.BackupData, err error) {
-	object, err := repo.OpenObject(ctx, backup, state.DataObject)
+func dataFile(ctx context.Context, repo dataReader, backup string) ([]state.BackupData, error) {
+	return storedJSON[[]state.BackupData](ctx, repo, backup, state.DataObject, state.DataFile)
+}
+
+// storedJSON decodes a file in an archive of a backup.
+func storedJSON[T any](ctx context.Context, repo dataReader, backup, name, file string) (value T, err error) {
+	object, err := repo.OpenObject(ctx, backup, name)
 	if err != nil {
-		return nil, err
+		return value, err
 	}
-	defer object.Close()
+	defer func() { _ = object.Close() }()
 	for in := tar.NewReader(object); ; {
 		header, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			break
 		}
+		if err == nil && header.Name == file {
+			err = json.NewDecoder(io.LimitReader(in, mostDataFile)).Decode(&value)
+		}
 		if err != nil {
-			return nil, damaged(backup, "the list of its data can't be read: "+err.Error())
-		}
-		if header.Name != state.DataFile {
-			continue
-		}
-		if err := json.NewDecoder(io.LimitReader(in, mostDataFile)).Decode(&list); err != nil {
-			return nil, damaged(backup, "the list of its data can't be read: "+err.Error())
+			return value, damaged(backup, "the list of its data can't be read: "+err.Error())
 		}
 	}
 	_, err = io.Copy(io.Discard, object) // its digest is compared at its end
-	return list, err
+	return value, err
 }
 
 // inPlace calls use with the place that the data belong into. A volume that is not there is made, as it was.
@@ -344,7 +346,7 @@ func unused(ctx context.Context, c userLister, d ports.DataRestore, place string
 			name += " of " + u.Service
 		}
 		used.Containers = append(used.Containers, name)
-		if u.Service == "" {
+		if u.Service == "" && !slices.Contains(d.Stopping, name) {
 			used.Strangers = append(used.Strangers, name)
 		}
 	}

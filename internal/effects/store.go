@@ -65,7 +65,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	}
 	manifest := w.manifest(req, report, key)
 	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
-	manifest.Nodes, manifest.Omitted = req.Nodes, req.Omitted
+	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	if !req.Emptied {
 		req.Data = markShrunk(req.Data, req.Run.Backup, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	}
@@ -335,6 +335,9 @@ func (w *World) put(ctx context.Context, repo *repository.Repository, c privateC
 	}
 	manifest.Stored = append(manifest.Stored, stored)
 	if err := w.putData(ctx, writer, &manifest, data); err != nil {
+		return state.Backup{}, err
+	}
+	if err := w.putContainers(ctx, writer, &manifest); err != nil {
 		return state.Backup{}, err
 	}
 	if err := w.putKey(ctx, writer, &manifest, key); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,6 +35,9 @@ func (c *Client) RecordRestore(ctx context.Context, r state.RestoreRecord, servi
 			if former := recordOf(labels, id); former != nil {
 				known = append(known, *former)
 			}
+		}
+		for _, earlier := range known {
+			r.Stopped = lists.AppendNew(r.Stopped, earlier.Stopped...)
 		}
 		for _, s := range list {
 			if scale := scaleToHave(s, known); scale != "" && slices.Contains(services, s.Spec.Name) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
@@ -17,7 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
-// Storage lists the engine's named volumes, containers and images. Its Paths are left to the caller.
+// Storage lists the engine's volumes, containers and images. Its Paths are left to the caller.
 func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
 	volumes, err := call(ctx, c, "list volumes", func(ctx context.Context) (volume.ListResponse, error) {
@@ -38,14 +39,24 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	if err != nil {
 		return s, err
 	}
-	for _, v := range volumes.Volumes {
-		if v != nil && v.ClusterVolume == nil && !anonymous.MatchString(v.Name) {
-			s.Volumes = append(s.Volumes, localVolume(v))
-		}
-	}
+	isMounted := map[string]bool{}
 	for _, o := range containers {
-		if o.Labels[LabelRecovery] == "" && !isHolder(o) {
-			s.Containers = append(s.Containers, localContainer(o))
+		if o.Labels[LabelRecovery] != "" || isHolder(o) {
+			continue
+		}
+		isTemporary, err := c.isTemporary(ctx, o)
+		if err != nil {
+			return s, err
+		}
+		one := localContainer(o, isTemporary)
+		for _, m := range one.Mounts {
+			isMounted[m.Source] = true
+		}
+		s.Containers = append(s.Containers, one)
+	}
+	for _, v := range volumes.Volumes {
+		if v != nil && v.ClusterVolume == nil && (isMounted[v.Name] || !anonymous.MatchString(v.Name)) {
+			s.Volumes = append(s.Volumes, localVolume(v))
 		}
 	}
 	for _, i := range images {
@@ -79,12 +90,54 @@ func localVolume(v *volume.Volume) state.LocalVolume {
 // healthStatus matches the status of a container with a health check. Before API 1.52 a listing has no field for that.
 var healthStatus = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
 
-func localContainer(s container.Summary) state.LocalContainer {
+// isTemporary returns LocalContainer.Temporary. A listing does not show which containers are removed when they end.
+func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, error) {
+	switch {
+	case s.Labels[labelServiceName] != "":
+		return false, nil
+	case s.Labels[composeOneOff] == "True" || ownName.MatchString(nameOf(s)) || s.State == container.StateRemoving:
+		return true, nil
+	case s.Labels[composeService] != "" || s.State == container.StateExited:
+		return false, nil
+	}
+	return call(ctx, c, "inspect container", func(ctx context.Context) (bool, error) {
+		found, err := c.api.ContainerInspect(ctx, s.ID)
+		if errdefs.IsNotFound(err) {
+			return true, nil
+		}
+		return err == nil && found.HostConfig != nil && found.HostConfig.AutoRemove, err
+	})
+}
+
+// projectFiles returns the files from which Compose may have made a container.
+func projectFiles(labels map[string]string) (paths []string) {
+	dir := labels[composeDirectory]
+	if !path.IsAbs(dir) {
+		return nil
+	}
+	for file := range strings.SplitSeq(labels[composeFiles]+","+cmp.Or(labels[composeEnvFiles], ".env"), ",") {
+		if path.IsAbs(file) {
+			paths = append(paths, path.Clean(file))
+		} else if file != "" && file != "-" {
+			paths = append(paths, path.Join(dir, file))
+		}
+	}
+	return paths
+}
+
+func localContainer(s container.Summary, isTemporary bool) state.LocalContainer {
 	c := state.LocalContainer{ID: s.ID, Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
 		Running: s.State == container.StateRunning || s.State == container.StatePaused,
 		Stack:   s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
+	if c.Service == "" {
+		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Labels), isTemporary, s.State == container.StateRestarting
+		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
+		c.ProjectFiles = projectFiles(s.Labels)
+	}
 	for _, m := range s.Mounts {
 		switch {
+		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name) && c.IsStandalone():
+			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW, AnonymousAt: m.Destination})
 		case m.Type == mount.TypeVolume && m.Name != "" && !anonymous.MatchString(m.Name):
 			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW})
 		case m.Type == mount.TypeBind:

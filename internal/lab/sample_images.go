@@ -21,7 +21,7 @@ var (
 
 // sampleImages returns the directory with the sample's images.
 func sampleImages(ctx context.Context, say Progress) (string, error) {
-	return builtImages(ctx, imagesScript, "postgresql-15 docker-registry tzdata", say)
+	return builtImages(ctx, imagesScript, "postgresql-15 docker-registry haproxy tzdata", say)
 }
 
 // builtImages returns the directory with the images that a script makes of packages, and builds it if it is

@@ -59,7 +59,7 @@ const sizeSlack = 2 * time.Second
 func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []state.BackupData) {
 	known := map[string]bool{}
 	for _, d := range listed {
-		known[state.SourceSubject(d.Name)] = known[state.SourceSubject(d.Name)] || d.Node == h.Name && !d.Missing
+		known[d.Subject()] = known[d.Subject()] || d.Node == h.Name && !d.Missing
 	}
 	var paths []string
 	sizes := map[string]*int64{}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
@@ -107,7 +108,14 @@ func dataSpecs(b state.Backup) []state.Spec {
 			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
 		}
 	}
-	return list
+	return append(list, containerSpecs(b.Containers)...)
+}
+
+// containerSpecs are containers outside the swarm, which are compared by whether they were made anew.
+func containerSpecs(containers []state.BackupContainer) []state.Spec {
+	return lists.Map(containers, func(c state.BackupContainer) state.Spec {
+		return state.Spec{Kind: state.ContainerPart, Name: c.Name + "@" + c.Node, ID: c.Origin}
+	})
 }
 
 // liveSpecs asks a manager what a swarm holds now, and the hosts for their data. unchecked are the backup's
@@ -150,6 +158,7 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 	if block == nil {
 		return list, unchecked
 	}
+	list = append(list, containerSpecs(c.ContainersOf(*block))...)
 	for _, s := range c.Inventory().TakenBy(*block) {
 		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
 		if !isHeld && s.Unreadable == "" {

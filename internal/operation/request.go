@@ -139,7 +139,7 @@ func Managers(cfg *schema.Config) []string {
 }
 
 // DataKinds are the parts of a backup beside the swarm and its objects.
-var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabasePart}
+var DataKinds = []string{state.DataVolume, state.DataDirectory, state.DataImage, state.DatabasePart, state.ContainerPart}
 
 // checkParts refuses parts of a backup that can't be named so, or can't be chosen.
 func (w Request) checkParts() error {
@@ -155,8 +155,8 @@ func (w Request) checkParts() error {
 			continue
 		}
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a part of a backup", part),
-			Detail: "You can use the swarm, a volume, directory or image of the backup, or a single object of the swarm. requeen contacted nothing.",
-			Remedy: "use swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret or config. To see what a backup contains: requeen backup show"}
+			Detail: "You can use the swarm, a volume, directory, image or container of the backup, or a single object of the swarm. requeen contacted nothing.",
+			Remedy: "use swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, container.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret or config. To see what a backup contains: requeen backup show"}
 	}
 	return w.partsFit()
 }

@@ -76,7 +76,7 @@ func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error
 func (s *Session) ports(p *plan.Plan) apply.Ports {
 	world := effects.New(s.effects())
 	world.Knows(s.world)
-	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
+	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
 }
 
 // watched is the sink as it is. The program of the end-to-end tests looks at the

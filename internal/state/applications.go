@@ -64,6 +64,8 @@ type DataMount struct {
 	Device string `json:"device,omitempty"`
 	// Shared reports that the spec puts the volume on a server.
 	Shared bool `json:"shared,omitempty"`
+	// AnonymousAt is the path in the container of a volume that has no name of its own.
+	AnonymousAt string `json:"anonymous_at,omitempty"`
 }
 
 // Application returns a service by its name, nil where there is none.

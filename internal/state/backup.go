@@ -104,6 +104,8 @@ type Backup struct {
 	Stored []StoredObject `json:"stored"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
+	// Containers are those outside the swarm.
+	Containers []BackupContainer `json:"containers,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Omitted is what applications used and no backup held; absent where nothing of that was known.

@@ -14,7 +14,7 @@ import (
 const (
 	DataVolume    = "volume"    // a volume of a host's engine
 	DataDirectory = "directory" // a directory of a host, or a single file
-	DataImage     = "image"     // an image of services
+	DataImage     = "image"     // an image of services or containers
 	DataDatabase  = "database"  // a dump
 )
 
@@ -92,6 +92,8 @@ type BackupData struct {
 	OtherApplications []string `json:"other_applications,omitempty"`
 	// Containers are those outside the swarm that mount it, by their names.
 	Containers []string `json:"containers,omitempty"`
+	// Anonymous is the engine's name of a volume that has none of its own. Name is then CONTAINER:PATH.
+	Anonymous string `json:"anonymous,omitempty"`
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`
 	// Dump is set for the kind DataDatabase.
@@ -116,6 +118,9 @@ type BackupData struct {
 
 // ID names a data source as -only and -exclude do: volume.pgdata.
 func (d BackupData) ID() string { return d.Kind + "." + d.Name }
+
+// Subject returns the volume's name for the engine, or the path, of a found source.
+func (d BackupData) Subject() string { return cmp.Or(d.Anonymous, SourceSubject(d.Name)) }
 
 // SizeOnDisk returns the room that its files take where their holes are restored.
 func (d BackupData) SizeOnDisk() int64 { return cmp.Or(d.Allocated, d.Bytes) }

@@ -29,6 +29,8 @@ type RestoreRecord struct {
 	// Services are those that are kept from starting, each with the scale that it is to
 	// have, as a value of ScaleLabel.
 	Services map[string]string `json:"services,omitempty"`
+	// Stopped are the IDs of the containers outside the swarm that are started again at its end.
+	Stopped []string `json:"stopped,omitempty"`
 	// WithheldAt is since when all of them are kept from starting, by the clock of whoever
 	// saw to it; zero until then.
 	WithheldAt time.Time `json:"withheld_at,omitzero"`

@@ -9,7 +9,7 @@ import (
 // Storage is what one engine and its host keep for applications. It holds no label and no driver
 // option that could be a password.
 type Storage struct {
-	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // with a name, sorted by it
+	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // named ones, and the anonymous ones of containers outside the swarm; sorted by Name
 	Containers []LocalContainer `json:"containers,omitempty"` // stopped ones too, sorted by Name
 	Images     []LocalImage     `json:"images,omitempty"`     // sorted by ID
 	// Paths are those that services, containers and the newest backups name, sorted by Path.
@@ -40,11 +40,23 @@ type LocalContainer struct {
 	Excluded bool        `json:"excluded,omitempty"` // by BackupLabel
 	Image    string      `json:"image,omitempty"`    // the reference that it was made with
 	ImageID  string      `json:"image_id,omitempty"` // of the image that it runs
-	Mounts   []DataMount `json:"mounts,omitempty"`   // named volumes and paths of the host
+	Mounts   []DataMount `json:"mounts,omitempty"`   // volumes and paths of the host; anonymous volumes only outside the swarm
 	Stack    string      `json:"stack,omitempty"`    // of its service
 	Project  string      `json:"project,omitempty"`  // of Docker Compose
 	// HealthCheck reports that it runs with a health check.
 	HealthCheck bool `json:"health_check,omitempty"`
+
+	// The rest is known only of a container outside the swarm.
+
+	Origin string `json:"origin,omitempty"` // see BackupContainer
+	// Temporary reports that it is removed when it ends, runs a single command of Compose, or was set aside by a restore.
+	Temporary  bool `json:"temporary,omitempty"`
+	Restarting bool `json:"restarting,omitempty"` // it has ended, and the engine starts it again
+	Unhealthy  bool `json:"unhealthy,omitempty"`  // its health check has not passed
+	// GuestOf is the ID or name of the container in whose network it runs.
+	GuestOf string `json:"guest_of,omitempty"`
+	// ProjectFiles are the paths from which Compose may have made it.
+	ProjectFiles []string `json:"project_files,omitempty"`
 }
 
 // ProjectLabel names the Compose project of a container or a volume.

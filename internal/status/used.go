@@ -85,8 +85,7 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 
 // isInUse reports whether applications use a found source, on whichever node.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
-	subject := state.SourceSubject(d.Name)
-	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool { return s.Kind == d.Kind && s.Subject == subject })
+	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool { return s.Kind == d.Kind && s.Subject == d.Subject() })
 }
 
 // isGone reports whether the engine of its node says that it has no such declared volume.

@@ -215,3 +215,27 @@ func DrilledSources(b state.Backup, data []state.DrillData, all bool) (lines []s
 	}
 	return lines
 }
+
+// containers writes the containers outside the swarm that a backup lists.
+func (s Screen) containers(b state.Backup, row func(label, text string)) {
+	if len(b.Containers) == 0 {
+		return
+	}
+	row("containers", fmt.Sprintf("%d outside the swarm", len(b.Containers)))
+	shown, rest := b.Containers, ""
+	if !s.All && len(shown) > mostRows {
+		shown, rest = shown[:mostRows], fmt.Sprintf("and %d more", len(shown)-mostRows)
+	}
+	rows := [][]string{{"CONTAINER", "NODE", "IMAGE", "NOTE"}}
+	for _, c := range shown {
+		note := ""
+		if c.Missing {
+			note = "MISSING: it could not be read"
+		} else if !c.Running {
+			note = "stopped"
+		}
+		rows = append(rows, []string{plain(state.ContainerPart + "." + c.Name), plain(c.Node), plain(c.Image), note})
+	}
+	s.table("    ", rows)
+	s.more("    ", rest, "-all")
+}

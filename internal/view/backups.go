@@ -212,6 +212,7 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 		}
 	}
 	s.foundData(b, row)
+	s.containers(b, row)
 	for _, text := range notHeld(b) {
 		row("does NOT hold", text)
 	}

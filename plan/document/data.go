@@ -91,6 +91,7 @@ type DataSource struct {
 	// Found reports that an applications block has found it. If it can't be read, the backup is made
 	// without it and the run fails.
 	Found      bool               `json:"found,omitempty"`
+	Anonymous  bool               `json:"anonymous,omitempty"`  // the volume has no name of its own
 	File       bool               `json:"file,omitempty"`       // the path is a single file
 	Shared     bool               `json:"shared,omitempty"`     // it lies on a server, and is read once for all nodes
 	Bytes      int64              `json:"bytes,omitempty"`      // its size, where that is known

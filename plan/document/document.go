@@ -126,6 +126,10 @@ type Step struct {
 	// DataRestore tells of a step that puts the applications' data back, or keeps
 	// their services away meanwhile, what it is about.
 	DataRestore *DataRestore `json:"data_restore,omitempty"`
+	// Containers are those outside the swarm that a stop-containers or restore-containers step is about.
+	Containers []ContainerWork `json:"containers,omitempty"`
+	// StoredContainers are those whose definitions a verify step adds to its backup.
+	StoredContainers []state.BackupContainer `json:"stored_containers,omitempty"`
 	// Adapt says of an adapt step what it changes.
 	Adapt *Adaptation `json:"adapt,omitempty"`
 	// Await says of an await-services step what it waits for.

@@ -55,6 +55,9 @@ const (
 	RestoreVolume Kind = "restore-volume"
 	LoadImage     Kind = "load-image" // an image of a backup is loaded on the step's node and those with it
 	Adapt         Kind = "adapt"      // services name the successors of lost nodes, and the images that were loaded
+	// Of containers outside the swarm. Step.Containers says which.
+	StopContainers    Kind = "stop-containers"    // they are stopped while their data are restored
+	RestoreContainers Kind = "restore-containers" // they are made from a backup, and started if they ran
 	// AwaitServices ends a recovery, or the restore of single services: the services that ran before are waited for.
 	AwaitServices Kind = "await-services"
 
@@ -162,13 +165,15 @@ var kinds = map[Kind]kindRow{
 	UpdateSwarm: {word: "update the swarm's settings by", purposes: forShape, throughSwarm: true, unseen: true},
 	Rebalance:   {word: "spread", purposes: forShape, throughSwarm: true, unseen: true},
 
-	Quiesce:       {onData: true, word: "quiesce", commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
-	ArchiveData:   {onData: true, word: "read", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
-	Resume:        {onData: true, word: "resume", commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
-	RestoreVolume: {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
-	LoadImage:     {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
-	Adapt:         {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
-	AwaitServices: {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects}, throughSwarm: true, unseen: true, judges: true},
+	Quiesce:           {onData: true, word: "quiesce", commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
+	ArchiveData:       {onData: true, word: "read", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
+	Resume:            {onData: true, word: "resume", commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
+	RestoreVolume:     {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
+	LoadImage:         {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
+	Adapt:             {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
+	StopContainers:    {word: "stop containers on", purposes: []Purpose{ForData}, unseen: true},
+	RestoreContainers: {word: "restore containers on", purposes: []Purpose{ForData}, unseen: true},
+	AwaitServices:     {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects}, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},

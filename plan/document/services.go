@@ -43,6 +43,8 @@ type ServiceWait struct {
 	// where the plan could not know them.
 	Services []string `json:"services,omitempty"`
 	All      bool     `json:"all,omitempty"` // see Services
+	// Containers are those outside the swarm that ran before.
+	Containers []ContainerAt `json:"containers,omitempty"`
 	// Volumes are those that tasks worked with, with the nodes that have them now.
 	Volumes []VolumeAt `json:"volumes,omitempty"`
 	// Lacks say in sentences which data are not restored. The run ends as a failure for them.

@@ -27,7 +27,10 @@ start_containers() {
 
 tries=0
 while [ "$(systemctl is-active "$service" 2>/dev/null)" = active ]; do # else the next start goes on
-	left=$(start_units; start_containers)
+	units=$(start_units)
+	failed=$(start_containers) # a restore may have stopped the others again by the next try
+	printf '%s\n' "$failed" >"$here/left" && mv "$here/left" "$here/containers"
+	left=$units$failed
 	tries=$((tries + 1))
 	if [ -z "$left" ] || [ $tries -gt 24 ]; then
 		rm -rf "$here"

@@ -42,6 +42,10 @@ finish
 begin box
 finish
 
+begin proxy
+copy /usr/sbin/haproxy
+finish
+
 begin registry
 copy /usr/bin/docker-registry
 finish

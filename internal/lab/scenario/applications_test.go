@@ -77,7 +77,7 @@ func (s *shop) replacesTheWorker() {
 	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
 	must(s.t, s.lab.Heal(s.ctx, s.worker))
 	s.succeeds(s.manager, "docker node ls | grep -q Down")
-	s.prints(s.applies(0), "2 of 2 services run")
+	s.prints(s.applies(0), "2 of 2 services and 1 of 1 container run")
 	s.answers()
 	s.nothingToDo()
 }
@@ -86,7 +86,7 @@ func (s *shop) replacesTheWorker() {
 func (s *shop) recoversEverything() {
 	s.t.Helper()
 	before := s.backups()[0].ID
-	s.prints(s.applies(0), "5 of 5 services run")
+	s.prints(s.applies(0), "5 of 5 services and 1 of 1 container run")
 	s.answers()
 	if mode := s.on(s.manager, "stat -c %a /etc/traefik/acme.json"); mode != "600" {
 		s.t.Errorf("acme.json has the mode %s", mode)
@@ -119,7 +119,7 @@ func (s *shop) recoversWithoutAnImage() {
 	s.emptiesHosts()
 	s.edit("recovery {", "recovery {\n  service_timeout = \"45s\"")
 	r := s.applies(1, "-exclude=image.localhost/shop-app:1")
-	s.prints(r, "4 of 5 services run", "RQ451", "shop_app", "No such image: localhost/shop-app:1")
+	s.prints(r, "4 of 5 services and 1 of 1 container run", "RQ451", "shop_app", "No such image: localhost/shop-app:1")
 	must(s.t, s.lab.WaitPage(s.ctx, s.manager, lab.BlogPort, lab.BlogPage))
 	s.prints(s.run("status"), "RQ192", "shop_app")
 }

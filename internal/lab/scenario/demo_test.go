@@ -30,7 +30,7 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, words := range []string{"volume.shop_pgdata", "image.localhost/shop-app:1", "4 of 4 services run", "nothing of the lab is left"} {
+	for _, words := range []string{"volume.shop_pgdata", "image.localhost/shop-app:1", "4 of 4 services and 1 of 1 container run", "nothing of the lab is left"} {
 		if !strings.Contains(string(out), words) {
 			t.Errorf("the demo does not say %q", words)
 		}

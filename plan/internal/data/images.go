@@ -36,7 +36,11 @@ func (p *Planner) ImageLoads(b *state.Backup, to *Destination, wanted func(id st
 	for _, d := range held {
 		load, reference := ImageLoad{Held: d}, d.Image.Reference
 		users := UsersOfImage(to, reference)
-		takers := imageTakers(to, users)
+		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
+		if len(users) == 0 && len(forContainers) > 0 {
+			takers = nil
+		}
+		takers = lists.AppendNew(takers, forContainers...)
 		lacks := func(n *cluster.Node) bool {
 			return !hasImage(n, p.variantFor(n, held, reference).Image, users, replace)
 		}
@@ -50,7 +54,7 @@ func (p *Planner) ImageLoads(b *state.Backup, to *Destination, wanted func(id st
 		}
 		// A pinned service is changed to a local tag, which every node needs then. One that runs stays as it is.
 		isPinned := state.IsPinned(reference)
-		if isPinned && len(users) > 0 && len(load.Waiting) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
+		if isPinned && len(users) > 0 && len(load.Waiting)+len(forContainers) == 0 && !slices.ContainsFunc(users, (*state.Application).IsJob) {
 			continue
 		}
 		for _, n := range takers {

@@ -57,7 +57,7 @@ func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) 
 		return nil, refusedData(c.Backup, refusals)
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
-		return part == PartSwarm || slices.Contains(p.in.Objects, part) || slices.ContainsFunc(c.Backup.Data, func(d state.BackupData) bool { return state.NamedBy([]string{part}, d.ID()) })
+		return part == PartSwarm || slices.Contains(p.in.Objects, part) || Holds(c.Backup, func(id string) bool { return state.NamedBy([]string{part}, id) })
 	})
 	if len(absent) > 0 {
 		return nil, &cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore " + words.List(absent) + " from backup " + c.Backup.ID},
@@ -134,7 +134,16 @@ func PartsOf(b *state.Backup) []string {
 			parts = lists.AppendNew(parts, state.DatabasePart+"."+db.Name)
 		}
 	}
+	for _, c := range b.Containers {
+		parts = append(parts, c.ID())
+	}
 	return parts
+}
+
+// Holds reports whether a backup lists a wanted source or container.
+func Holds(b *state.Backup, wanted func(id string) bool) bool {
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return wanted(d.ID()) }) ||
+		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return wanted(c.ID()) })
 }
 
 // restorableData is where one volume or directory goes beside the others, or why it can't.

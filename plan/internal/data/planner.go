@@ -29,6 +29,9 @@ func (r Request) Wants(part string) bool {
 	return (len(r.Only) == 0 || state.NamedBy(r.Only, part)) && !state.NamedBy(r.Exclude, part)
 }
 
+// Names reports whether -only asks for a part of a backup.
+func (r Request) Names(part string) bool { return len(r.Only) > 0 && r.Wants(part) }
+
 // Builder is the planner of the whole plan.
 type Builder interface {
 	// Add appends a step on a node, and returns its ID.

@@ -27,23 +27,25 @@ const (
 
 // Restore is a restore of data that is being planned.
 type Restore struct {
-	ID      string
-	From    *lineage.Candidate
-	List    []Restored
-	Images  []ImageLoad
-	To      *Destination
-	Replace bool
-	Through *cluster.Node // the manager by which the swarm is told
-	Why     string
+	ID         string
+	From       *lineage.Candidate
+	List       []Restored
+	Images     []ImageLoad
+	Containers []Container
+	To         *Destination
+	Replace    bool
+	Through    *cluster.Node // the manager by which the swarm is told
+	Why        string
 	// Withheld are the names of services that wait for it already, or will when
 	// they are first there.
-	Withheld      []string
-	InPlaceOf     []string // the IDs of former restores that end with it
-	Recovers      bool     // the swarm is restored before it, with its services withheld
-	Continues     bool     // the swarm has a record of it, which ends with it
-	WithObjects   bool     // services are adapted once they are restored
-	BeforeDumps   func()   // plans what the services of its dumps need; may be nil
-	WithoutImages bool     // the backup can't be read for them
+	Withheld         []string
+	InPlaceOf        []string // the IDs of former restores that end with it
+	Recovers         bool     // the swarm is restored before it, with its services withheld
+	Continues        bool     // the swarm has a record of it, which ends with it
+	WithObjects      bool     // services are adapted once they are restored
+	BeforeDumps      func()   // plans what the services of its dumps need; may be nil
+	BeforeContainers func()   // plans the swarm's networks, which containers may need; may be nil
+	WithoutImages    bool     // the backup can't be read for them
 }
 
 // RestoreSteps plan a restore of data: its services are without tasks from before the
@@ -63,8 +65,10 @@ func (p *Planner) RestoreSteps(r Restore) {
 	}
 	slices.Sort(services)
 	services = slices.Compact(services)
-	brings := len(r.List)+len(r.Images) > 0
-	isRecorded := len(services)+len(dumps) > 0 // an interrupted dump is half restored, whoever waits for it
+	inTheWay := p.containersInTheWay(r)
+	brings := len(r.List)+len(r.Images)+len(r.Containers) > 0
+	hasContainers := len(inTheWay)+len(r.Containers) > 0 || p.hasStoppedContainers(r)
+	isRecorded := len(services)+len(dumps) > 0 || hasContainers // an interrupted dump is half restored, whoever waits for it
 	if brings && !r.Recovers && isRecorded {
 		how := "Notes the restore in the swarm"
 		if len(services) > 0 {
@@ -73,6 +77,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 		p.Step(r.Through, document.Quiesce, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: services, InPlaceOf: r.InPlaceOf},
 			"%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
 	}
+	p.stopContainersSteps(r, inTheWay)
 	for _, load := range r.Images {
 		p.LoadImageStep(r, load)
 	}
@@ -83,7 +88,11 @@ func (p *Planner) RestoreSteps(r Restore) {
 	if r.Recovers {
 		first, dumps = startOrder(slices.Concat(files, dumps), r.To.Services)
 	}
-	for _, d := range first {
+	containers := r.Containers
+	for i, d := range first {
+		if r.Recovers && d.Held.Bytes >= largeData { // no proxy waits for a media library
+			containers = p.ContainerSteps(r, containers, slices.Concat(first[i:], dumps))
+		}
 		if d.IsDump() {
 			p.restoreDumpStep(r, d)
 		} else {
@@ -96,12 +105,26 @@ func (p *Planner) RestoreSteps(r Restore) {
 	for _, d := range dumps {
 		p.restoreDumpStep(r, d)
 	}
+	if r.BeforeContainers != nil && len(containers) > 0 {
+		r.BeforeContainers()
+	}
+	p.ContainerSteps(r, containers, nil)
 	p.earlierHazard(r)
 	isInSwarm := brings && r.Recovers || isRecorded
 	if isInSwarm || r.Continues && len(r.List) == 0 {
 		words := "Scales the services back up, now that their data are restored"
+		if len(inTheWay) > 0 || p.hasStoppedContainers(r) {
+			words += ", and starts the containers that were stopped for them"
+		}
 		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: services, InPlaceOf: r.InPlaceOf}, "%s", words)
 	}
+}
+
+// hasStoppedContainers reports whether an interrupted run of the restore, or of one that it ends, has stopped containers.
+func (p *Planner) hasStoppedContainers(r Restore) bool {
+	return slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
+		return len(o.Stopped) > 0 && (o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID))
+	})
 }
 
 // disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.
@@ -139,6 +162,8 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	b, where := holderOf(r.From.Backup, d.Held), fmt.Sprintf("volume %q", d.Place.Volume)
 	if d.Place.Kind == schema.DataDirectory {
 		where = d.Place.Path
+	} else if d.Held.Anonymous != "" {
+		where = "the anonymous volume " + state.SourceSubject(d.Held.Name)
 	}
 	gone := d.IsGone()
 	r.Replace = r.Replace && !d.Fills
@@ -222,7 +247,7 @@ func (p *Planner) Former(goal cluster.Goal, list []Restored) (ids, withheld []st
 			continue
 		}
 		for _, source := range r.Sources {
-			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || strings.HasPrefix(source, state.DataImage+".")
+			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || strings.HasPrefix(source, state.DataImage+".") || strings.HasPrefix(source, state.ContainerPart+".")
 			if isDispensable || brings(list, source) {
 				continue
 			}

@@ -1,0 +1,56 @@
+package cluster
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// ContainersOf returns the containers outside the swarm that a backup block takes. Those of its newest backup stay
+// listed, as missing, while their node can't be checked or an interrupted restore is still to make them.
+func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContainer) {
+	if block.Applications == nil {
+		return nil
+	}
+	for _, n := range c.Nodes {
+		if n.Doubt != nil || n.Host.Storage == nil {
+			continue
+		}
+		for i := range n.Host.Storage.Containers {
+			o := &n.Host.Storage.Containers[i]
+			if o.IsStandalone() && !o.Excluded && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
+				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
+					Origin: o.Origin, Application: o.Application(), Image: o.Image, Mounts: o.Mounts, Running: o.Running || o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
+			}
+		}
+	}
+	newest := applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block.Name]
+	if newest == nil {
+		return list
+	}
+	for _, held := range newest.Containers {
+		n := c.Successor(held.Node, held.NodeID)
+		isUnchecked := n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh())
+		isListed := slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() })
+		if !isListed && (isUnchecked || c.IsPending(held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
+			held.Missing = true
+			list = append(list, held)
+		}
+	}
+	return list
+}
+
+// ContainerPresence reports whether the node that a backup's container belongs on has one of its name.
+func (c *Cluster) ContainerPresence(held state.BackupContainer) state.Presence {
+	switch n := c.Successor(held.Node, held.NodeID); {
+	case n == nil:
+		return state.Absent
+	case n.Host.Storage == nil:
+		return state.Unknown
+	case n.Host.Storage.Container(held.Name) == nil:
+		return state.Absent
+	}
+	return state.Present
+}

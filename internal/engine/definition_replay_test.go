@@ -1,0 +1,95 @@
+package engine
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/docker/docker/api/types/network"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+var (
+	ownID     = strings.Repeat("1", 64)
+	ownerID   = strings.Repeat("2", 64)
+	oldVolume = strings.Repeat("3", 64)
+)
+
+func creationOf(t *testing.T, d Definition, config, host, rest string, volumes map[string]string) creation {
+	t.Helper()
+	d.Container = json.RawMessage(fmt.Sprintf(`{"Id": %q, "Config": {%s}, "HostConfig": {%s}, %s}`, ownID, config, host, rest))
+	c, err := d.creation(volumes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
+	d := Definition{Networks: []network.Summary{{Name: "bridge", Driver: "bridge"}, {Name: "lan", Driver: "macvlan"}, {Name: "shop", Driver: "bridge"}}}
+	c := creationOf(t, d, `"Hostname": "111111111111"`, `"NetworkMode": "abcdefabcdef"`, `"NetworkSettings": {"Networks": {
+		"bridge":  {"Aliases": ["111111111111"], "MacAddress": "02:42:00:00:00:01"},
+		"lan":     {"MacAddress": "02:42:00:00:00:02"},
+		"shop":    {"NetworkID": "abcdefabcdef00", "Aliases": ["db", "111111111111"], "IPAMConfig": {"IPv4Address": "172.20.0.5"}, "MacAddress": "02:42:00:00:00:03"},
+		"overlay": {"IPAMConfig": {"IPv4Address": "10.0.1.7"}}}}`, nil)
+	shop := c.endpoints["shop"]
+	if c.first != "shop" || c.host.NetworkMode != "shop" || !slices.Equal(shop.Aliases, []string{"db"}) || shop.IPAMConfig.IPv4Address != "172.20.0.5" || shop.NetworkID != "" {
+		t.Errorf("it is made in %q, with %+v", c.host.NetworkMode, shop)
+	}
+	if shop.MacAddress+c.endpoints["bridge"].MacAddress != "" || c.endpoints["lan"].MacAddress != "02:42:00:00:00:02" {
+		t.Errorf("only macvlan keeps a generated MAC address: %+v, %+v", shop, c.endpoints["lan"])
+	}
+	if c.endpoints["overlay"].IPAMConfig != nil || len(c.endpoints["bridge"].Aliases) > 0 || c.config.Hostname != "" {
+		t.Errorf("generated values are replayed: %+v, %+v, %q", c.endpoints["overlay"], c.endpoints["bridge"], c.config.Hostname)
+	}
+	if origin := c.config.Labels[state.OriginLabel]; origin != ownID {
+		t.Errorf("its origin is %q", origin)
+	}
+}
+
+func TestOtherContainersAreNamed(t *testing.T) {
+	c := creationOf(t, Definition{Owners: map[string]string{ownerID: "vpn"}}, `"Hostname": "222222222222", "ExposedPorts": {"80/tcp": {}}, "Labels": {"io.requeen.origin": "first"}`,
+		fmt.Sprintf(`"NetworkMode": "container:%s", "PidMode": "container:%[1]s", "VolumesFrom": ["%[1]s:ro"], "Links": ["/db:/web/sql"]`, ownerID), `"NetworkSettings": {}`, nil)
+	if have := fmt.Sprint(c.host.NetworkMode, " ", c.host.PidMode, c.host.VolumesFrom, c.host.Links); have != "container:vpn container:vpn[vpn:ro] [db:sql]" {
+		t.Errorf("it refers to %s", have)
+	}
+	if c.config.Hostname != "" || len(c.config.ExposedPorts) > 0 || c.config.Labels[state.OriginLabel] != "first" {
+		t.Errorf("its configuration is %+v", c.config)
+	}
+}
+
+func TestAnonymousVolumesAreMountedByName(t *testing.T) {
+	mounted := fmt.Sprintf(`"NetworkSettings": {}, "Mounts": [{"Type": "volume", "Name": %q, "Destination": "/data", "RW": true}, {"Type": "volume", "Name": "logs", "Destination": "/logs"}]`, oldVolume)
+	for _, host := range []string{
+		`"Binds": ["logs:/logs"]`, // the image asks for the volume
+		fmt.Sprintf(`"Binds": ["logs:/logs", "%s:/data:rw"]`, oldVolume),
+		`"Binds": ["logs:/logs"], "Mounts": [{"Type": "volume", "Target": "/data/"}]`,
+	} {
+		c := creationOf(t, Definition{}, "", host, mounted, map[string]string{oldVolume: "now"})
+		if len(c.host.Mounts) != 1 || c.host.Mounts[0].Source != "now" || c.host.Mounts[0].ReadOnly || !slices.Equal(c.host.Binds, []string{"logs:/logs"}) {
+			t.Errorf("%s: it mounts %+v and %q", host, c.host.Mounts, c.host.Binds)
+		}
+	}
+}
+
+func TestInOrderEndsAlsoInACircle(t *testing.T) {
+	needs := map[string]string{"web": "db cache", "db": "disk", "hen": "egg", "egg": "hen"}
+	var (
+		mu    sync.Mutex
+		order []string
+	)
+	inOrder([]string{"web", "cache", "db", "disk", "hen", "egg"}, func(a, b string) bool { return strings.Contains(needs[a], b) }, nil, func(name string) error {
+		mu.Lock()
+		defer mu.Unlock()
+		order = append(order, name)
+		return nil
+	})
+	at := func(name string) int { return slices.Index(order, name) }
+	if len(order) != 6 || at("disk") > at("db") || max(at("db"), at("cache")) > at("web") {
+		t.Errorf("the order is %q", order)
+	}
+}

@@ -1,0 +1,185 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/versions"
+	"github.com/docker/docker/api/types/volume"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Recreation is a container that is to be made again.
+type Recreation struct {
+	Definition
+	Name, Image string
+	RestoreID   string
+	Volumes     map[string]string // the new names of anonymous volumes
+}
+
+// A container has these endings to its name until it is complete, and once it is set aside.
+const (
+	unfinishedEnding = "-requeen-new"
+	asideInfix       = "-before-"
+)
+
+var ownName = regexp.MustCompile(unfinishedEnding + `$|` + asideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+
+// Recreate makes a container unless the engine has it, and does not start it. Another one of its name is stopped, and
+// stays under the name that is returned. A call that was interrupted can be repeated.
+func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
+	asked, err := r.creation(r.Volumes)
+	if err != nil {
+		return "", err
+	}
+	return call(ctx, c, "make container", func(ctx context.Context) (string, error) {
+		other, err := c.api.ContainerInspect(ctx, r.Name)
+		if err != nil && !errdefs.IsNotFound(err) {
+			return "", err
+		}
+		isTaken := err == nil && other.Name == "/"+r.Name // a name may also be the beginning of an ID
+		if isTaken && originOf(other.ID, other.Config.Labels) == asked.config.Labels[state.OriginLabel] {
+			return "", nil
+		}
+		id, err := c.createUnfinished(ctx, r, asked)
+		if err == nil && isTaken {
+			aside = r.Name + asideInfix + r.RestoreID
+			err = c.setAside(ctx, other, aside)
+		}
+		if err != nil {
+			return "", err
+		}
+		return aside, c.api.ContainerRename(ctx, id, r.Name)
+	})
+}
+
+func (c *Client) setAside(ctx context.Context, other container.InspectResponse, name string) error {
+	if other.HostConfig.AutoRemove {
+		return errors.New("another container has its name, and would be removed if it were stopped")
+	}
+	if err := c.api.ContainerStop(ctx, other.ID, container.StopOptions{}); err != nil {
+		return err
+	}
+	if _, err := c.api.ContainerUpdate(ctx, other.ID, container.UpdateConfig{RestartPolicy: container.RestartPolicy{Name: container.RestartPolicyDisabled}}); err != nil {
+		return err
+	}
+	return c.api.ContainerRename(ctx, other.ID, name)
+}
+
+// createUnfinished makes the container with all that it refers to, under a name of its own.
+func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creation) (id string, err error) {
+	name := r.Name + unfinishedEnding
+	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
+		return "", err
+	}
+	if asked.config.Image, err = c.imageFor(ctx, r); err != nil {
+		return "", err
+	}
+	if err := c.ensureVolumes(ctx, r); err != nil {
+		return "", err
+	}
+	for _, n := range r.Networks {
+		if err := c.ensureNetwork(ctx, n, asked.endpoints[n.Name]); err != nil {
+			return "", fmt.Errorf("its network %s can't be made: %w", n.Name, err)
+		}
+	}
+	first := &network.NetworkingConfig{} // before API 1.44 an engine takes only one
+	if e := asked.endpoints[asked.first]; e != nil {
+		if first.EndpointsConfig = map[string]*network.EndpointSettings{asked.first: e}; versions.LessThan(c.api.ClientVersion(), "1.44") {
+			asked.config.MacAddress, e.MacAddress = e.MacAddress, "" //nolint:staticcheck // these engines have no other place for it
+		}
+	}
+	made, err := c.api.ContainerCreate(ctx, asked.config, asked.host, first, nil, name)
+	for _, other := range slices.Sorted(maps.Keys(asked.endpoints)) {
+		if err == nil && other != asked.first {
+			err = c.api.NetworkConnect(ctx, other, made.ID, asked.endpoints[other])
+		}
+	}
+	return made.ID, err
+}
+
+// imageFor returns the reference by which the engine has the container's image. It pulls the very image that ran.
+func (c *Client) imageFor(ctx context.Context, r Recreation) (string, error) {
+	tag := state.LocalTag(r.Image)
+	for _, reference := range []string{r.Image, tag} {
+		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
+			return reference, err
+		}
+	}
+	repository := state.ImageRepository(tag)
+	at := slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, repository+"@") })
+	if at < 0 {
+		return "", fmt.Errorf("the engine lacks its image %s, and no registry is known to have that", r.Image)
+	}
+	progress, err := c.api.ImagePull(ctx, r.ImageDigests[at], image.PullOptions{})
+	if err == nil {
+		defer func() { _ = progress.Close() }()
+		err = pullFailure(progress)
+	}
+	if err != nil {
+		return "", fmt.Errorf("its image can't be pulled, so get it there with docker pull %s: %w", r.Image, err)
+	}
+	if state.IsPinned(r.Image) {
+		return r.Image, nil
+	}
+	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)
+}
+
+// pullFailure reads the messages of a pull. The engine answers with status 200 before it knows the outcome.
+func pullFailure(messages io.Reader) error {
+	for in := json.NewDecoder(messages); in.More(); {
+		var m struct{ ErrorDetail struct{ Message string } }
+		if err := in.Decode(&m); err != nil {
+			return err
+		}
+		if m.ErrorDetail.Message != "" {
+			return errors.New(m.ErrorDetail.Message)
+		}
+	}
+	return nil
+}
+
+// ensureVolumes makes the volumes that no restore has made. The engine would make them without their driver and labels.
+func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
+	for _, v := range r.Definition.Volumes {
+		if r.Volumes[v.Name] != "" {
+			continue
+		}
+		_, err := c.api.VolumeInspect(ctx, v.Name)
+		if errdefs.IsNotFound(err) {
+			_, err = c.api.VolumeCreate(ctx, volume.CreateOptions{Name: v.Name, Driver: v.Driver, DriverOpts: v.Options, Labels: v.Labels})
+		}
+		if err != nil {
+			return fmt.Errorf("its volume %s can't be made: %w", v.Name, withoutOptions(err, v.Options))
+		}
+	}
+	return nil
+}
+
+// ensureNetwork makes a local network. Where its subnet is taken, a bridge gets another one, unless the container has
+// a fixed address there.
+func (c *Client) ensureNetwork(ctx context.Context, n network.Summary, e *network.EndpointSettings) error {
+	if _, err := c.api.NetworkInspect(ctx, n.Name, network.InspectOptions{}); !errdefs.IsNotFound(err) {
+		return err
+	}
+	asked := network.CreateOptions{Driver: n.Driver, EnableIPv6: &n.EnableIPv6, IPAM: &n.IPAM, Internal: n.Internal, Attachable: n.Attachable, Options: n.Options, Labels: n.Labels}
+	_, err := c.api.NetworkCreate(ctx, n.Name, asked)
+	hasFixedAddress := e != nil && e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
+	if isTaken := err != nil && strings.Contains(err.Error(), "overlap"); isTaken && n.Driver == network.NetworkBridge && !hasFixedAddress {
+		asked.IPAM = nil
+		_, err = c.api.NetworkCreate(ctx, n.Name, asked)
+	}
+	return err
+}

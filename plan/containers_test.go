@@ -1,0 +1,174 @@
+package plan_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func volumeMount(name string) []state.DataMount {
+	return []state.DataMount{{Type: state.MountVolume, Source: name}}
+}
+
+// heldContainer returns a running container of a backup, which is an application of its own.
+func heldContainer(name, node string, mounts []state.DataMount) state.BackupContainer {
+	return state.BackupContainer{Name: name, Node: node, NodeID: idOf(node), Machine: "lost", Origin: "first " + name, Application: name, Image: "app:1", Mounts: mounts, Running: true}
+}
+
+// containerSteps returns the steps on data and containers, each with the names that it is about.
+func containerSteps(p *plan.Plan) string {
+	var steps []string
+	for _, s := range p.Steps {
+		switch {
+		case len(s.Containers) > 0:
+			steps = append(steps, fmt.Sprint(s.Kind, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Name })))
+		case s.Kind == plan.RestoreVolume:
+			steps = append(steps, s.DataRestore.Name)
+		case s.Await != nil && len(s.Await.Containers)+len(s.Await.Lacks) > 0:
+			steps = append(steps, fmt.Sprintf("await %d, lacks %d", len(s.Await.Containers), len(s.Await.Lacks)))
+		case s.Kind == plan.Quiesce || s.Kind == plan.Resume:
+			steps = append(steps, string(s.Kind))
+		}
+	}
+	return strings.Join(steps, ", ")
+}
+
+func TestWhichContainersABackupTakes(t *testing.T) {
+	anonymous := strings.Repeat("a", 64)
+	for lines, want := range map[string]string{
+		"":                                      "container.db@w1 container.old@w1 volume.db:/data volume.logs directory./srv/compose.yml image.db:1",
+		`containers = "none"`:                   "volume.logs",
+		`exclude = ["container.db"]`:            "container.old@w1 volume.logs",
+		`exclude = ["volume.db:/*", "image.*"]`: "container.db@w1 container.old@w1 volume.logs directory./srv/compose.yml",
+	} {
+		p, err := plan.Build(given(t, holding("containers", "", "applications {\n"+lines+"\n}\n", func(st *state.State) {
+			keep(st, aged(30*time.Hour))
+			st.Host("w1").Storage = &state.Storage{
+				Volumes: []state.LocalVolume{{Name: anonymous, Driver: "local"}, {Name: "logs", Driver: "local"}},
+				Images:  []state.LocalImage{{ID: "sha256:" + anonymous, Tags: []string{"db:1"}}},
+				Paths:   []state.LocalPath{{Path: "/srv/.env", Kind: state.PathMissing}, {Path: "/srv/compose.yml", Kind: state.PathFile}},
+				Containers: []state.LocalContainer{
+					{Name: "db", Running: true, Image: "db:1", ImageID: "sha256:" + anonymous, ProjectFiles: []string{"/srv/compose.yml", "/srv/.env"},
+						Mounts: append(volumeMount("logs"), state.DataMount{Type: state.MountVolume, Source: anonymous, AnonymousAt: "/data"})},
+					{Name: "labelled", Running: true, Excluded: true},
+					{Name: "old"},
+					{Name: "passing", Running: true, Temporary: true},
+					{Name: "web.1", Service: "web", Running: true},
+				}}
+		})))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var containers, sources []string
+		for _, s := range p.Steps {
+			containers = append(containers, lists.Map(s.StoredContainers, state.BackupContainer.ID)...)
+			if s.Kind == plan.ArchiveData {
+				sources = append(sources, lists.Map(s.Data.Sources, plan.DataSource.ID)...)
+			}
+		}
+		if have := strings.Join(slices.Concat(containers, sources), " "); have != want {
+			t.Errorf("with %q the backup takes\n%s\nwant\n%s", lines, have, want)
+		}
+	}
+}
+
+func TestContainersInARecovery(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit    func(newest *state.Backup)
+		exclude []string
+		want    string
+	}{
+		"after their data": {want: "notes, media, restore-containers[album proxy], resume, await 2, lacks 0"},
+		"no proxy waits for a large volume": {edit: func(b *state.Backup) { b.Data[0].Bytes = 300 << 20 },
+			want: "notes, restore-containers[proxy], media, restore-containers[album], resume, await 2, lacks 0"},
+		"a stopped one is not waited for": {edit: func(b *state.Backup) { b.Containers[0].Running = false },
+			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
+		"one is left out": {exclude: []string{"container.album"}, want: "notes, media, restore-containers[proxy], resume, await 1, lacks 0"},
+		"an earlier backup has it": {edit: func(b *state.Backup) { b.Containers[0].Missing = true },
+			want: "notes, media, restore-containers[album proxy], resume, await 2, lacks 0"},
+		"no backup has it": {edit: func(b *state.Backup) { b.Containers[1].Missing = true },
+			want: "notes, media, restore-containers[album], resume, await 1, lacks 1"},
+		"no node replaces its own": {edit: func(b *state.Backup) { b.Containers[1].Node, b.Containers[1].NodeID = "w9", "" },
+			want: "notes, media, restore-containers[album], resume, await 1, lacks 1"},
+	} {
+		g := of(name, "", func(st *state.State) {
+			newest, earlier := withFound(st, time.Hour, "volume.media m1", "volume.notes m1"), withFound(st, 25*time.Hour)
+			newest.Data[0].Bytes = 1000
+			newest.Containers = []state.BackupContainer{heldContainer("album", "m1", volumeMount("media")), heldContainer("proxy", "m1", volumeMount("notes"))}
+			earlier.Containers = slices.Clone(newest.Containers[:1])
+			newest.Opening = &state.Opening{Store: &state.Store{}}
+			if c.edit != nil {
+				c.edit(&newest)
+			}
+			lost(st)
+			for _, name := range []string{"m1", "m2", "m3"} {
+				wiped(st, name)
+			}
+			keep(st, newest, earlier)
+		}).with(ruled(3, allRungs, ""))
+		g.exclude = c.exclude
+		if p := protected(t, g, ""); containerSteps(p) != c.want {
+			t.Errorf("%s: the steps are\n%s\nwant\n%s\nunmet: %+v", name, containerSteps(p), c.want, p.Unmet)
+		}
+	}
+}
+
+func TestContainersInALivingSwarm(t *testing.T) {
+	db := state.LocalContainer{ID: "1", Name: "db", Origin: "first db", Running: true, Mounts: volumeMount("pg")}
+	for name, c := range map[string]struct {
+		only []string
+		edit func(*state.State, *state.Storage)
+		want string
+	}{
+		"its data":        {only: []string{"volume.pg"}, want: "quiesce, stop-containers[db], pg, resume"},
+		"it is as it was": {only: []string{"container.db"}},
+		"it was made anew": {only: []string{"container.db"}, edit: func(_ *state.State, s *state.Storage) { s.Containers[0].Origin = "second" },
+			want: "quiesce, restore-containers[db], resume, await 1, lacks 0"},
+		"its volume is gone with it": {only: []string{"container.db"}, edit: func(_ *state.State, s *state.Storage) { *s = state.Storage{} },
+			want: "quiesce, pg, restore-containers[db], resume, await 1, lacks 0"},
+		"another one runs in its network": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) {
+			s.Containers = append(s.Containers, state.LocalContainer{Name: "exporter", Running: true, GuestOf: "1"})
+		}, want: "quiesce, stop-containers[db exporter], pg, resume"},
+		"a stop would remove it": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) { s.Containers[0].Temporary = true }, want: "pg"},
+		"an interrupted run has made it": {edit: func(st *state.State, s *state.Storage) {
+			s.Containers[0].Running = false
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Sources: []string{"container.db@w1"}}}
+		}, want: "quiesce, restore-containers[db], resume, await 1, lacks 0"},
+		"an interrupted run has stopped it": {edit: func(st *state.State, s *state.Storage) {
+			s.Containers[0].Running = false
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Replace: true,
+				Sources: []string{"volume.pg"}, Stopped: []string{"container.db@w1"}}}
+		}, want: "quiesce, pg, resume"},
+	} {
+		g := of(name, "", func(st *state.State) {
+			b := withFound(st, time.Hour, "volume.pg w1")
+			b.Containers = []state.BackupContainer{heldContainer("db", "w1", volumeMount("pg"))}
+			keep(st, b)
+			st.Host("w1").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "pg"}}, Containers: []state.LocalContainer{db}}
+			if c.edit != nil {
+				c.edit(st, st.Host("w1").Storage)
+			}
+		}).with(ruled(3, allRungs, ""))
+		if g.only = c.only; len(c.only) > 0 {
+			g.restore = "latest"
+		}
+		if p := protected(t, g, ""); containerSteps(p) != c.want || len(p.Unmet) > 0 {
+			t.Errorf("%s: the steps are\n%s\nwant\n%s\nunmet: %+v", name, containerSteps(p), c.want, p.Unmet)
+		}
+	}
+}
+
+func TestAReplacedHostGetsItsContainers(t *testing.T) {
+	p := protected(t, replacedWorker(func(st *state.State) {
+		st.Repositories[0].Backups[0].Containers = []state.BackupContainer{heldContainer("agent", "w1", nil), heldContainer("removed", "m1", nil)}
+	}), "")
+	if have, want := containerSteps(p), "pg, restore-containers[agent], await 1, lacks 0"; have != want {
+		t.Errorf("the steps are %q, want %q", have, want)
+	}
+}

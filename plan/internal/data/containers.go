@@ -1,0 +1,250 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// containersTimeout is how long the containers of a node may take, with the pulls of their images.
+const containersTimeout = 2 * time.Hour
+
+// Container is a container outside the swarm that comes back from a backup, with its node now.
+type Container struct {
+	Held state.BackupContainer
+	Node *cluster.Node
+}
+
+// namesake returns the node's container of that name, nil where it has none or was not asked.
+func (c Container) namesake() *state.LocalContainer {
+	return c.Node.Host.Storage.Container(c.Held.Name)
+}
+
+// isThere reports whether the node has this very container.
+func (c Container) isThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
+
+// IsOnNewHost reports whether the node has lost the engine that had the container.
+func (c Container) IsOnNewHost() bool {
+	return c.Node.Fresh() || c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
+}
+
+// uses reports whether the container needs a source of the same backup.
+func (c Container) uses(held state.BackupData, place *cluster.Source) bool {
+	isHere := held.Shared || place.Node == c.Node.Declared.Name
+	return isHere && held.Image == nil && (slices.Contains(held.Containers, c.Held.Name) || mounts(c.Held.Mounts, place))
+}
+
+func mounts(list []state.DataMount, place *cluster.Source) bool {
+	return Uses(&state.Application{Mounts: list}, place)
+}
+
+// ChooseContainers adds the wanted containers to a restore, and the data and images that they lack. It returns
+// sentences about those that can't come back.
+func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []string, u *cluster.Unmet) {
+	b := r.From.Backup
+	for _, held := range b.Containers {
+		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
+		isSettled := func() bool { return !r.Recovers && c.isThere() && (c.namesake().Running || !held.Running) }
+		switch {
+		case state.NamedBy(p.in.Exclude, held.ID()):
+		case c.Node == nil || c.Node.Doubt != nil || c.Node.Host.Looked != state.Present:
+			if r.Recovers || p.in.Names(held.ID()) {
+				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it.", held.Name, held.Node))
+			}
+		case !wanted(c) || isSettled():
+		case held.Missing:
+			lacks = append(lacks, fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.", held.Name, b.ID))
+		case slices.ContainsFunc(r.Containers, func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }):
+			lacks = append(lacks, fmt.Sprintf("Container %s of %s is not restored: %s gets another one of that name.", held.Name, held.Node, c.Node.Declared.Name))
+		default:
+			r.Containers = append(r.Containers, c)
+		}
+	}
+	if r.Recovers || len(r.Containers) == 0 { // a recovery brings all that is gone
+		return lacks, nil
+	}
+	return lacks, p.addNeeds(r)
+}
+
+// addNeeds adds the data and images that are gone, and without which the restore's containers would start.
+func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
+	b := r.From.Backup
+	gone, u := p.Restorable(r.From, func(id string) bool {
+		held := *b.Source(id)
+		place, _ := p.cluster.PlaceOf(b, held)
+		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) })
+		return isNeeded && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id) && p.cluster.Presence(b, held) == state.Absent
+	})
+	for i := range gone {
+		gone[i].Fills = true
+	}
+	r.List = append(gone, r.List...)
+	for _, load := range p.ImageLoads(b, r.To, func(id string) bool { return !state.NamedBy(p.in.Exclude, id) }, false) {
+		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() })
+		if load.Fills = true; !isLoaded && slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }) {
+			r.Images = append(r.Images, load)
+		}
+	}
+	return u
+}
+
+// containerNodes returns the nodes in reach on which a backup's containers with an image belong.
+func (p *Planner) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
+	for _, held := range b.Containers {
+		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && n != nil && n.Doubt == nil && n.Host.Looked == state.Present {
+			list = lists.AppendNew(list, n)
+		}
+	}
+	return list
+}
+
+// containersInTheWay returns the running containers outside the swarm that use a place of the restore, by node.
+func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.ContainerWork {
+	byNode := map[*cluster.Node][]document.ContainerWork{}
+	for _, n := range p.cluster.Nodes {
+		isInTheWay := func(list []state.DataMount) bool {
+			return slices.ContainsFunc(r.List, func(d Restored) bool {
+				was := p.cluster.Remembered(r.ID, d.Held.ID())
+				isBack := was != nil && was.Phase == state.RestoreDone
+				return !isBack && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+			})
+		}
+		if n.Host.Storage == nil { // its engine does not answer before the swarm is back
+			for _, c := range r.Containers {
+				if c.Node == n && !c.IsOnNewHost() && isInTheWay(c.Held.Mounts) {
+					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Held.Name})
+				}
+			}
+			continue
+		}
+		for _, o := range n.Host.Storage.Containers {
+			isReplaced := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == o.Name && !c.isThere() })
+			losesNetwork := slices.ContainsFunc(n.Host.Storage.Containers, func(owner state.LocalContainer) bool {
+				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && isInTheWay(owner.Mounts)
+			})
+			if o.IsStandalone() && (o.Running || o.Restarting) && (isInTheWay(o.Mounts) || losesNetwork) {
+				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: !isReplaced})
+			}
+		}
+	}
+	return byNode
+}
+
+func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
+	for _, n := range p.cluster.Nodes {
+		if list := byNode[n]; len(list) > 0 {
+			id := p.Step(n, document.StopContainers, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+				"Stops the containers outside the swarm that use the data (%s). They start again once the data are back", words.List(namesOf(list)))
+			p.plan.Steps[id-1].Containers = list
+		}
+	}
+}
+
+func namesOf(list []document.ContainerWork) []string {
+	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
+}
+
+// ContainerSteps plan those of the containers whose applications need none of the pending data, and return the others.
+func (p *Planner) ContainerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
+	waits := func(c Container) bool {
+		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.uses(d.Held, &d.Place) })
+	}
+	var now []Container
+	for _, application := range words.Alike(containers, func(c Container) string { return c.Held.Application }) {
+		if slices.ContainsFunc(application, waits) {
+			later = append(later, application...)
+		} else {
+			now = append(now, application...)
+		}
+	}
+	for _, list := range words.Alike(now, func(c Container) string { return c.Node.Declared.Name }) {
+		p.containerStep(r, list)
+	}
+	return later
+}
+
+func (p *Planner) containerStep(r Restore, list []Container) {
+	var (
+		work                    []document.ContainerWork
+		made, replaced, stopped []string
+	)
+	for _, c := range list {
+		work = append(work, document.ContainerWork{Name: c.Held.Name, Start: c.Held.Running, Source: c.Held.ID(),
+			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c)})
+		if !c.isThere() {
+			made = append(made, c.Held.Name)
+		}
+		if !c.isThere() && c.namesake() != nil {
+			replaced = append(replaced, c.Held.Name)
+		}
+		if !c.isThere() && !c.Held.Running {
+			stopped = append(stopped, c.Held.Name)
+		}
+	}
+	risk, sentences := document.Safe, []string{"Starts the containers outside the swarm that ran, in Compose's order"}
+	if len(made) > 0 {
+		sentences = []string{fmt.Sprintf("Makes the containers outside the swarm again (%s), with their networks, and starts them in Compose's order", words.List(made))}
+	}
+	if len(stopped) > 0 {
+		sentences = append(sentences, "Not started, as before: "+words.List(stopped))
+	}
+	if len(replaced) > 0 {
+		risk = document.Interrupts
+		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s", words.List(replaced), r.ID))
+	}
+	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
+	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = r.From.Repository, work
+}
+
+// renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ.
+func (p *Planner) renamedVolumes(b *state.Backup, c Container) (names map[string]string) {
+	for _, held := range b.Data {
+		if held.Anonymous == "" {
+			continue
+		}
+		if place, _ := p.cluster.PlaceOf(b, held); place.Volume != held.Anonymous && c.uses(held, place) {
+			if names == nil {
+				names = map[string]string{}
+			}
+			names[held.Anonymous] = place.Volume
+		}
+	}
+	return names
+}
+
+// Awaited returns the restore's containers that ran.
+func (r Restore) Awaited() (list []document.ContainerAt) {
+	for _, c := range r.Containers {
+		if c.Held.Running {
+			list = append(list, document.ContainerAt{Name: c.Held.Name, Node: c.Node.Declared.Name, Unhealthy: c.Held.Unhealthy})
+		}
+	}
+	return list
+}
+
+// ContainersHazard names the containers outside the swarm whose data come back, and which the backup does not hold.
+func (p *Planner) ContainersHazard(r Restore) {
+	var names []string
+	for _, d := range r.List {
+		for _, name := range d.Held.Containers {
+			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool { return c.Name == name })
+			if !isHeld {
+				names = append(names, name)
+			}
+		}
+	}
+	slices.Sort(names)
+	if names = slices.Compact(names); len(names) > 0 {
+		p.hazard(diag.ContainersNotRestored, 0, "", "%s ran outside the swarm. %s data are restored, but the backup does not hold %s",
+			words.Plural(len(names), "The container ", "The containers ")+words.Few(names, 8), words.Plural(len(names), "Its", "Their"), words.Plural(len(names), "the container", "the containers"))
+	}
+}
