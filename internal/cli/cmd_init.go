@@ -46,14 +46,15 @@ func newInitCommand(a *app) *cobra.Command {
 		Long: `Writes a configuration that matches a running swarm: its nodes, its settings, a
 repository, a backup of the swarm and its applications, which backups stay, and what a
 recovery may do. It lists the volumes, files and images that the first backup will
-take. Nothing on the hosts is changed, and no file is overwritten.
+take. Nothing on the hosts is changed, and no file is overwritten. If the repository's
+directory is missing on an SFTP server or a mounted share, requeen makes it.
 
 With -schedule, requeen apply puts a timer on a node, and gives it an ssh key for the
 other nodes. The storage's credentials that are set in the environment go there, too.
 -notify and -heartbeat name environment variables, because their URLs are secrets.
 
-requeen asks the manager of -from, and reaches the other nodes as the same user and with
-the same -become. Without -new-identity, -identity or -recipient, you have to complete the
+requeen asks the manager of -from, and reaches the other nodes as the same user. If that
+is not root, it uses sudo. Without -new-identity, -identity or -recipient, you have to complete the
 repository block yourself; requeen validate says how.
 
 If that manager has no quorum, or its Docker is stopped or crashes, requeen reads the nodes
@@ -63,7 +64,7 @@ key in the environment variable UNLOCK_KEY.`,
 		Example: `  requeen init -from ssh://root@m1 -out clusters/prod -name prod
   requeen init -from ssh://root@m1 -repository s3://my-bucket/swarm \
       -new-identity ~/requeen-identity.txt -schedule 03:10 -notify ALERT_URL
-  requeen init -from ssh://ops@10.0.0.11 -become sudo \
+  requeen init -from ssh://ops@10.0.0.11 \
       -repository file:///mnt/nas/swarm-backups -recipient age1…
   requeen init -from local`,
 		Args: cobra.NoArgs,
@@ -72,7 +73,7 @@ key in the environment variable UNLOCK_KEY.`,
 	cmd.Flags().StringVar(&f.from, "from", "", "`MANAGER` of the swarm, as ssh://USER@HOST[:PORT], or local for this machine")
 	cmd.Flags().StringVar(&f.out, "out", ".", "write into `DIR`, and create it if needed")
 	cmd.Flags().StringVar(&f.name, "name", "swarm", "`NAME` of the cluster, and of its directory in every repository")
-	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo, if the user is not root")
+	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo (default: sudo, if the user is not root)")
 	mayBe(cmd, "become", "sudo")
 	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")
 	cmd.Flags().StringArrayVar(&f.recipients, "recipient", nil, "age or ssh public `KEY` to encrypt backups for; may be repeated")
@@ -142,6 +143,10 @@ func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey
 	made := adopt.Config(in)
 	if in.Repository == "" || made.Diagnostics.HasErrors() {
 		return made
+	}
+	// A recovery looks for backups, which a new directory would not have.
+	if !in.ForRecovery && a.MakeRepository(ctx, made.Config, made.Config.Repositories[0]) {
+		_, _ = fmt.Fprintln(a.Err, "The repository's directory was missing, so requeen has made it. If you expected backups there, check the URL, and that its disk is mounted.")
 	}
 	for _, r := range a.CheckRepositories(ctx, made.Config) {
 		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root

@@ -21,12 +21,11 @@ import (
 // survey observes the manager of -from, and then every node that its swarm or its disk names. Another
 // manager may answer for the swarm or have a further log, and name more nodes.
 func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (adopt.Input, error) {
-	const name = "from"
-	st, err := a.look(ctx, f.name, []schema.Node{{Name: name, Role: schema.RoleManager, Connection: from}}, observe.Options{})
+	st, from, err := a.observeFrom(ctx, f.name, from)
 	if err != nil {
 		return adopt.Input{}, err
 	}
-	first := st.Host(name)
+	first := st.Host(fromNode)
 	in := adopt.Input{Name: f.name, From: from, FromID: adopt.NodeID(first), Repository: f.repository, Recipients: f.recipients, Restic: st.Restic,
 		Hosts: map[string]state.Host{adopt.NodeID(first): *first}}
 	switch {
@@ -59,6 +58,33 @@ func (a *app) survey(ctx context.Context, from schema.Connection, f initFlags) (
 		}
 		in.Add(others, guess.IDs)
 	}
+}
+
+// fromNode is the name of the manager of -from until its own is known.
+const fromNode = "from"
+
+// observeFrom observes the manager of -from, with sudo if the login is not root. It returns the connection that it used.
+func (a *app) observeFrom(ctx context.Context, cluster string, from schema.Connection) (*state.State, schema.Connection, error) {
+	through := func(c schema.Connection) (*state.State, error) {
+		return a.look(ctx, cluster, []schema.Node{{Name: fromNode, Role: schema.RoleManager, Connection: c}}, observe.Options{})
+	}
+	plain, err := through(from)
+	if err != nil || from.Become != "" || !lacksRoot(plain.Host(fromNode)) {
+		return plain, from, err
+	}
+	sudo := from
+	sudo.Become = "sudo"
+	st, err := through(sudo)
+	if err == nil && st.Swarm == nil && plain.Swarm != nil { // the login may use Docker, but not sudo
+		return plain, from, nil
+	}
+	return st, sudo, err
+}
+
+// lacksRoot reports whether a part of a host could not be observed for lack of root access.
+func lacksRoot(h *state.Host) bool {
+	return slices.ContainsFunc([]*state.Problem{h.Problem, h.SwarmDir.Problem, h.Engine.Problem},
+		func(p *state.Problem) bool { return p != nil && p.Code == diag.NotRoot })
 }
 
 // look observes nodes that no configuration declares yet.

@@ -120,6 +120,20 @@ func (s *Session) CheckRepositories(ctx context.Context, cfg *schema.Config) []R
 	return list
 }
 
+// MakeRepository makes the missing directory of a new repository, and reports whether it did. Where it can't,
+// CheckRepositories says what is wrong.
+func (s *Session) MakeRepository(ctx context.Context, cfg *schema.Config, declared schema.Repository) bool {
+	ctx, cancel := context.WithTimeout(ctx, storeTime)
+	defer cancel()
+	r, err := repository.Open(ctx, repositoryOptions(cfg, declared, s.journalRoot()))
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	isMade, _ := r.MakeRoot(ctx)
+	return isMade
+}
+
 // storeTime bounds the try to store something.
 const storeTime = 30 * time.Second
 

@@ -142,6 +142,15 @@ func (r *Repository) FirstUse() (*state.FirstUse, error) {
 	return first, nil
 }
 
+// MakeRoot makes the missing directory of a new repository, and reports whether it did. It makes no bucket.
+func (r *Repository) MakeRoot(ctx context.Context) (bool, error) {
+	files, ok := store.As[store.Directory](r.store)
+	if !ok {
+		return false, nil
+	}
+	return files.MakeRoot(ctx)
+}
+
 // Close lets go of what was opened.
 func (r *Repository) Close() error { return r.store.Close() }
 

@@ -13,6 +13,8 @@ import (
 type Directory interface {
 	// FirstUse returns where the repository would begin, nil where it was used before.
 	FirstUse() (*state.FirstUse, error)
+	// MakeRoot makes the directory of a new repository, and reports whether it did.
+	MakeRoot(ctx context.Context) (bool, error)
 	// TryStore writes where a cluster's backups would go, and leaves nothing behind.
 	TryStore(ctx context.Context, cluster string) error
 }

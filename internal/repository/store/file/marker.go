@@ -127,6 +127,16 @@ func (s *fileStore) begin() error {
 	return nil
 }
 
+// MakeRoot makes the directory on a mounted disk or share. On the root file system one may still belong over it.
+func (s *fileStore) MakeRoot(context.Context) (bool, error) {
+	first, err := s.FirstUse()
+	if err != nil || first == nil || first.Root || existing(s.root) == s.root {
+		return false, err
+	}
+	err = os.MkdirAll(s.root, dirMode)
+	return err == nil, err
+}
+
 // TryStore writes a file where a cluster's backups go, or would go, and removes it.
 func (s *fileStore) TryStore(_ context.Context, cluster string) error {
 	if _, err := s.look(); err != nil {

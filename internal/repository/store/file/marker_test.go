@@ -255,6 +255,9 @@ func TestTheFirstUseOfADirectory(t *testing.T) {
 	if first, err = d.open().FirstUse(); err != nil || first == nil || first.Disk != d.dir {
 		t.Errorf("%+v, %v", first, err)
 	}
+	if isMade, err := d.open().MakeRoot(ctx); isMade || err != nil {
+		t.Errorf("a directory was made on the root file system: %v", err)
+	}
 	d.backUp()
 	if first, err = d.open().FirstUse(); err != nil || first != nil {
 		t.Errorf("after its first use: %+v, %v", first, err)

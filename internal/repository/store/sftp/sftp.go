@@ -25,7 +25,7 @@ const (
 	dirMode  = 0o700
 )
 
-// sftpStore keeps objects in a directory of a server. It never makes that directory: one that is missing is
+// sftpStore keeps objects in a directory of a server. Only MakeRoot makes that directory: one that is missing is
 // mistyped, or its disk is not mounted, and must not pass for a repository without backups.
 type sftpStore struct {
 	server *server
@@ -135,6 +135,24 @@ func (s *sftpStore) MaxOutage() time.Duration { return s.server.limits.outage }
 
 // FirstUse returns nil: the directory was made by its user, and is on none of this machine's disks.
 func (s *sftpStore) FirstUse() (*state.FirstUse, error) { return nil, nil }
+
+// MakeRoot makes the directory, but none above it: such a path is mistyped, or its disk is not mounted.
+func (s *sftpStore) MakeRoot(ctx context.Context) (isMade bool, err error) {
+	err = s.server.do(ctx, func(c *connection) error {
+		if _, err := c.Stat(s.root); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if err := c.Mkdir(s.root); err != nil {
+			return err
+		}
+		isMade = true
+		if err := c.Chmod(s.root, dirMode); isLoss(err) { // not every server has modes
+			return err
+		}
+		return nil
+	})
+	return isMade, s.explain(s.root, err)
+}
 
 // TryStore writes a file where a cluster's backups go, or would go, and removes it.
 func (s *sftpStore) TryStore(ctx context.Context, cluster string) error {

@@ -77,6 +77,20 @@ func TestOneRunHasTheLock(t *testing.T) {
 	}
 }
 
+func TestMakeRootMakesOneDirectory(t *testing.T) {
+	server := startSSHD(t, internalSFTP)
+	if isMade, err := server.open(t, "/~/unmounted/swarm").MakeRoot(t.Context()); isMade || err == nil {
+		t.Errorf("below a missing directory: %v, %v", isMade, err)
+	}
+	s := server.open(t, "/~/swarm")
+	for _, want := range []bool{true, false} {
+		if isMade, err := s.MakeRoot(t.Context()); isMade != want || err != nil {
+			t.Errorf("made: %v, want %v: %v", isMade, want, err)
+		}
+	}
+	must(t, s.TryStore(t.Context(), "prod"))
+}
+
 func TestOnlyTheOwnerMayRead(t *testing.T) {
 	server := startSSHD(t, internalSFTP+" -u 0")
 	s := server.open(t, "/~")
