@@ -54,6 +54,13 @@ func TestSuccessorsAreAppliedOnce(t *testing.T) {
 	}
 }
 
+func TestAConstraintOnAKeptNodeStaysAsItIsWritten(t *testing.T) {
+	was := []string{"node.id == same", "node.hostname == Host"}
+	if got := WithSuccessors(was, []Succession{{FormerID: "same", ID: "same", FormerHostname: "host", Hostname: "host"}}); !slices.Equal(got, was) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestLocalTags(t *testing.T) {
 	digest := "sha256:" + strings.Repeat("0123456789abcdef", 4)
 	for reference, want := range map[string]string{

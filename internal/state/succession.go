@@ -31,7 +31,8 @@ func (s Succession) rewrite(constraint string) string {
 		{"node.id", s.FormerID, s.ID},
 		{"node.hostname", s.FormerHostname, s.Hostname},
 	} {
-		if n.former != "" && n.next != "" && strings.EqualFold(key, n.key) && strings.EqualFold(value, n.former) {
+		isChanged := n.former != "" && n.next != "" && !strings.EqualFold(n.former, n.next)
+		if isChanged && strings.EqualFold(key, n.key) && strings.EqualFold(value, n.former) {
 			return n.key + operator + n.next
 		}
 	}
