@@ -264,7 +264,7 @@ func (f *finder) carryOver() {
 		key = sourceKey{kind: key.kind, subject: key.subject}
 		anywhere[key], inUse[key] = true, inUse[key] || s.inUse || s.Shared || s.Kind == state.DataImage
 	}
-	for _, d := range f.Listed {
+	for _, d := range slices.DeleteFunc(slices.Clone(f.Listed), IsHostsOwn) {
 		subject := d.Subject()
 		if d.Image != nil {
 			subject = d.Image.Reference

@@ -66,6 +66,11 @@ func TestWhatABlockTakes(t *testing.T) {
 			s.run("memory", volume, "scratch", "a")
 			s.on("a").Volumes[0].Type = "tmpfs"
 		}, nil},
+		"the host's log, which an older backup holds": {func(s *stack, _ *schema.Backup) {
+			s.run("shipper", bind, "/var/log", "a")
+			s.run("blog", bind, "/var/log/blog", "a")
+			s.Listed = []state.BackupData{{Kind: state.DataDirectory, Name: "/var/log", Node: "a", Found: true}}
+		}, []string{"directory./var/log/blog on a"}},
 		"a link to the system": {func(s *stack, _ *schema.Backup) {
 			s.run("agent", bind, "/srv/link", "a")
 			s.on("a").Paths[0].Real = "/proc/1"

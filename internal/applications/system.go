@@ -9,7 +9,7 @@ import (
 
 // systemPaths belong to the host itself. What lies below them may be data.
 var systemPaths = []string{
-	"/", "/etc", "/tmp", "/usr", "/var", "/var/lib",
+	"/", "/etc", "/tmp", "/usr", "/var", "/var/lib", "/var/log",
 	"/etc/fstab", "/etc/group", "/etc/hostname", "/etc/hosts", "/etc/localtime", "/etc/lsb-release", "/etc/machine-id", "/etc/mtab",
 	"/etc/os-release", "/etc/passwd", "/etc/resolv.conf", "/etc/shadow", "/etc/timezone", "/etc/ssl/certs", "/etc/ssl/certs/ca-certificates.crt",
 }
@@ -27,4 +27,9 @@ func IsData(path, dataRoot string) bool {
 	isEngines := dataRoot != "" && state.Within(path, dataRoot)
 	isSystems := slices.Contains(systemPaths, path) || slices.ContainsFunc(systemTrees, func(tree string) bool { return state.Within(path, tree) })
 	return !isEngines && !isSystems && !strings.HasSuffix(path, ".sock")
+}
+
+// IsHostsOwn reports whether a backup's source is a directory of the host itself. Older backups hold /var/log.
+func IsHostsOwn(d state.BackupData) bool {
+	return d.Found && d.Kind == state.DataDirectory && !IsData(state.SourceSubject(d.Name), "")
 }

@@ -53,10 +53,11 @@ func (p *Planner) dumpNode(held state.BackupData, cfg *cluster.Source) string {
 	return held.Node
 }
 
-// IsRedundant reports whether a source is the dump of a server whose own files come back too, and is not named.
+// IsRedundant reports whether a source is the dump of a server whose own files come back too, or the host's own
+// directory, and is not named.
 func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.cluster.IsPending(held.ID()) {
-		return false
+		return isOnlyTheHosts(b, held) && !slices.Contains(p.in.Only, held.ID())
 	}
 	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return !d.Missing && wanted(d.ID()) && isCopied(held.Dump, d.Databases) })
 }
