@@ -196,6 +196,7 @@ func (p *planner) decide() []*cluster.Need {
 	case p.in.Restore != "":
 		if !p.orNothing(needs, recovery.restoreAsked) {
 			p.notHealthy(p.wanted(needs))
+			p.scheduleLacks()
 			return needs
 		}
 	default:
@@ -219,6 +220,10 @@ func (p *planner) decide() []*cluster.Need {
 	p.lateData(needs)
 	p.shape()
 	p.awaitHomes()
+	if p.isRecoveryRefused() { // other steps would make the plan look like one that recovers
+		p.scheduleLacks()
+		return needs
+	}
 	p.schedules() // before a copy, which can take a day: from then on others may change the cluster
 	p.copies(needs)
 	p.prune(needs)
@@ -419,6 +424,10 @@ type Here struct {
 	// OpensNone are the public keys of a repository's identity, by the repository's name, where
 	// none of them is a recipient.
 	OpensNone map[string][]string
+	// CannotDecrypt says why the identity file of a repository can't be used, by the repository's name.
+	CannotDecrypt map[string]string
+	// Unset are the environment variables that the configuration or a schedule asks for, and that are not set.
+	Unset []string
 	// UnlockKey is the fingerprint of cluster.unlock_key, "" where it is not known.
 	UnlockKey string
 	// Restoring are the IDs of backups that a plan which was saved here, or a run that

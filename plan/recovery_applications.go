@@ -96,7 +96,7 @@ func (p *planner) unreadable(c *lineage.Candidate) string {
 	if repo := p.cluster.Declared.Repository(c.Repository); repo != nil && !repo.Plaintext && repo.Identity == "" {
 		return fmt.Sprintf("Repository %q has no identity, and its backups can't be decrypted without one.", c.Repository)
 	}
-	return ""
+	return p.identityLack(c)
 }
 
 // mayMove reports whether a service that the swarm would start elsewhere may use a source. store may be nil.

@@ -110,6 +110,7 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		p.forbidden(schema.AllowRestore, why)
 		return nil
 	}
+	lacks := p.keyLacks(c)
 	target, u := p.restoreTarget(c)
 	if u == nil {
 		u = p.unfit(c, target)
@@ -118,7 +119,12 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		_, u = p.data.Restorable(c, p.data.ComesAlong(c))
 	}
 	if u != nil {
-		p.unmet(*u)
+		lacks = append(lacks, *u)
+	}
+	for _, lack := range lacks {
+		p.unmet(lack)
+	}
+	if len(lacks) > 0 {
 		return nil
 	}
 	return target

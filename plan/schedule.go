@@ -59,6 +59,9 @@ func (p *planner) schedules() {
 	case p.partial() || p.in.Prune:
 	case p.defersSchedules():
 		p.announceSchedules()
+		if p.plan.Recovery.MakesCluster() {
+			p.scheduleLacks()
+		}
 	case !p.in.NoLock && p.in.Restore == "":
 		p.declaredSchedules()
 	}

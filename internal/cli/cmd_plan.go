@@ -15,7 +15,8 @@ recovery.allow permits: it starts Docker and unlocks managers, or builds a new
 cluster from the most recent manager, or restores the newest verified backup. It can
 take two minutes until requeen is sure that the quorum is lost; plan waits that long.
 
-Exit status: 0; or 1 after an error, or if something is due but can't be done.
+Exit status: 0; or 1 after an error, or if something is due but can't be done, such as
+a recovery that is refused.
 With -detailed-exitcode, 2 if there are steps.`
 
 // planMore is for the man page.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -27,8 +28,12 @@ func (s *Session) here(st *state.State) plan.Here {
 		return plan.Here{}
 	}
 	h := plan.Here{Known: true, CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
+	h.CannotDecrypt, h.Unset = map[string]string{}, unsetVariables(s.cfg)
 	node := nodeHere(s.cfg, st)
 	for _, r := range s.cfg.Repositories {
+		if why := cannotDecrypt(r); why != "" {
+			h.CannotDecrypt[r.Name] = why
+		}
 		if why := cannotSign(s.cfg, r); why != "" {
 			h.CannotSign[r.Name] = why
 		}
@@ -43,6 +48,29 @@ func (s *Session) here(st *state.State) plan.Here {
 		h.UnlockKey = raftdir.Fingerprint([]byte(key.Reveal()))
 	}
 	return h
+}
+
+// cannotDecrypt says why a repository's identity file can't be used, "" where it can or none is declared.
+func cannotDecrypt(r schema.Repository) string {
+	if r.Identity == "" {
+		return ""
+	}
+	_, err := encryption.LoadIdentities(r.Identity)
+	return causeOf(err)
+}
+
+// unsetVariables returns the environment variables that the configuration or a schedule asks for in vain.
+func unsetVariables(cfg *schema.Config) []string {
+	names := slices.Clone(cfg.Outside.Environment)
+	for _, b := range cfg.Backups {
+		if b.Schedule != nil {
+			names = append(names, b.Schedule.Environment...)
+		}
+	}
+	return slices.DeleteFunc(lists.Set(names), func(name string) bool {
+		_, isSet := os.LookupEnv(name)
+		return isSet
+	})
 }
 
 // opensNone gives the public keys of a repository's identity where it is at hand and belongs to none of
@@ -65,12 +93,18 @@ func opensNone(r schema.Repository) []string {
 // cannotSign says why the private key of a repository does not serve here.
 func cannotSign(cfg *schema.Config, r schema.Repository) string {
 	err := repository.CanSign(repositoryOptions(cfg, r, ""))
+	if err != nil && r.SignKey.Set() && !r.SignKey.Known() {
+		return "the value of its sign_key is not known here"
+	}
+	return causeOf(err)
+}
+
+// causeOf returns a repository's error without its remedy, "" for none.
+func causeOf(err error) string {
 	var told *repoerr.Error
 	switch {
 	case err == nil:
 		return ""
-	case r.SignKey.Set() && !r.SignKey.Known():
-		return "the value of its sign_key is not known here"
 	case !errors.As(err, &told):
 		return err.Error()
 	case told.Cause != nil:

@@ -41,8 +41,11 @@ func (s *swarm) refusesThenRestores() {
 	bad := s.withoutCertificate(good)
 	s.refuses([]string{"RQ225", "certificates/swarm-node.crt", "Choose another backup"}, "plan", "-restore="+bad)
 	hidden := s.identityHarms()[0]
-	hidden.do() // what is planned where nothing can be opened is opened by apply
-	other := s.restorePlan(bad)
+	hidden.do()
+	s.refuses([]string{"RQ225", "no such file"}, "plan", "-restore="+bad)
+	s.does("observe", "-out", "unopened.json") // what is planned where nothing can be opened is opened by apply
+	s.does("plan", "-state", "unopened.json", "-restore="+bad, "-out", bad+".plan")
+	other := s.readPlan(bad + ".plan")
 	hidden.mend()
 	s.refuses([]string{"RQ112", "certificates/swarm-node.crt", "Use another backup", "Nothing was stopped"}, "apply", "-digest", other.Digest, bad+".plan")
 	s.untouched("a backup without its node certificate", engines)

@@ -27,6 +27,7 @@ func TestScheduleAfterRecovery(t *testing.T) {
 
 	s.losesHosts(shared)
 	s.env = s.env[:len(s.env)-1]
+	s.prints(s.does("plan"), "RQ270", "SITE is not set here")
 	s.prints(s.applies(1), `The applications are back, but no scheduled backup runs for "state"`, "SITE is not set", "requeen apply")
 	s.env = append(s.env, "SITE=lab")
 	s.does("apply", "-auto-approve")

@@ -1,0 +1,87 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func TestARecoveryNamesAllLacks(t *testing.T) {
+	const notified = nightlyOnW1 + "  notify { urls = [env(\"ALERT_URL\")] }\n  swarm {"
+	build := func(isAutolocked bool, here plan.Here) *plan.Plan {
+		st := observed(3)
+		b := withFound(st, 5*time.Hour)
+		b.Raft, b.Autolocked = *log("m2", 7, 940), isAutolocked
+		lost(st)
+		for _, m := range []string{"m1", "m2", "m3"} {
+			wiped(st, m)
+		}
+		st.Repositories[0].Backups = []state.Backup{b}
+		cfg := loadText(t, strings.Replace(ruled(3, allRungs, ""), "  swarm {", notified, 1))
+		cfg.Cluster.UnlockKey = schema.UnknownSecret()
+		here.Known, here.Unset = true, []string{"ALERT_URL"}
+		return planOf(t, plan.Input{Config: cfg, State: st, Now: observedAt, Here: here})
+	}
+	names := func(p *plan.Plan, code, text string) {
+		t.Helper()
+		if u := unmetWith(p, code); u == nil || !strings.Contains(u.Reason, text) {
+			t.Errorf("no %s with %q: %+v", code, text, p.Unmet)
+		}
+	}
+
+	p := build(true, plan.Here{CannotDecrypt: map[string]string{"local": "identity file /key can't be read"}})
+	if len(p.Steps) > 0 {
+		t.Errorf("a refused recovery has steps: %s", p.Summary)
+	}
+	names(p, diag.BackupUnfit, "/key")
+	names(p, diag.NoUnlockKey, "unlock_key")
+	names(p, diag.ScheduleUnplaced, "ALERT_URL")
+
+	if p = build(false, plan.Here{}); p.Recovery == nil {
+		t.Errorf("a schedule's variable holds the recovery up: %s", p.Summary)
+	}
+	names(p, diag.ScheduleUnplaced, "ALERT_URL")
+}
+
+func TestARecoveryLeavesTheHostsLogAlone(t *testing.T) {
+	restored := func(only ...string) (ids []string) {
+		g := allWiped("", "", "directory./var/log m1", "directory./var/log/blog m1")
+		if len(only) > 0 {
+			g.restore, g.only = "latest", only
+		}
+		p := protected(t, g, "")
+		for _, s := range p.Steps {
+			if s.Await != nil && len(s.Await.Lacks) > 0 {
+				t.Errorf("the recovery would fail: %q", s.Await.Lacks)
+			}
+			if s.Kind == plan.RestoreVolume {
+				ids = append(ids, s.DataRestore.Path)
+			}
+		}
+		return ids
+	}
+	if got := restored(); !slices.Equal(got, []string{"/var/log/blog"}) {
+		t.Errorf("a recovery restores %q", got)
+	}
+	if got := restored(plan.PartSwarm, "directory./var/log", "directory./var/log/blog"); len(got) != 2 {
+		t.Errorf("by name it restores %q", got)
+	}
+}
+
+// An older backup has /var/log/blog only within /var/log.
+func TestARecoveryDropsNoDataBelowTheHostsLog(t *testing.T) {
+	in := given(t, allWiped("", "", "directory./var/log m1"))
+	blog := state.Application{Name: "blog", Mode: state.ModeReplicated, Replicas: 1, Mounts: []state.DataMount{{Type: state.MountBind, Source: "/var/log/blog"}}}
+	for i := range in.State.Repositories[0].Backups {
+		in.State.Repositories[0].Backups[i].Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{blog}}}
+	}
+	if p := planOf(t, in); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume }) {
+		t.Errorf("/var/log is left out: %s", p.Summary)
+	}
+}
