@@ -1,15 +1,24 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"strings"
+
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/schema"
 )
 
 func newBackupGetCommand(a *app) *cobra.Command {
 	var opts operation.GetOptions
 	var config bool
+	var hosts []string
 	cmd := &cobra.Command{
 		Use:   "get -config -out DIR [ID|latest]",
 		Short: "Get the configuration files out of a backup",
@@ -20,14 +29,25 @@ On a new machine you only need -url, the URL of the repository, and -identity, t
 with the key. If the backups are signed, also give the public key with -verify-key.
 Otherwise somebody who can write to the repository could give you a false configuration.
 
+requeen writes that URL and the path of that identity into the repository block. -host
+gives a node a new host, and writes its address and connection: with sudo, if the user
+is not root. If ssh uses a name, or another address than the swarm is to use, add the
+swarm's after a comma: -host m1=ssh://root@new1,10.0.0.21 or -host m1=local,10.0.0.21.
+
 Values from the environment or from -var are in no backup. Files of -var-file from other
 directories are in outside/.
 
 To restore the swarm itself: requeen plan -restore=latest`,
-		Example: "  requeen backup get -config -out prod -url file:///mnt/nas/swarm-backups -identity requeen-identity.txt",
-		Args:    cobra.MaximumNArgs(1), ValidArgsFunction: completeLatest,
+		Example: `  requeen backup get -config -out prod -url file:///mnt/nas/swarm-backups -identity requeen-identity.txt
+  requeen backup get -config -out prod -url s3://my-bucket/swarm -identity key.txt \
+      -host m1=ssh://root@10.0.0.21 -host w1=ssh://ubuntu@10.0.0.22`,
+		Args: cobra.MaximumNArgs(1), ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := a.checkGet(opts, config); err != nil {
+				return err
+			}
+			var err error
+			if opts.Hosts, err = newHosts(hosts); err != nil {
 				return err
 			}
 			return a.GetConfig(cmd.Context(), opts, append(args, "latest")[0])
@@ -41,6 +61,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	cmd.Flags().StringVar(&opts.Identity, "identity", "", "with -url: decrypt with the key (identity) in `FILE`")
 	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil, "with -url: only accept backups signed with the public key `KEY`; may be repeated")
 	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "with -url: the cluster `NAME`, if the repository has several")
+	cmd.Flags().StringArrayVar(&hosts, "host", nil, "give a node a new host, as `NODE=HOST`: m1=ssh://USER@ADDRESS; may be repeated")
 	return cmd
 }
 
@@ -60,4 +81,51 @@ func (a *app) checkGet(opts operation.GetOptions, config bool) error {
 		return refuse("-url can't be used with -repository, -var or -var-file", "With -url, requeen reads no configuration.", "remove them")
 	}
 	return nil
+}
+
+// newHosts reads the values of -host.
+func newHosts(values []string) ([]schema.NewHost, error) {
+	var hosts []schema.NewHost
+	for _, value := range values {
+		h, err := newHost(value)
+		if err != nil { // the value is not shown: it may hold a password
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host is wrong", Detail: fmt.Sprintf("Number %d can't be used: %s. Nothing was done.", len(hosts)+1, err),
+				Remedy: "write -host m1=ssh://root@10.0.0.21, or with a name: -host m1=ssh://root@new1,10.0.0.21"}
+		}
+		for _, other := range hosts {
+			if other.Node == h.Node || other.Address == h.Address {
+				return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host names a node or an address twice",
+					Detail: fmt.Sprintf("It has %s at %s, and %s at %s. Nothing was done.", other.Node, other.Address, h.Node, h.Address),
+					Remedy: "name each once. To put two nodes on one host, remove one's block afterwards, and write replaces = [\"NAME\"] into the other's"}
+			}
+		}
+		hosts = append(hosts, h)
+	}
+	return hosts, nil
+}
+
+// newHost reads NODE=TARGET[,ADDRESS].
+func newHost(value string) (schema.NewHost, error) {
+	node, rest, hasNode := strings.Cut(value, "=")
+	if !hasNode || !schema.IsName(node) {
+		return schema.NewHost{}, errors.New("it does not begin with NODE=")
+	}
+	target, address, _ := strings.Cut(rest, ",")
+	h := schema.NewHost{Node: node, Local: target == "local", Sudo: os.Geteuid() != 0}
+	if !h.Local {
+		var err error
+		if h.SSH, err = schema.ParseTarget(target); err != nil {
+			return h, err
+		}
+		if h.SSH.User == "" {
+			return h, errors.New("it names no user")
+		}
+		h.Sudo = h.SSH.User != "root"
+	}
+	ip, err := netip.ParseAddr(cmp.Or(address, h.SSH.Host))
+	if err != nil {
+		return h, errors.New("it has no IP address for the swarm")
+	}
+	h.Address = ip.Unmap().String()
+	return h, nil
 }

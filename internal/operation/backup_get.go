@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -26,6 +27,7 @@ type GetOptions struct {
 	// URL names a repository where there is no configuration. The other fields describe it.
 	URL, Identity, Cluster string
 	VerifyKeys             []string
+	Hosts                  []schema.NewHost
 }
 
 // GetConfig writes the configuration files of a backup into a directory.
@@ -52,11 +54,19 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 			return err
 		}
 	}
-	names, err := writeConfig(ctx, repo, b, opts.Out)
+	files, err := storedConfig(ctx, repo, b)
 	if opts.URL != "" && opts.Identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
 			Detail: "You need the key (identity) for one of these recipients: " + strings.Join(b.Recipients, ", ") + ".", Remedy: "add -identity FILE"}
 	}
+	if err != nil {
+		return err
+	}
+	changes, err := relocate(files, opts)
+	if err != nil {
+		return err
+	}
+	names, err := writeConfig(files, opts.Out)
 	if err != nil {
 		return err
 	}
@@ -71,8 +81,31 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	for _, name := range names {
 		fmt.Fprintf(s.Out, "  %s\n", terminal.ShownText(name))
 	}
-	fmt.Fprintf(s.Out, "Next: requeen -chdir=%s status\n", opts.Out)
+	for _, change := range changes {
+		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
+	}
+	next := "status"
+	if len(opts.Hosts) > 0 {
+		next = "apply    # shows the recovery, and asks before it changes anything"
+	}
+	_, _ = fmt.Fprintf(s.Out, "Next: requeen -chdir=%s %s\n", opts.Out, next)
 	return nil
+}
+
+// relocate writes the options into the files, and returns a sentence for each change.
+func relocate(files []archive.File, opts GetOptions) ([]string, error) {
+	to := schema.Relocation{URL: opts.URL, Hosts: opts.Hosts}
+	if info, err := os.Stat(opts.Identity); err == nil && info.Mode().IsRegular() { // a pipe can't be read again
+		if to.Identity, err = filepath.Abs(opts.Identity); err != nil {
+			return nil, err
+		}
+	}
+	sources := lists.Map(files, func(f archive.File) schema.File { return schema.File{Name: f.Name, Bytes: f.Data} })
+	changes, err := to.Rewrite(sources)
+	for i := range files {
+		files[i].Data = sources[i].Bytes
+	}
+	return changes, err
 }
 
 // unverified warns of a backup whose signature nobody compares, and refuses the newest
@@ -152,9 +185,8 @@ func holdsConfig(b state.Backup) bool {
 	return false
 }
 
-// writeConfig opens the archive to its end, where its digest is compared, and only
-// then writes the files.
-func writeConfig(ctx context.Context, repo *repository.Repository, b state.Backup, out string) (names []string, err error) {
+// storedConfig reads the archive to its end, where its digest is compared.
+func storedConfig(ctx context.Context, repo *repository.Repository, b state.Backup) ([]archive.File, error) {
 	stream, err := repo.OpenObject(ctx, b.ID, "config.tar")
 	if err != nil {
 		return nil, err
@@ -163,6 +195,10 @@ func writeConfig(ctx context.Context, repo *repository.Repository, b state.Backu
 	if err = errors.Join(err, stream.Close()); err != nil {
 		return nil, fmt.Errorf("the configuration in backup %s: %w", b.ID, err)
 	}
+	return files, nil
+}
+
+func writeConfig(files []archive.File, out string) (names []string, err error) {
 	if err := os.MkdirAll(out, 0o700); err != nil {
 		return nil, err
 	}
