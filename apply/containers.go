@@ -55,7 +55,9 @@ func restoreContainers(ctx context.Context, t *task) error {
 		if made[i].Aside != "" {
 			t.note(t.step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		if made[i].Problem != "" {
+		if made[i].Problem != "" && !c.Start {
+			t.note(t.step, "the stopped container %s is not made again: %s", c.Name, made[i].Problem)
+		} else if made[i].Problem != "" {
 			again := fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.step.DataRestore.Backup, c.Source)
 			if err := t.complain(containerDown(c.Name, t.step.Node, words.Clause(made[i].Problem)+again)); err != nil {
 				return err
@@ -119,7 +121,12 @@ func (t *task) startStopped(ctx context.Context) error {
 	byNode := map[string][]string{}
 	for _, id := range ids {
 		name, node := state.SplitContainerID(id)
-		byNode[node] = append(byNode[node], name)
+		hasRestored := func(s plan.Step) bool {
+			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) && slices.Contains(containerNames(s.Containers), name)
+		}
+		if !slices.ContainsFunc(t.plan.Steps, hasRestored) || state.NamedBy(t.req.LeaveOut, id) {
+			byNode[node] = append(byNode[node], name)
+		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		err := errNoContainers

@@ -39,6 +39,7 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 	var texts []string
 	for _, s := range r.plan.Steps {
 		steps := restoreSteps(r.plan, s.ID)
+		steps = slices.DeleteFunc(steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
 		if len(steps) == 0 || !r.journal.Intended(s.ID) || r.journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}

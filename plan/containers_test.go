@@ -89,6 +89,8 @@ func TestContainersInARecovery(t *testing.T) {
 			want: "notes, restore-containers[proxy], media, restore-containers[album], resume, await 2, lacks 0"},
 		"a stopped one is not waited for": {edit: func(b *state.Backup) { b.Containers[0].Running = false },
 			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
+		"nor is one that ended again and again": {edit: func(b *state.Backup) { b.Containers[0].Restarting = true },
+			want: "notes, media, restore-containers[album proxy], resume, await 1, lacks 0"},
 		"one is left out": {exclude: []string{"container.album"}, want: "notes, media, restore-containers[proxy], resume, await 1, lacks 0"},
 		"an earlier backup has it": {edit: func(b *state.Backup) { b.Containers[0].Missing = true },
 			want: "notes, media, restore-containers[album proxy], resume, await 2, lacks 0"},
@@ -126,7 +128,7 @@ func TestContainersInALivingSwarm(t *testing.T) {
 		edit func(*state.State, *state.Storage)
 		want string
 	}{
-		"its data":        {only: []string{"volume.pg"}, want: "quiesce, stop-containers[db], pg, resume"},
+		"its data":        {only: []string{"volume.pg"}, want: "quiesce, stop-containers[db], pg, resume, await 1, lacks 0"},
 		"it is as it was": {only: []string{"container.db"}},
 		"it was made anew": {only: []string{"container.db"}, edit: func(_ *state.State, s *state.Storage) { s.Containers[0].Origin = "second" },
 			want: "quiesce, restore-containers[db], resume, await 1, lacks 0"},
@@ -134,8 +136,18 @@ func TestContainersInALivingSwarm(t *testing.T) {
 			want: "quiesce, pg, restore-containers[db], resume, await 1, lacks 0"},
 		"another one runs in its network": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) {
 			s.Containers = append(s.Containers, state.LocalContainer{Name: "exporter", Running: true, GuestOf: "1"})
-		}, want: "quiesce, stop-containers[db exporter], pg, resume"},
+		}, want: "quiesce, stop-containers[db exporter], pg, resume, await 2, lacks 0"},
 		"a stop would remove it": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) { s.Containers[0].Temporary = true }, want: "pg"},
+		"its directory was not asked for": {only: []string{"container.db"}, edit: func(st *state.State, s *state.Storage) {
+			b := withFound(st, time.Hour, "directory./srv/db w1")
+			b.Containers = []state.BackupContainer{heldContainer("db", "w1", []state.DataMount{{Type: state.MountBind, Source: "/srv/db"}})}
+			keep(st, b)
+			*s = state.Storage{}
+		}, want: "quiesce, /srv/db, restore-containers[db], resume, await 1, lacks 0"},
+		"the restore that was to make it ends with this one": {only: []string{"volume.pg"}, edit: func(st *state.State, s *state.Storage) {
+			s.Containers = nil
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Sources: []string{"container.db@w1", "volume.pg"}}}
+		}, want: "quiesce, pg, restore-containers[db], resume, await 1, lacks 0"},
 		"an interrupted run has made it": {edit: func(st *state.State, s *state.Storage) {
 			s.Containers[0].Running = false
 			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Sources: []string{"container.db@w1"}}}

@@ -103,7 +103,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	if len(r.Again) == 0 {
 		p.data.RestoreSteps(next)
-		p.awaitServices(next, ServiceWait{Containers: next.Awaited(), Lacks: lacks})
+		p.awaitServices(next, ServiceWait{Containers: p.data.Awaited(next), Lacks: lacks})
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)

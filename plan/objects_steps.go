@@ -252,7 +252,7 @@ func (b *objectsBack) steps(r data.Restore) {
 	}
 	b.adaptServices(r, servers)
 	b.awaitCreated()
-	b.awaitServices(r, ServiceWait{Containers: r.Awaited(), Lacks: b.lacks})
+	b.awaitServices(r, ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
 	b.drivers()
 	b.clusterVolumes()
 	b.images()

@@ -120,12 +120,12 @@ func (p *recovering) applicationSteps(r data.Restore, store *state.Store, lacks 
 	r.ID, r.Recovers, r.To = p.plan.Recovery.ID, true, p.recoveredDestination(b, store)
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
-		lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsOnNewHost()) })
-		lacks = append(lacks, lost...)
 	}
+	lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
+	lacks = append(lacks, lost...)
 	p.data.RestoreSteps(r)
 	p.data.ContainersHazard(r)
-	wait := ServiceWait{All: !r.To.Known, Containers: r.Awaited(), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
+	wait := ServiceWait{All: !r.To.Known, Containers: p.data.Awaited(r), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
 	for _, text := range wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}

@@ -65,11 +65,11 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 			return
 		}
 	}
-	if p.unreadable(newest) == "" {
-		f.containers = data.Restore{ID: p.data.NewRestoreID(newest), From: p.completed(newest), To: f.to}
-		lost, _ := p.data.ChooseContainers(&f.containers, func(c data.Container) bool { return slices.Contains(hosts, c.Node) && p.wantsPart(c.Held.ID()) })
-		f.lacks = append(f.lacks, lost...)
-	}
+	f.containers = data.Restore{ID: p.data.NewRestoreID(newest), From: p.completed(newest), To: f.to, WithoutImages: p.unreadable(newest) != ""}
+	lost, _ := p.data.ChooseContainers(&f.containers, func(c data.Container) bool {
+		return slices.Contains(hosts, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
+	})
+	f.lacks = append(f.lacks, lost...)
 	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
 		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
 		return
@@ -242,7 +242,7 @@ func (p *planner) startSteps() {
 	}
 	p.data.AdaptStep(all, nil)
 	p.data.ContainerSteps(f.containers, f.containers.Containers, nil)
-	wait := ServiceWait{Containers: f.containers.Awaited(), Lacks: f.lacks}
+	wait := ServiceWait{Containers: p.data.Awaited(f.containers), Lacks: f.lacks}
 	for i := range f.to.Services {
 		a := &f.to.Services[i]
 		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })

@@ -9,7 +9,7 @@ import (
 )
 
 // ContainersOf returns the containers outside the swarm that a backup block takes. Those of its newest backup stay
-// listed, as missing, while their node can't be checked or an interrupted restore is still to make them.
+// listed, as missing, while their node can't be checked or an interrupted restore is still to start them.
 func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContainer) {
 	if block.Applications == nil {
 		return nil
@@ -20,9 +20,10 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 		}
 		for i := range n.Host.Storage.Containers {
 			o := &n.Host.Storage.Containers[i]
-			if o.IsStandalone() && !o.Excluded && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
+			isSettled := !c.isBeingRestored(state.ContainerID(o.Name, n.Declared.Name))
+			if o.IsStandalone() && !o.Excluded && isSettled && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
-					Origin: o.Origin, Application: o.Application(), Image: o.Image, Mounts: o.Mounts, Running: o.Running || o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
+					Origin: o.Origin, Application: o.Application(), Image: o.Image, Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
 			}
 		}
 	}
@@ -34,12 +35,16 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 		n := c.Successor(held.Node, held.NodeID)
 		isUnchecked := n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh())
 		isListed := slices.ContainsFunc(list, func(o state.BackupContainer) bool { return o.ID() == held.ID() })
-		if !isListed && (isUnchecked || c.IsPending(held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
+		if !isListed && (isUnchecked || c.isBeingRestored(held.ID())) && applications.TakesContainer(block.Applications, held.Name, held.Node) {
 			held.Missing = true
 			list = append(list, held)
 		}
 	}
 	return list
+}
+
+func (c *Cluster) isBeingRestored(container string) bool {
+	return c.IsPending(container) || slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.Contains(r.Stopped, container) })
 }
 
 // ContainerPresence reports whether the node that a backup's container belongs on has one of its name.

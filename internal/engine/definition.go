@@ -23,6 +23,8 @@ type Definition struct {
 	Volumes   []volume.Volume   `json:"volumes,omitempty"`
 	// ImageDigests are the references by which registries have its image.
 	ImageDigests []string `json:"image_digests,omitempty"`
+	// ImageLayers identify its image on every engine; the ID depends on the engine's store.
+	ImageLayers []string `json:"image_layers,omitempty"`
 	// Owners are the names of the containers whose namespaces or volumes it shares, by the words that refer to them.
 	Owners map[string]string `json:"owners,omitempty"`
 }
@@ -34,7 +36,7 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 		if err != nil {
 			return nil, err
 		}
-		all := map[string]Definition{}
+		all, layers := map[string]Definition{}, map[string][]string{}
 		for _, name := range names {
 			found, raw, err := c.api.ContainerInspectWithRaw(ctx, name, false)
 			if errdefs.IsNotFound(err) {
@@ -43,7 +45,16 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 			if err != nil {
 				return nil, err
 			}
-			all[name] = around.definition(found, raw)
+			d := around.definition(found, raw)
+			if _, isKnown := layers[found.Image]; !isKnown {
+				its, err := c.api.ImageInspect(ctx, found.Image)
+				if err != nil && !errdefs.IsNotFound(err) {
+					return nil, err
+				}
+				layers[found.Image] = its.RootFS.Layers
+			}
+			d.ImageLayers = layers[found.Image]
+			all[name] = d
 		}
 		return all, nil
 	})

@@ -7,7 +7,9 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
@@ -20,10 +22,11 @@ import (
 // creation is a Definition as an engine takes it. An engine reports more than was asked for: what it has generated
 // would collide or go stale.
 type creation struct {
-	config    *container.Config
-	host      *container.HostConfig
-	endpoints map[string]*network.EndpointSettings // by the names of their networks
-	first     string                               // the network that it is made with
+	config          *container.Config
+	host            *container.HostConfig
+	endpoints       map[string]*network.EndpointSettings // by the names of their networks
+	origin, imageID string
+	first           string // the network that it is made with
 }
 
 // creation returns the request that makes the container again. volumes has the new names of anonymous volumes.
@@ -36,7 +39,7 @@ func (d Definition) creation(volumes map[string]string) (creation, error) {
 	if c.config.Labels == nil {
 		c.config.Labels = map[string]string{}
 	}
-	c.config.Labels[state.OriginLabel] = originOf(was.ID, c.config.Labels)
+	c.origin, c.imageID = inspectedOrigin(was), was.Image
 	isGuest := c.host.NetworkMode.IsContainer()
 	if isGuest || c.host.UTSMode.IsHost() || strings.HasPrefix(was.ID, c.config.Hostname) {
 		c.config.Hostname = ""
@@ -50,8 +53,21 @@ func (d Definition) creation(volumes map[string]string) (creation, error) {
 	return c, nil
 }
 
-func originOf(id string, labels map[string]string) string {
-	return cmp.Or(labels[state.OriginLabel], id)
+// originSlack is how many seconds may lie between the time in a container's OriginLabel and its creation.
+const originSlack = 60
+
+// originOf returns LocalContainer.Origin of a container that was created at a time in seconds.
+func originOf(id string, created int64, labels map[string]string) string {
+	origin, text, _ := strings.Cut(labels[state.OriginLabel], "@")
+	if made, err := strconv.ParseInt(text, 10, 64); err == nil && max(created-made, made-created) <= originSlack {
+		return origin
+	}
+	return id
+}
+
+func inspectedOrigin(c container.InspectResponse) string {
+	created, _ := time.Parse(time.RFC3339Nano, c.Created)
+	return originOf(c.ID, created.Unix(), c.Config.Labels)
 }
 
 // nameOwners replaces the IDs of other containers by their names.

@@ -46,18 +46,22 @@ func TestOnlyWhatWasAskedForOfANetworkIsReplayed(t *testing.T) {
 	if c.endpoints["overlay"].IPAMConfig != nil || len(c.endpoints["bridge"].Aliases) > 0 || c.config.Hostname != "" {
 		t.Errorf("generated values are replayed: %+v, %+v, %q", c.endpoints["overlay"], c.endpoints["bridge"], c.config.Hostname)
 	}
-	if origin := c.config.Labels[state.OriginLabel]; origin != ownID {
-		t.Errorf("its origin is %q", origin)
+}
+
+func TestALabelThatWasCopiedNamesNoOrigin(t *testing.T) {
+	labels := map[string]string{state.OriginLabel: "first@1000"}
+	if made, replaced, plain := originOf("a", 1002, labels), originOf("b", 5000, labels), originOf("c", 1000, nil); made != "first" || replaced != "b" || plain != "c" {
+		t.Errorf("the origins are %q, %q and %q", made, replaced, plain)
 	}
 }
 
 func TestOtherContainersAreNamed(t *testing.T) {
-	c := creationOf(t, Definition{Owners: map[string]string{ownerID: "vpn"}}, `"Hostname": "222222222222", "ExposedPorts": {"80/tcp": {}}, "Labels": {"io.requeen.origin": "first"}`,
+	c := creationOf(t, Definition{Owners: map[string]string{ownerID: "vpn"}}, `"Hostname": "222222222222", "ExposedPorts": {"80/tcp": {}}`,
 		fmt.Sprintf(`"NetworkMode": "container:%s", "PidMode": "container:%[1]s", "VolumesFrom": ["%[1]s:ro"], "Links": ["/db:/web/sql"]`, ownerID), `"NetworkSettings": {}`, nil)
 	if have := fmt.Sprint(c.host.NetworkMode, " ", c.host.PidMode, c.host.VolumesFrom, c.host.Links); have != "container:vpn container:vpn[vpn:ro] [db:sql]" {
 		t.Errorf("it refers to %s", have)
 	}
-	if c.config.Hostname != "" || len(c.config.ExposedPorts) > 0 || c.config.Labels[state.OriginLabel] != "first" {
+	if c.config.Hostname != "" || len(c.config.ExposedPorts) > 0 {
 		t.Errorf("its configuration is %+v", c.config)
 	}
 }

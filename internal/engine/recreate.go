@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -50,7 +51,7 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 			return "", err
 		}
 		isTaken := err == nil && other.Name == "/"+r.Name // a name may also be the beginning of an ID
-		if isTaken && originOf(other.ID, other.Config.Labels) == asked.config.Labels[state.OriginLabel] {
+		if isTaken && inspectedOrigin(other) == asked.origin {
 			return "", nil
 		}
 		id, err := c.createUnfinished(ctx, r, asked)
@@ -84,7 +85,7 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}
-	if asked.config.Image, err = c.imageFor(ctx, r); err != nil {
+	if asked.config.Image, err = c.imageFor(ctx, r, asked.imageID); err != nil {
 		return "", err
 	}
 	if err := c.ensureVolumes(ctx, r); err != nil {
@@ -95,6 +96,12 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 			return "", fmt.Errorf("its network %s can't be made: %w", n.Name, err)
 		}
 	}
+	info, err := c.api.Info(ctx)
+	if err != nil {
+		return "", err
+	}
+	now, _ := time.Parse(time.RFC3339Nano, info.SystemTime)
+	asked.config.Labels[state.OriginLabel] = fmt.Sprintf("%s@%d", asked.origin, now.Unix())
 	first := &network.NetworkingConfig{} // before API 1.44 an engine takes only one
 	if e := asked.endpoints[asked.first]; e != nil {
 		if first.EndpointsConfig = map[string]*network.EndpointSettings{asked.first: e}; versions.LessThan(c.api.ClientVersion(), "1.44") {
@@ -110,31 +117,42 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	return made.ID, err
 }
 
-// imageFor returns the reference by which the engine has the container's image. It pulls the very image that ran.
-func (c *Client) imageFor(ctx context.Context, r Recreation) (string, error) {
-	tag := state.LocalTag(r.Image)
-	for _, reference := range []string{r.Image, tag} {
-		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
+// imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
+func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
+	tag, isTagTaken := state.LocalTag(r.Image), false
+	for _, reference := range []string{r.Image, tag, id} {
+		found, err := c.api.ImageInspect(ctx, reference)
+		if errdefs.IsNotFound(err) {
+			continue
+		}
+		if err != nil || len(r.ImageLayers) == 0 || slices.Equal(found.RootFS.Layers, r.ImageLayers) {
 			return reference, err
 		}
+		isTagTaken = true
 	}
-	repository := state.ImageRepository(tag)
-	at := slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, repository+"@") })
-	if at < 0 {
-		return "", fmt.Errorf("the engine lacks its image %s, and no registry is known to have that", r.Image)
+	err := errors.New("no registry is known to have it")
+	at := slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, state.ImageRepository(tag)+"@") })
+	if at >= 0 {
+		err = c.pull(ctx, r.ImageDigests[at])
 	}
-	progress, err := c.api.ImagePull(ctx, r.ImageDigests[at], image.PullOptions{})
-	if err == nil {
-		defer func() { _ = progress.Close() }()
-		err = pullFailure(progress)
-	}
-	if err != nil {
-		return "", fmt.Errorf("its image can't be pulled, so get it there with docker pull %s: %w", r.Image, err)
-	}
-	if state.IsPinned(r.Image) {
-		return r.Image, nil
+	switch {
+	case err != nil && isTagTaken:
+		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). If the backup holds it, add image.%s to -only", r.Image, err, tag)
+	case err != nil:
+		return "", fmt.Errorf("the engine lacks its image %s, which can't be pulled: %w", r.Image, err)
+	case isTagTaken || state.IsPinned(r.Image):
+		return r.ImageDigests[at], nil
 	}
 	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)
+}
+
+func (c *Client) pull(ctx context.Context, reference string) error {
+	messages, err := c.api.ImagePull(ctx, reference, image.PullOptions{})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = messages.Close() }()
+	return pullFailure(messages)
 }
 
 // pullFailure reads the messages of a pull. The engine answers with status 200 before it knows the outcome.

@@ -95,8 +95,10 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 	switch {
 	case s.Labels[labelServiceName] != "":
 		return false, nil
-	case s.Labels[composeOneOff] == "True" || ownName.MatchString(nameOf(s)) || s.State == container.StateRemoving:
+	case s.Labels[composeOneOff] == "True" || s.State == container.StateRemoving:
 		return true, nil
+	case ownName.MatchString(nameOf(s)): // unless somebody has put it to use
+		return s.State != container.StateRunning, nil
 	case s.Labels[composeService] != "" || s.State == container.StateExited:
 		return false, nil
 	}
@@ -130,7 +132,7 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 		Running: s.State == container.StateRunning || s.State == container.StatePaused,
 		Stack:   s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
 	if c.Service == "" {
-		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Labels), isTemporary, s.State == container.StateRestarting
+		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
 		c.ProjectFiles = projectFiles(s.Labels)
 	}

@@ -9,7 +9,8 @@ import (
 // ContainerPart is the kind by which flags and patterns name a container outside the swarm: container.traefik.
 const ContainerPart = "container"
 
-// OriginLabel is on a container that a restore has made. It has the ID of the container that was backed up.
+// OriginLabel is on a container that a restore has made. It has the ID of the container that was backed up, then
+// @ and the engine's time in seconds: tools that replace a container copy its labels.
 const OriginLabel = "io.requeen.origin"
 
 // ContainersObject is the encrypted archive whose one entry, ContainersFile, has the definitions of a backup's containers.
@@ -26,12 +27,13 @@ type BackupContainer struct {
 	Machine string `json:"machine,omitempty"` // marks the node's host
 	// Origin is the same for a container and for those that restores make of it.
 	Origin      string      `json:"origin"`
-	Application string      `json:"application"`         // its Compose project, or its name
-	Image       string      `json:"image"`               // the reference, or the ID where the tag has moved on
-	Mounts      []DataMount `json:"mounts,omitempty"`    // volumes and paths of the host
-	Running     bool        `json:"running,omitempty"`   // a restore starts it
-	Unhealthy   bool        `json:"unhealthy,omitempty"` // its health check did not pass
-	Guest       bool        `json:"guest,omitempty"`     // it runs in the network of another container
+	Application string      `json:"application"`          // its Compose project, or its name
+	Image       string      `json:"image"`                // the reference, or the ID where the tag has moved on
+	Mounts      []DataMount `json:"mounts,omitempty"`     // volumes and paths of the host
+	Running     bool        `json:"running,omitempty"`    // a restore starts it
+	Unhealthy   bool        `json:"unhealthy,omitempty"`  // its health check did not pass
+	Restarting  bool        `json:"restarting,omitempty"` // it ended again and again
+	Guest       bool        `json:"guest,omitempty"`      // it runs in the network of another container
 	// Missing reports that the backup lacks its definition.
 	Missing bool `json:"missing,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.

@@ -39,9 +39,9 @@ compose() { # SERVICE DEPENDS_ON ARGUMENT…
 		-l com.docker.compose.project.working_dir=$project/code -l com.docker.compose.project.config_files=$project/code/compose.yml "$@"
 }
 docker network create --subnet 172.29.7.0/24 --label com.docker.compose.project=wiki wiki_default
-password=$project/files/password:/run/secrets/shop_password:ro
+secret=$project/files/password:/run/secrets/shop_password:ro
 # The database is in an anonymous volume, and takes a while to start.
-compose db '' --restart unless-stopped --network wiki_default --network-alias db --ip 172.29.7.50 --stop-signal INT -v /var/lib/postgresql/data -v $password \
+compose db '' --restart unless-stopped --network wiki_default --network-alias db --ip 172.29.7.50 --stop-signal INT -v /var/lib/postgresql/data -v $secret \
 	-e "POSTGRES_PASSWORD=$PASSWORD" --user 999 --health-cmd "psql -h /var/run/postgresql -c 'select 1'" --health-interval 1s localhost/wiki-db:15 sh -c 'sleep 1; exec /start'
 until [ "$(docker inspect -f '{{.State.Health.Status}}' wiki-db-1)" = healthy ]; do sleep 0.2; done
 docker exec wiki-db-1 psql -c 'create table orders as select id from generate_series(1, 1000) id'
@@ -50,7 +50,7 @@ docker wait wiki-migration-1
 # It ends for good if its database does not answer yet.
 # shellcheck disable=SC2016 # the container's shell expands it
 compose app db:service_healthy:false,migration:service_completed_successfully:false --network wiki_default --network-alias media --stop-signal KILL \
-	-v wiki_uploads:/uploads -v $password localhost/wiki-app:1 \
+	-v wiki_uploads:/uploads -v $secret localhost/wiki-app:1 \
 	sh -ec 'PGPASSWORD=$(cat /run/secrets/shop_password) psql -h db -U postgres -c "select 1"; exec httpd -f -p 8080 -h /www'
 docker network connect dokploy-network wiki-app-1
 compose media app:service_started:false --restart unless-stopped --network "container:$(docker inspect -f '{{.Id}}' wiki-app-1)" --stop-signal KILL \

@@ -32,9 +32,14 @@ func (c Container) namesake() *state.LocalContainer {
 // isThere reports whether the node has this very container.
 func (c Container) isThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
 
-// IsOnNewHost reports whether the node has lost the engine that had the container.
-func (c Container) IsOnNewHost() bool {
-	return c.Node.Fresh() || c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
+func (c Container) isOnNewMachine() bool {
+	return c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
+}
+
+// IsLost reports whether the container was lost with its host or its swarm. A machine that has a newer one has
+// its data too.
+func (c Container) IsLost() bool {
+	return c.isOnNewMachine() || c.Node.Fresh() && (c.namesake() == nil || c.isThere())
 }
 
 // uses reports whether the container needs a source of the same backup.
@@ -54,13 +59,20 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool { return !r.Recovers && c.isThere() && (c.namesake().Running || !held.Running) }
+		isOwed := r.Replace && p.cluster.IsPending(held.ID()) // this restore may end the one that was to make it
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
 		case c.Node == nil || c.Node.Doubt != nil || c.Node.Host.Looked != state.Present:
 			if r.Recovers || p.in.Names(held.ID()) {
 				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it.", held.Name, held.Node))
 			}
-		case !wanted(c) || isSettled():
+		case !wanted(c) && !isOwed || isSettled():
+		case !r.Recovers && p.awaitsData(r, c):
+			if wanted(c) {
+				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
+			}
+		case r.WithoutImages:
+			lacks = append(lacks, fmt.Sprintf("Container %s is not restored: the backup can't be read here. Once it can: requeen apply -restore=%s -only=%s.", held.Name, b.ID, held.ID()))
 		case held.Missing:
 			lacks = append(lacks, fmt.Sprintf("Container %s is not restored: it could not be read when backup %s was made.", held.Name, b.ID))
 		case slices.ContainsFunc(r.Containers, func(o Container) bool { return o.Node == c.Node && o.Held.Name == held.Name }):
@@ -75,14 +87,33 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 	return lacks, p.addNeeds(r)
 }
 
+// awaitsData reports whether a container uses data that an interrupted restore has to bring, and this one does not.
+func (p *Planner) awaitsData(r *Restore, c Container) bool {
+	return slices.ContainsFunc(r.From.Backup.Data, func(held state.BackupData) bool {
+		if !p.cluster.IsPending(held.ID()) || brings(r.List, held.ID()) || state.NamedBy(p.in.Exclude, held.ID()) {
+			return false
+		}
+		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
+		isBack := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.isBack(o.ID, held.ID()) })
+		return !isBack && c.uses(held, place)
+	})
+}
+
+// isBack reports whether a restore has put a source in its place.
+func (p *Planner) isBack(restore, source string) bool {
+	was := p.cluster.Remembered(restore, source)
+	return was != nil && was.Phase == state.RestoreDone
+}
+
 // addNeeds adds the data and images that are gone, and without which the restore's containers would start.
 func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 	b := r.From.Backup
 	gone, u := p.Restorable(r.From, func(id string) bool {
 		held := *b.Source(id)
 		place, _ := p.cluster.PlaceOf(b, held)
-		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) })
-		return isNeeded && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id) && p.cluster.Presence(b, held) == state.Absent
+		// A path that its host was not asked for counts, since nothing that is there is replaced.
+		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
+		return isNeeded && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].Fills = true
@@ -113,26 +144,23 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 	for _, n := range p.cluster.Nodes {
 		isInTheWay := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
-				was := p.cluster.Remembered(r.ID, d.Held.ID())
-				isBack := was != nil && was.Phase == state.RestoreDone
-				return !isBack && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+				return !p.isBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
 			})
 		}
 		if n.Host.Storage == nil { // its engine does not answer before the swarm is back
 			for _, c := range r.Containers {
-				if c.Node == n && !c.IsOnNewHost() && isInTheWay(c.Held.Mounts) {
+				if c.Node == n && !c.isOnNewMachine() && isInTheWay(c.Held.Mounts) {
 					byNode[n] = append(byNode[n], document.ContainerWork{Name: c.Held.Name})
 				}
 			}
 			continue
 		}
 		for _, o := range n.Host.Storage.Containers {
-			isReplaced := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == o.Name && !c.isThere() })
 			losesNetwork := slices.ContainsFunc(n.Host.Storage.Containers, func(owner state.LocalContainer) bool {
 				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && isInTheWay(owner.Mounts)
 			})
 			if o.IsStandalone() && (o.Running || o.Restarting) && (isInTheWay(o.Mounts) || losesNetwork) {
-				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: !isReplaced})
+				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
 			}
 		}
 	}
@@ -199,7 +227,8 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	}
 	if len(replaced) > 0 {
 		risk = document.Interrupts
-		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s", words.List(replaced), r.ID))
+		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s. Remove them before Compose runs again",
+			words.List(replaced), r.ID))
 	}
 	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
 	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = r.From.Repository, work
@@ -221,11 +250,20 @@ func (p *Planner) renamedVolumes(b *state.Backup, c Container) (names map[string
 	return names
 }
 
-// Awaited returns the restore's containers that ran.
-func (r Restore) Awaited() (list []document.ContainerAt) {
+// Awaited returns the containers that a restore starts, without those that ended again and again before.
+func (p *Planner) Awaited(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
-		if c.Held.Running {
+		if c.Held.Running && !c.Held.Restarting {
 			list = append(list, document.ContainerAt{Name: c.Held.Name, Node: c.Node.Declared.Name, Unhealthy: c.Held.Unhealthy})
+		}
+	}
+	stopped := p.containersInTheWay(r)
+	for _, n := range p.cluster.Nodes {
+		for _, name := range namesOf(stopped[n]) {
+			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == name })
+			if o := n.Host.Storage.Container(name); !isRestored && o != nil && o.Running {
+				list = append(list, document.ContainerAt{Name: name, Node: n.Declared.Name, Unhealthy: o.Unhealthy})
+			}
 		}
 	}
 	return list
