@@ -8,8 +8,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // Place is a directory or a single file that is to be restored.
@@ -21,7 +23,7 @@ type Place struct {
 	Bytes  int64
 	// Snapshot and Folder are set where one run of restic can unpack the place with others of that snapshot.
 	Snapshot, Folder string
-	// Stage is the ID of the place beside which it is unpacked. Begin sets it.
+	// Stage is the ID of the place beside which it is unpacked. Begin sets it, unless an interrupted run has unpacked it.
 	Stage string
 }
 
@@ -40,6 +42,10 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 	others := h.unfinished()
 	stages, needed := map[[2]string]string{}, map[string]int64{}
 	for _, p := range places {
+		if h.isLaid(p) || h.isFilled(p) {
+			begun = append(begun, p)
+			continue
+		}
 		hasOtherRestore := slices.ContainsFunc(others[p.Path], func(id string) bool { return id != p.ID })
 		if hasOtherRestore || !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
 			continue
@@ -56,6 +62,18 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 		}
 	}
 	return begun, h.syncRecords(begun)
+}
+
+// isLaid reports whether the data lie beside their place, which is still empty.
+func (h Host) isLaid(p Place) bool {
+	_, err := os.Lstat(p.unpacked())
+	return err == nil && h.record(p).describes(p.Meta) && h.record(p).phase() == phaseUnpacked && h.isVacant(p)
+}
+
+// isFilled reports whether Fill has put the data in their place.
+func (h Host) isFilled(p Place) bool {
+	status, _ := os.ReadFile(h.record(p).status())
+	return h.record(p).describes(p.Meta) && h.record(p).phase() == phaseRestored && strings.HasSuffix(string(status), " "+nothingAside+"\n")
 }
 
 func (h Host) begin(attempt string, p Place) error {
@@ -132,12 +150,11 @@ func isOfKind(entry os.DirEntry, p Place) bool {
 	return entry.IsDir()
 }
 
-// Fill moves the data that lie beside their places into those that are still empty.
+// Fill moves the data that lie beside their places into those that are still empty. It also returns those that an
+// interrupted run has filled.
 func (h Host) Fill(places []Place) (filled []Place, err error) {
-	places = slices.DeleteFunc(slices.Clone(places), func(p Place) bool {
-		_, err := os.Lstat(p.unpacked())
-		return err != nil || !h.record(p).describes(p.Meta) || h.record(p).phase() != phaseUnpacked || !h.isVacant(p)
-	})
+	before := lists.Filter(places, h.isFilled)
+	places = lists.Filter(places, h.isLaid)
 	if err := h.mark(places, phaseSwapping, ""); err != nil {
 		return nil, err
 	}
@@ -153,5 +170,5 @@ func (h Host) Fill(places []Place) (filled []Place, err error) {
 	if len(paths) > 0 {
 		_ = exec.Command("restorecon", append([]string{"-R"}, paths...)...).Run() // only hosts with SELinux have it
 	}
-	return filled, h.mark(filled, phaseRestored, nothingAside)
+	return slices.Concat(before, filled), h.mark(filled, phaseRestored, nothingAside)
 }

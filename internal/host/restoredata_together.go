@@ -90,7 +90,8 @@ func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 	}
 	wg.Wait()
 	laid, err := h.fill(ctx, b.byID[begun[0].ID].DataRestore, q)
-	return placeIDs(laid), err
+	before := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == "" })
+	return placeIDs(slices.Concat(before, laid)), err
 }
 
 // unpackStage unpacks places beside the first of them.

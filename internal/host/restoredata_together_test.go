@@ -89,6 +89,16 @@ func TestASingleRestoreContinuesAfterTogether(t *testing.T) {
 	d.isRestored()
 }
 
+func TestTogetherContinuesItself(t *testing.T) {
+	d := newEmptyHost(t)
+	d.unpackTogether([]string{d.r.ID}, unpackingOf(d.r, d.whole()))
+	for range 2 { // interrupted before the place is filled, and after
+		d.unpackTogether([]string{d.r.ID}, unpackingOf(d.r, iotest.ErrReader(errFetchedAgain)))
+		d.fillTogether(d.r.ID)
+		d.isRestored()
+	}
+}
+
 func TestTogetherKeepsDataThatCameMeanwhile(t *testing.T) {
 	d := newEmptyHost(t)
 	d.unpackTogether([]string{d.r.ID}, unpackingOf(d.r, d.whole()))

@@ -81,10 +81,10 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 		"a whole `apply`, which also plans and backs up the swarm. By hand, restic runs on the same host and writes to the same\n" +
 		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
 		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
-		"and the restic that it starts on its own machine, sampled every 20 ms." + ofFormat3},
+		"and the restic that it starts on its own machine, sampled every 20 ms."},
 	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n" +
 		"The night with a writing application follows the restore, so it reads all files again." + ofFormat3},
-	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device." + ofFormat3},
+	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
 containers and images, and measures the sources that no backup lists.`},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
