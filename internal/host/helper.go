@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bytes"
 	"cmp"
 	"compress/gzip"
 	"context"
@@ -37,7 +36,7 @@ type helperFile struct {
 	have   string // what it runs on: "linux/amd64"
 	linked bool   // it loads the host's C library, as what go install makes beside a C compiler
 	err    error
-	packed func() ([]byte, error) // once, for all hosts
+	packed func() (*io.SectionReader, error) // once, for all hosts
 }
 
 func (f *helperFile) load() error {
@@ -80,22 +79,27 @@ func (f *helperFile) read() error {
 	return nil
 }
 
-// pack compresses the helper: a host's line may be slow, and a recovery waits for it.
-func (f *helperFile) pack() ([]byte, error) {
+// pack compresses the helper: a host's line may be slow, and a recovery waits for it. The result lies in a file without
+// a name, since in memory it would add a third to a run's peak.
+func (f *helperFile) pack() (*io.SectionReader, error) {
 	file, err := os.Open(f.path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, gzip.BestSpeed) // the level is valid
-	if _, err := io.Copy(w, file); err != nil {
+	packed, err := os.CreateTemp("", "requeen-helper-")
+	if err != nil {
 		return nil, err
 	}
-	if err := w.Close(); err != nil {
-		return nil, err
+	w, _ := gzip.NewWriterLevel(packed, gzip.BestSpeed) // the level is valid
+	if err = os.Remove(packed.Name()); err == nil {
+		_, err = io.Copy(w, file)
 	}
-	return packed.Bytes(), nil
+	if err = cmp.Or(err, w.Close()); err != nil {
+		return nil, errors.Join(err, packed.Close())
+	}
+	size, err := packed.Seek(0, io.SeekCurrent)
+	return io.NewSectionReader(packed, 0, size), err
 }
 
 // The exit statuses of the scripts that put the helper in place.
@@ -184,7 +188,7 @@ func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind p
 	if err != nil {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
-	err = h.Run(ctx, ssh.Command{Script: helperPut, Args: []string{dir, f.sum, kind.name, kind.check}, Stdin: taken{bytes.NewReader(packed), h}, Root: true})
+	err = h.Run(ctx, ssh.Command{Script: helperPut, Args: []string{dir, f.sum, kind.name, kind.check}, Stdin: taken{io.NewSectionReader(packed, 0, packed.Size()), h}, Root: true})
 	var exit *ssh.ExitError
 	if errors.As(err, &exit) && exit.Status == statusHelperBroken {
 		return &HelperError{Node: h.Target().Name, Helper: f.path, Linked: f.linked, Err: fmt.Errorf("it does not run there: %s", words.LastLine(exit.Stderr))}
