@@ -55,15 +55,18 @@ func restoreContainers(ctx context.Context, t *task) error {
 		if made[i].Aside != "" {
 			t.note(t.step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		if made[i].Problem != "" && !c.Start {
-			t.note(t.step, "the stopped container %s is not made again: %s", c.Name, made[i].Problem)
-		} else if made[i].Problem != "" {
-			again := fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.step.DataRestore.Backup, c.Source)
-			if err := t.complain(containerDown(c.Name, t.step.Node, words.Clause(made[i].Problem)+again)); err != nil {
+		why := fmt.Sprintf("%s. Once that is fixed: requeen apply -restore=%s -only=%s", words.Clause(made[i].Problem), t.step.DataRestore.Backup, c.Source)
+		isLeftover := !c.Start && t.plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
+		switch {
+		case made[i].Problem == "" && c.Start:
+			starting = append(starting, c.Name)
+		case made[i].Problem == "":
+		case isLeftover: // it fails no recovery
+			t.note(t.step, "the stopped container %s is not made again: %s", c.Name, why)
+		default:
+			if err := t.complain(containerDown(c.Name, t.step.Node, why)); err != nil {
 				return err
 			}
-		} else if c.Start {
-			starting = append(starting, c.Name)
 		}
 	}
 	if err := t.mayAct(); err != nil {

@@ -104,9 +104,9 @@ func (p *planner) restoreDataAsked() {
 	}
 	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveDestination(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
 	r.Images = p.data.ImageLoads(c.Backup, r.To, p.wantsPart, true)
-	lacks, u := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
-	if u == nil {
-		r.InPlaceOf, r.Withheld, u = p.data.Former(goal, r.List)
+	var lacks []string
+	if r.InPlaceOf, r.Withheld, u = p.data.Former(goal, list); u == nil {
+		lacks, u = p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
 	}
 	switch {
 	case u != nil:

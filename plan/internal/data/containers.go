@@ -52,14 +52,16 @@ func mounts(list []state.DataMount, place *cluster.Source) bool {
 	return Uses(&state.Application{Mounts: list}, place)
 }
 
-// ChooseContainers adds the wanted containers to a restore, and the data and images that they lack. It returns
-// sentences about those that can't come back.
+// ChooseContainers adds the wanted containers to a restore, those of the restores that it ends, and the data and images
+// that they lack. It returns sentences about those that can't come back.
 func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lacks []string, u *cluster.Unmet) {
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool { return !r.Recovers && c.isThere() && (c.namesake().Running || !held.Running) }
-		isOwed := r.Replace && p.cluster.IsPending(held.ID()) // this restore may end the one that was to make it
+		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
+			return slices.Contains(r.InPlaceOf, o.ID) && slices.Contains(o.Sources, held.ID())
+		})
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
 		case c.Node == nil || c.Node.Doubt != nil || c.Node.Host.Looked != state.Present:
@@ -113,7 +115,8 @@ func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 		place, _ := p.cluster.PlaceOf(b, held)
 		// A path that its host was not asked for counts, since nothing that is there is replaced.
 		isNeeded := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.uses(held, place) && c.Node.Has(place, held) != state.Present })
-		return isNeeded && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id)
+		isOnOtherNodes := held.Shared && p.cluster.Presence(b, held) == state.Present
+		return isNeeded && !isOnOtherNodes && !brings(r.List, id) && !state.NamedBy(p.in.Exclude, id)
 	})
 	for i := range gone {
 		gone[i].Fills = true
