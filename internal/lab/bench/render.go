@@ -33,7 +33,9 @@ var about = map[string]struct{ title, method string }{
 		"Both store in the same S3 server.\n\n" +
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
-		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says."},
+		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says.\n" +
+		"requeen takes about 3 s for the swarm, 14 s for the images while it unpacks the data, and 2 s to put those in place. The\n" +
+		"applications then start for 9 s. It shares the two cores with the host, and loads each image by a call of its own."},
 	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
 		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
@@ -46,7 +48,8 @@ var about = map[string]struct{ title, method string }{
 		"repository, and has to report a copy of one moment. By hand, the container is paused for one run of restic that has a parent snapshot."},
 	sectionWriting: {"Second night while the application writes", "The same application with a large volume: 86 % of the bytes are in files of 128 MiB that don't compress, the rest in small text files,\n" +
 		"277,000 of them at 20 GB. restic runs on the host and writes to the same disk through `sftp:`. Its copy is not of one moment.\n" +
-		"The run needs three times the volume's size on the disk."},
+		"The run needs three times the volume's size on the disk. Two thirds of requeen's time are its own run of restic, which has a low\n" +
+		"priority and sends its chunks through ssh. The rest is the listings of the files before and after, and the checks."},
 	sectionApplications: {"Three managers from full archives", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
 old names and addresses. The clock runs from the first command until the page counts all rows and files.
 requeen runs ` + "`" + `plan` + "`" + ` and ` + "`" + `apply` + "`" + `, decrypts and checks; the new cluster's first backup is not waited for. The script
