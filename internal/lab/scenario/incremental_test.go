@@ -5,6 +5,7 @@ package scenario
 import (
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,8 +34,8 @@ func (s *shop) storesOnlyChanges() {
 		s.t.Errorf("the first night has stored %d bytes, and the second %d", first, added)
 	}
 	for _, o := range s.backups()[0].Stored {
-		isOwn := strings.HasPrefix(o.Name, "swarm.") || strings.HasPrefix(o.Name, "config.") || strings.HasPrefix(o.Name, "data.")
-		if isOwn != (o.Snapshot.ID == "") {
+		stem, _, _ := strings.Cut(o.Name, ".")
+		if isOwn := slices.Contains([]string{"swarm", "config", "data", "containers"}, stem); isOwn != (o.Snapshot.ID == "") {
 			s.t.Errorf("%s has the snapshot %q", o.Name, o.Snapshot.ID)
 		}
 	}
