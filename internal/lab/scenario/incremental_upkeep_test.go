@@ -35,7 +35,7 @@ backup "state" {
   directory "files" {
     node = "m1"
     path = "/srv/files"
-    drill { command = ["grep", "-qx", "second", "text"] }
+    drill { command = ["grep", "-qx", "third", "text"] }
   }
 }
 `
@@ -60,7 +60,6 @@ func TestIncrementalUpkeep(t *testing.T) {
 		t.Fatalf("one night is left, and the packs are %q and %q", nas, far)
 	}
 	s.prints(s.does("backup", "verify", "latest"), "all files of its restic repository are unchanged")
-	s.prints(s.does("backup", "drill", "latest", "-on", "m1"), "and the drill command succeeded")
 
 	must(t, os.Truncate(nas[0], 350_000))
 	s.refuses([]string{"has other bytes than were stored"}, "backup", "verify", "-repository", "nas", "latest")
@@ -70,6 +69,7 @@ func TestIncrementalUpkeep(t *testing.T) {
 	s.edit("] # far", fmt.Sprintf("]\n  identity = %q", s.identity()))
 	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data were decrypted")
 	s.prints(s.does("backup", "files", "-repository", "far", "latest", "files", "text", "-out", "-"), "third")
+	s.prints(s.does("backup", "drill", "-repository", "far", "latest", "-on", "m1"), "and the drill command succeeded")
 	s.does("backup", "remove", "-repository", "far", "-force", "-auto-approve", "latest")
 	if left := largePacks(t, s.repository()+"-far"); len(left) != 1 || left[0] != far[0] {
 		t.Errorf("only the second night is left, and the packs are %q", left)
