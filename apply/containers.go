@@ -185,7 +185,8 @@ func (w *serviceWatch) observeContainer(s state.ContainerState, mayBeUnhealthy b
 		w.running = map[string]time.Time{s.Started: since}
 	}
 	isSteady := s.Started != "" && now.Sub(since) >= steadyTime
-	w.runs = s.Completed || isSteady && (!s.Unhealthy || mayBeUnhealthy)
+	isAsHealthyAsBefore := !s.Unhealthy || mayBeUnhealthy
+	w.runs = s.Completed || isSteady && isAsHealthyAsBefore
 	w.hasEnded = s.Started == "" && !s.Restarts
 	if w.reason = s.Problem; s.Problem == "" {
 		w.reason = "it is not there"

@@ -327,7 +327,7 @@ func (r *runner) failedSources() error {
 			texts = append(texts, text+".")
 		}
 		if missing := lists.Filter(b.Containers, func(c state.BackupContainer) bool { return c.Missing }); len(missing) > 0 {
-			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: the engine could not be asked.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
+			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: an engine did not answer, or a restore is not at its end.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
 		}
 		for _, d := range b.Data {
 			for _, db := range d.Databases {

@@ -148,7 +148,9 @@ func noFailure(a *state.Application, isAtRest bool) string {
 
 // isHopeless reports whether the swarm has given the same answer for long enough.
 func (w *serviceWatch) isHopeless(now time.Time) bool {
-	return w.hasEnded || len(w.running) == 0 && (len(w.refused) >= refusals || !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime)
+	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime
+	getsNoTask := len(w.running) == 0 && (len(w.refused) >= refusals || findsNoNode)
+	return w.hasEnded || getsNoTask
 }
 
 func tally(list []*serviceWatch) string {
@@ -303,7 +305,7 @@ func (r *runner) servicesNotBack() error {
 		d.Remedy = "Restore the data as the message says, unless you can do without them"
 	}
 	if !slices.ContainsFunc(texts, func(text string) bool { return !strings.HasPrefix(text, containerWord) }) {
-		d.Remedy = "Fix what the message names. Nothing starts a container outside the swarm for you"
+		d.Remedy = "Fix what the message names, then start each container"
 	}
 	if len(r.plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"

@@ -348,7 +348,8 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt) && p.Applications == nil {
 			return errors.New("nothing here can load images or adapt services")
 		}
-		if awaitsContainers := s.Await != nil && len(s.Await.Containers) > 0; (len(s.Containers) > 0 || awaitsContainers) && p.Containers == nil {
+		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
+		if hasContainers && p.Containers == nil {
 			return errNoContainers
 		}
 		if s.Schedules() && p.Scheduler == nil {

@@ -152,6 +152,18 @@ func TestContainersInALivingSwarm(t *testing.T) {
 			s.Containers[0].Running = false
 			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Sources: []string{"container.db@w1"}}}
 		}, want: "quiesce, restore-containers[db], resume, await 1, lacks 0"},
+		"an interrupted run was to make it on a node that is gone": {edit: func(st *state.State, _ *state.Storage) {
+			b := &st.Repositories[0].Backups[0]
+			b.Containers = []state.BackupContainer{heldContainer("db", "w9", nil)}
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: b.ID, Repository: "local", Sources: []string{"container.db@w9"}}}
+		}, want: "resume, await 0, lacks 1"},
+		"somebody has started a service of the interrupted run": {edit: func(st *state.State, s *state.Storage) {
+			s.Containers = nil
+			st.Swarm.Services = []state.ServiceScale{{Name: "web", Mode: state.ModeReplicated, Replicas: 1}}
+			sources := []string{"container.db@w1", "volume.pg"}
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local",
+				Sources: sources, Gone: sources, Services: map[string]string{"web": "1"}, WithheldAt: st.ObservedAt}}
+		}, want: "quiesce, pg, restore-containers[db], resume, await 1, lacks 0"},
 		"an interrupted run has stopped it": {edit: func(st *state.State, s *state.Storage) {
 			s.Containers[0].Running = false
 			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Replace: true,

@@ -102,11 +102,17 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	if len(r.Again) == 0 {
-		p.data.RestoreSteps(next)
-		p.awaitServices(next, ServiceWait{Containers: p.data.Awaited(next), Lacks: lacks})
+		p.finishRestore(next, lacks)
 		return
 	}
-	p.restoreOvertaken(r, next, wanted)
+	p.restoreOvertaken(r, next, wanted, lacks)
+}
+
+// finishRestore plans the rest of an interrupted restore, and the wait for its containers. lacks name those that
+// can't come back.
+func (p *planner) finishRestore(r data.Restore, lacks []string) {
+	p.data.RestoreSteps(r)
+	p.awaitServices(r, ServiceWait{Containers: p.data.Awaited(r), Lacks: lacks})
 }
 
 // restoreOvertaken plans for services that somebody has let run before their data came back.
@@ -114,7 +120,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 // belong there, and what has come since is set aside once that is approved; it is a restore
 // of its own, which leaves nothing of the former one. Otherwise only who knows the
 // application can tell which of the two is worth more.
-func (p *planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted []string) {
+func (p *planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted, lacks []string) {
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
 	keep := keepPlaces(wanted)
@@ -126,7 +132,7 @@ func (p *planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	next.ID, next.Replace, next.InPlaceOf, next.Why = p.data.NewRestoreID(next.From), true, []string{r.ID}, since
 	next.Withheld = append(next.Withheld, r.Again...)
 	first := len(p.plan.Steps) + 1
-	p.data.RestoreSteps(next)
+	p.finishRestore(next, lacks)
 	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
 		Text: fmt.Sprintf("%s. There were no data when the restore began (%s). What %s has written to %s since then is moved aside, not deleted.",
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})

@@ -34,8 +34,8 @@ var about = map[string]struct{ title, method string }{
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
 		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says.\n" +
-		"requeen takes about 3 s for the swarm, 14 s for the images while it unpacks the data, and 2 s to put those in place. The\n" +
-		"applications then start for 9 s. It shares the two cores with the host, and loads each image by a call of its own."},
+		"In a separate run with a `file://` repository, requeen took about 3 s for the swarm, 14 s for the images while it unpacks the data, and 2 s to put those in place. The\n" +
+		"applications then started for 9 s. requeen shares the two cores with the host, and loads each image by a call of its own."},
 	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
 		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +

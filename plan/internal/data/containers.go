@@ -62,10 +62,12 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
 			return slices.Contains(r.InPlaceOf, o.ID) && slices.Contains(o.Sources, held.ID())
 		})
+		isContinued := r.Continues && p.cluster.IsPending(held.ID())
+		isAskedFor := p.in.Names(held.ID()) || r.Recovers && p.in.Wants(held.ID())
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
 		case c.Node == nil || c.Node.Doubt != nil || c.Node.Host.Looked != state.Present:
-			if r.Recovers || p.in.Names(held.ID()) {
+			if isAskedFor || isOwed || isContinued {
 				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it.", held.Name, held.Node))
 			}
 		case !wanted(c) && !isOwed || isSettled():
