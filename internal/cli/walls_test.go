@@ -32,6 +32,7 @@ var walls = map[string]struct {
 	"schema":                         {[]string{"internal/diag", "internal/recipients", "internal/repourl", "internal/savedtext", "internal/words", "internal/database"}, "the language knows no swarm: files in, Config out"},
 	"internal/specdiff":              {[]string{"internal/state"}, "compares two contents of a swarm: pure"},
 	"internal/retention":             {[]string{"internal/words"}, "which backups stay is a pure function of their times"},
+	"internal/compose":               {nil, "the files that a Compose project names: pure"},
 	"internal/applications":          {[]string{"schema", "internal/state", "internal/words", "internal/database"}, "what services and containers use, and which block takes it: pure"},
 	"internal/cluster":               {[]string{"internal/cluster/lineage", "internal/applications", "schema", "internal/state", "internal/diag", "internal/words", "internal/database"}, "what the cluster is like is judged once: pure, and knows no plan"},
 	"internal/cluster/lineage":       {[]string{"internal/state", "internal/diag", "internal/words"}, "which backup is the latest is decided once, for the plan and for every command"},
@@ -61,7 +62,7 @@ var walls = map[string]struct {
 	"internal/repository":            {[]string{"internal/repository/restic", "internal/diag", "internal/recipients", "internal/repository/archive", "internal/repository/encryption", "internal/repository/layout", "internal/repository/lock", "internal/repository/repoerr", "internal/repository/store", "internal/repository/store/azure", "internal/repository/store/file", "internal/repository/store/gcs", "internal/repository/store/s3", "internal/repository/store/sftp", "internal/repository/wait", "internal/repourl", "internal/state"}, "backups and their manifests; only its table of storages knows their kinds"},
 	"internal/notify":                {nil, "the only door to shoutrrr; it knows no backup"},
 	"internal/notify/notifytest":     {nil, "receivers of notifications on loopback, for tests"},
-	"internal/observe": {[]string{"internal/repourl", "internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/host/ssh", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects", "internal/privatedir", "internal/repository/archive", "internal/repository/repoerr", "internal/repository/layout", "internal/repository/lock"},
+	"internal/observe": {[]string{"internal/compose", "internal/repourl", "internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/host/ssh", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects", "internal/privatedir", "internal/repository/archive", "internal/repository/repoerr", "internal/repository/layout", "internal/repository/lock"},
 		"reads the world; knows no plan"},
 	"apply":            {[]string{"apply/journal", "apply/ports", "apply/progress", "apply/restoring", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
 	"apply/asked":      {[]string{"apply", "plan", "internal/state"}, "whether a run that was cut is what is asked for now: pure"},
@@ -115,6 +116,7 @@ var walls = map[string]struct {
 
 // ajar are the parts of a door's vendor that another package may import, too.
 var ajar = map[string][]string{
+	"internal/compose":            {"gopkg.in/yaml.v3"},
 	"internal/repository/tarball": {"github.com/klauspost/compress/zstd"},
 	"internal/raftdir":            {"github.com/docker/docker/daemon/cluster/convert"},
 	"internal/swarmobjects":       {"github.com/docker/docker/api/types/"},

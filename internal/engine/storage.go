@@ -111,13 +111,12 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 	})
 }
 
-// projectFiles returns the files from which Compose may have made a container.
-func projectFiles(labels map[string]string) (paths []string) {
-	dir := labels[composeDirectory]
+// projectPaths returns the paths in a label of Compose. Relative ones begin at dir.
+func projectPaths(dir, label string) (paths []string) {
 	if !path.IsAbs(dir) {
 		return nil
 	}
-	for file := range strings.SplitSeq(labels[composeFiles]+","+cmp.Or(labels[composeEnvFiles], ".env"), ",") {
+	for file := range strings.SplitSeq(label, ",") {
 		if path.IsAbs(file) {
 			paths = append(paths, path.Clean(file))
 		} else if file != "" && file != "-" {
@@ -134,7 +133,9 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	if c.Service == "" {
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
-		c.ProjectFiles = projectFiles(s.Labels)
+		c.ProjectDirectory = s.Labels[composeDirectory]
+		c.ComposeFiles = projectPaths(c.ProjectDirectory, s.Labels[composeFiles])
+		c.ProjectFiles = slices.Concat(c.ComposeFiles, projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env")))
 	}
 	for _, m := range s.Mounts {
 		switch {

@@ -327,6 +327,10 @@ func (m *fakeMachine) Paths(context.Context, []string) []state.LocalPath { retur
 
 func (m *fakeMachine) Servers(context.Context) []state.LocalDatabase { return nil }
 
+func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
+	return map[string][]byte{}
+}
+
 func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
 
 func (c *fakeClient) Storage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

@@ -42,6 +42,7 @@ type machine interface {
 	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
 	Paths(ctx context.Context, paths []string) []state.LocalPath
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
+	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Servers(ctx context.Context) []state.LocalDatabase
 }
 

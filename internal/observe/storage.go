@@ -37,6 +37,7 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 		return
 	}
 	r.host.Storage = &storage
+	l.addProjectFiles(ctx, m, storage.Containers)
 	if paths := applications.PathsToCheck(swarm, &r.host, listed); len(paths) > 0 {
 		call, cancel := bounded(ctx, l.o.HostTimeout)
 		defer cancel()

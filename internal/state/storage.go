@@ -57,6 +57,11 @@ type LocalContainer struct {
 	GuestOf string `json:"guest_of,omitempty"`
 	// ProjectFiles are the paths from which Compose may have made it.
 	ProjectFiles []string `json:"project_files,omitempty"`
+	// ComposeFiles are those of them that describe the project.
+	ComposeFiles     []string `json:"compose_files,omitempty"`
+	ProjectDirectory string   `json:"project_directory,omitempty"` // where relative paths in ComposeFiles begin
+	// ProjectGaps say, as clauses, why the project may need more than ProjectFiles.
+	ProjectGaps []string `json:"project_gaps,omitempty"`
 }
 
 // ProjectLabel names the Compose project of a container or a volume.

@@ -29,6 +29,7 @@ func (p *Planner) ProtectionHazards(needs []*cluster.Need) {
 		p.hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
 	}
 	p.homelessHazard()
+	p.projectHazards()
 	if nodes := p.cluster.Inventory().Unchecked; len(nodes) > 0 {
 		p.plan.NotChecked = slices.Clone(nodes)
 		p.hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))
