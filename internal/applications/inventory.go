@@ -69,6 +69,8 @@ type Source struct {
 	ImageID string
 	// Served reports that a registry outside the swarm is known to have the image.
 	Served bool
+	// IsPruned reports that only backups have the image.
+	IsPruned bool
 
 	inUse       bool   // a running container mounts it
 	wanted      bool   // something uses it that is not labelled
@@ -134,6 +136,7 @@ func Find(in Input) *Inventory {
 	}
 	f.images()
 	f.carryOver()
+	f.prunedImages()
 	f.knownSQLite()
 	inv.Sources = f.named(f.sharedOnce())
 	return inv

@@ -133,6 +133,47 @@ func TestAnUnreachableNodeIsNotChecked(t *testing.T) {
 	}
 }
 
+func TestAStoppedApplicationKeepsItsPrunedImage(t *testing.T) {
+	held := state.BackupData{Kind: state.DataImage, Name: "app:1", Node: "a", Found: true, Image: &state.BackupImage{Reference: "app:1", ID: "sha256:a"}}
+	service := func(s *stack) {
+		s.Swarm.Applications = []state.Application{{Name: "app", Image: "app:1", Mode: state.ModeReplicated}}
+	}
+	for name, c := range map[string]struct {
+		make      func(*stack)
+		isMissing bool
+		want      string
+	}{
+		"a service at 0": {make: service, want: "image.app:1 sha256:a "},
+		"a container": {make: func(s *stack) {
+			s.on("a").Containers = []state.LocalContainer{{Name: "app", Image: "sha256:a", ImageID: "sha256:a"}}
+		}, want: "image.app:1 sha256:a "},
+		"it was removed":        {make: func(*stack) {}},
+		"the last one lacks it": {make: service, isMissing: true, want: "image.app:1 sha256:a no node that was checked has it any more"},
+		"its node is away":      {make: func(s *stack) { service(s); s.Nodes[0].Host.Storage = nil }, want: "image.app:1 sha256:a a was not checked"},
+		"it was built again": {make: func(s *stack) {
+			service(s)
+			s.on("b").Images = []state.LocalImage{{ID: "sha256:b", Tags: []string{"app:1"}}}
+		}, want: "image.app:1 sha256:b "},
+	} {
+		s, have := newStack(), ""
+		held.Missing = c.isMissing
+		s.Listed = []state.BackupData{held}
+		c.make(s)
+		for _, source := range Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{Images: schema.ImagesLocal}}) {
+			if source.IsPruned {
+				if _, isListed := source.TakenOver(&state.Backup{}); isListed {
+					t.Errorf("%s: a block takes the image over that never had it", name)
+				}
+				source, _ = source.TakenOver(&state.Backup{Data: s.Listed})
+			}
+			have += source.ID() + " " + source.ImageID + " " + source.Unreadable
+		}
+		if have != c.want {
+			t.Errorf("%s: the block takes %q, want %q", name, have, c.want)
+		}
+	}
+}
+
 func TestWhichImagesARegistryServes(t *testing.T) {
 	for _, c := range []struct {
 		reference, digest, beside string

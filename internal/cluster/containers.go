@@ -14,6 +14,7 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 	if block.Applications == nil {
 		return nil
 	}
+	newest := c.newestBackupOf(block.Name)
 	for _, n := range c.Nodes {
 		if n.Doubt != nil || n.Host.Storage == nil {
 			continue
@@ -23,11 +24,10 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 			isSettled := !c.isBeingRestored(state.ContainerID(o.Name, n.Declared.Name))
 			if o.IsStandalone() && !o.Excluded && isSettled && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
-					Origin: o.Origin, Application: o.Application(), Image: o.Image, Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
+					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
 			}
 		}
 	}
-	newest := applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block.Name]
 	if newest == nil {
 		return list
 	}
@@ -41,6 +41,23 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 		}
 	}
 	return list
+}
+
+// newestBackupOf returns the newest backup of a block, or nil.
+func (c *Cluster) newestBackupOf(block string) *state.Backup {
+	return applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block]
+}
+
+// imageReference returns the reference under which backups have a container's image. An engine that has lost the
+// image shows only its ID. newest may be nil.
+func imageReference(o *state.LocalContainer, n *Node, newest *state.Backup) string {
+	if newest == nil || n.Host.Storage.Resolve(o.ImageID) != nil {
+		return o.Image
+	}
+	if held := newest.Container(state.ContainerID(o.Name, n.Declared.Name)); held != nil && held.Origin == o.Origin && n.Host.Storage.Resolve(held.Image) == nil {
+		return held.Image
+	}
+	return o.Image
 }
 
 func (c *Cluster) isBeingRestored(container string) bool {

@@ -64,7 +64,13 @@ func (c *Cluster) resolveSources() {
 		}
 		if b.Applications != nil {
 			for _, found := range c.Inventory().TakenBy(*b) {
-				c.Sources = append(c.Sources, c.foundSource(b, found))
+				isListed := true
+				if found.IsPruned {
+					found, isListed = found.TakenOver(c.newestBackupOf(b.Name))
+				}
+				if isListed {
+					c.Sources = append(c.Sources, c.foundSource(b, found))
+				}
 			}
 		}
 	}

@@ -1,0 +1,66 @@
+package applications
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// prunedImages keeps the images of the newest backups listed that no node has any more, while a stopped service or
+// a container still names them. A backup takes such an image over from the one before.
+func (f *finder) prunedImages() {
+	isFound := map[string]bool{}
+	for key := range f.sources {
+		isFound[key.subject] = isFound[key.subject] || key.kind == state.DataImage
+	}
+	for _, d := range f.Listed {
+		if d.Image == nil || isFound[d.Image.Reference] {
+			continue
+		}
+		n := f.node(d.Node)
+		users := f.namers(d.Image, n)
+		if len(users) == 0 {
+			continue
+		}
+		isFound[d.Image.Reference] = true
+		s := f.source(sourceKey{kind: state.DataImage, node: d.Node, subject: d.Image.Reference, variant: d.Image.ID})
+		s.ImageID, s.Bytes, s.IsPruned = d.Image.ID, d.Bytes, true
+		if n == nil || n.storage() == nil {
+			s.Unreadable = d.Node + " was not checked"
+		}
+		for _, u := range users {
+			s.usedBy(u)
+		}
+	}
+}
+
+// namers returns the services that name an image, and the containers of a node that were made from it. n may be nil.
+func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
+	for i := range f.Swarm.Applications {
+		if a := &f.Swarm.Applications[i]; a.Image == image.Reference {
+			list = append(list, serviceUser(a))
+		}
+	}
+	if n == nil || n.storage() == nil {
+		return list
+	}
+	for _, c := range n.storage().Containers {
+		if c.IsStandalone() && c.ImageID == image.ID && n.storage().Resolve(c.ImageID) == nil {
+			list = append(list, f.maker(&c))
+		}
+	}
+	return list
+}
+
+// TakenOver returns a pruned image as a block has it whose newest backup is given, and whether the block lists it at all.
+// newest may be nil. Where that backup lacks the image, the next one says so too, and retention keeps the last copy.
+func (s Source) TakenOver(newest *state.Backup) (_ Source, isListed bool) {
+	if newest == nil {
+		return s, false
+	}
+	at := slices.IndexFunc(newest.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == s.Subject })
+	if at >= 0 && newest.Data[at].Missing {
+		s.Unreadable = "no node that was checked has it any more"
+	}
+	return s, at >= 0
+}
