@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -43,10 +44,55 @@ func (t *task) stopAgain(ctx context.Context, users []string) error {
 	return nil
 }
 
+// readyContainers gets the images of the containers that a restore starts, before it replaces any data. A restore
+// that replaces none goes ahead: one container that can't be made is no reason to keep the others down.
+func (r *runner) readyContainers(ctx context.Context) error {
+	replacesData := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
+	if _, hasBegun := r.Replacing(); hasBegun || !replacesData {
+		return nil
+	}
+	var lacks, sources []string
+	for _, s := range r.plan.Steps {
+		if s.Kind != plan.RestoreContainers || r.withheldFor(s.DataRestore.ID) || !slices.Contains(r.engineNodes(), s.Node) {
+			continue
+		}
+		list := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
+			return c.Start && !c.LoadsImage && !state.NamedBy(r.req.LeaveOut, c.Source)
+		})
+		if len(list) == 0 {
+			continue
+		}
+		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRestore(list))
+		if err != nil {
+			return containersNotReady("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(whatHappened(err)), "", err)
+		}
+		for _, c := range list {
+			if why := problems[c.Name]; why != "" {
+				lacks, sources = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why))), append(sources, c.Source)
+			}
+		}
+	}
+	if len(lacks) == 0 {
+		return nil
+	}
+	return containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+}
+
+var errNoImage = errors.New("a container lacks its image")
+
+func containersNotReady(detail, alternative string, err error) error {
+	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "The restore would leave containers without their images",
+		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
+}
+
+func (t *task) containerRestore(list []plan.ContainerWork) ports.ContainerRestore {
+	return ports.ContainerRestore{Shape: t.shape(), RestoreID: t.step.DataRestore.ID, Repository: t.step.Repository, List: list}
+}
+
 // restoreContainers makes the step's containers and starts those that ran. One that fails holds up no other.
 func restoreContainers(ctx context.Context, t *task) error {
 	list := lists.Filter(t.step.Containers, func(c plan.ContainerWork) bool { return !state.NamedBy(t.req.LeaveOut, c.Source) })
-	made, err := t.Containers.MakeContainers(ctx, ports.ContainerRestore{Shape: t.shape(), RestoreID: t.step.DataRestore.ID, Repository: t.step.Repository, List: list})
+	made, err := t.Containers.MakeContainers(ctx, t.containerRestore(list))
 	if err != nil {
 		return t.acted(ctx, "Making containers on "+t.step.Node, err)
 	}
@@ -105,6 +151,24 @@ func stoppedContainers(p *plan.Plan, restore string) (ids []string) {
 				ids = append(ids, state.ContainerID(c.Name, s.Node))
 			}
 		}
+	}
+	return ids
+}
+
+// owedContainers returns the IDs of the containers that a restore brings, once it is too late to give the restore up:
+// some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
+func (r *runner) owedContainers(steps []plan.Step) (ids []string) {
+	restore := steps[0].DataRestore
+	hasBegun := !r.plan.Opened(restore.ID) || len(restore.InPlaceOf) > 0
+	for _, s := range r.plan.Steps[steps[0].ID:] {
+		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == restore.ID
+		hasBegun = hasBegun || (isOwn || s.Kind == plan.Join) && r.journal.Intended(s.ID)
+		if isOwn {
+			ids = append(ids, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+		}
+	}
+	if !hasBegun {
+		return nil
 	}
 	return ids
 }

@@ -97,7 +97,7 @@ func (t *task) withheld() Withheld {
 // restores its prepare step proves, where applications run until then.
 func (r *runner) readyData(ctx context.Context) error {
 	for _, s := range r.plan.Steps {
-		if !s.RestoresData() || s.Kind != plan.RestoreVolume || r.plan.Recovery != nil || r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) {
+		if !s.RestoresData() || s.Kind != plan.RestoreVolume || r.plan.Recovery != nil || r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) || r.isRestored(s) {
 			continue
 		}
 		r.emit(Event{Type: Note, Text: "checks " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " before anything is stopped"})
@@ -303,6 +303,9 @@ func (t *task) restoreUnused(ctx context.Context, tell func(StoreProgress)) (Dat
 		var used *DataUsedError
 		if !errors.As(err, &used) {
 			return restored, err
+		}
+		if t.isRestored(t.step) { // its containers have been started since
+			return DataRestored{Before: true}, nil
 		}
 		if len(used.Strangers) > 0 || !t.Clock.Now().Before(late) {
 			return restored, dataUsed(used)

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -48,6 +49,9 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 		if again := runAgain(r.seen, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
 			continue
+		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
+			texts = append(texts, "Still to come: "+words.Few(owed, 8)+". To continue: requeen apply")
+			continue
 		} else if effects {
 			reasons = r.unlikeBefore(ctx, steps)
 		}
@@ -59,7 +63,7 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 			}
 			reasons = []string{err.Error()}
 		}
-		var sources []string
+		sources := r.owedContainers(steps)
 		for _, restored := range steps {
 			if restored.Kind == plan.RestoreVolume {
 				sources = append(sources, sourceOf(restored))
@@ -82,11 +86,21 @@ func (r *runner) withheldBy(s plan.Step) []string {
 // sourceOf names what a restore-volume step restores, as -only does.
 func sourceOf(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
+// isRestored reports whether the host remembers that a step's restore has put the data in their place.
+func (r *runner) isRestored(s plan.Step) bool {
+	h := r.host(s.Node)
+	was := h.Restore(s.DataRestore.ID, sourceOf(s))
+	return was != nil && was.Phase == state.RestoreDone
+}
+
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
 func (r *runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
 	if half := r.halfBefore(steps); half != "" {
 		reasons = append(reasons, half)
+	}
+	if owed := r.owedContainers(steps); len(owed) > 0 {
+		reasons = append(reasons, "the restore has still to bring "+words.Few(owed, 8))
 	}
 	for _, s := range steps {
 		if s.Kind != plan.RestoreVolume {
@@ -119,6 +133,9 @@ func (r *runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 // with it, or they were lost, and an engine would start a database on an empty volume. It objects to less
 // than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
 func (r *runner) lacksData(ctx context.Context, steps []plan.Step) string {
+	if owed := r.owedContainers(steps); len(owed) > 0 {
+		return "the restore has still to bring " + words.Few(owed, 8)
+	}
 	for _, s := range steps {
 		if s.Kind != plan.RestoreVolume {
 			continue

@@ -192,7 +192,25 @@ func TestAReplacedHostGetsItsContainers(t *testing.T) {
 	p := protected(t, replacedWorker(func(st *state.State) {
 		st.Repositories[0].Backups[0].Containers = []state.BackupContainer{heldContainer("agent", "w1", nil), heldContainer("removed", "m1", nil)}
 	}), "")
-	if have, want := containerSteps(p), "pg, restore-containers[agent], await 1, lacks 0"; have != want {
+	if have, want := containerSteps(p), "pg, quiesce, restore-containers[agent], resume, await 1, lacks 0"; have != want {
 		t.Errorf("the steps are %q, want %q", have, want)
+	}
+}
+
+func TestComposeFilesThatCanNotBeFoundOutAreNamed(t *testing.T) {
+	for lines, want := range map[string]bool{
+		"applications {}\n":                          true,
+		"applications {\ncontainers = \"none\"\n}\n": false,
+		"applications {}\ndirectory \"app\" {\nnode = \"w1\"\npath = \"/srv\"\n}\n": false,
+	} {
+		p, err := plan.Build(given(t, holding("compose", "", lines, func(st *state.State) {
+			st.Host("w1").Storage = &state.Storage{Containers: []state.LocalContainer{{Name: "app", ProjectDirectory: "/srv/app", ProjectGaps: []string{"compose.yml names ${STAGE}.env"}}}}
+		})))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if have := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "${STAGE}.env") }); have != want {
+			t.Errorf("with %q the hazards are %+v", lines, p.Hazards)
+		}
 	}
 }

@@ -88,6 +88,9 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
 		return
 	}
+	if p.awaitsRefill(r) {
+		return
+	}
 	list, u := p.data.Restorable(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
@@ -99,6 +102,12 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 	lacks, u := p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
+		return
+	}
+	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
+	if away := p.data.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
+		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
+			"Fix that, then plan again. To go on without the containers: "+keepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {

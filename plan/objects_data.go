@@ -99,10 +99,22 @@ func (b *objectsBack) gone() (ids []string) {
 			ids = append(ids, held.ID())
 		}
 	}
+	unchecked = append(unchecked, b.uncheckedContainers()...)
 	if len(unchecked) > 0 {
 		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NodeNotChecked,
 			Text:   fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8), words.Plural(len(unchecked), "is", "are")),
 			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0]})
+	}
+	return ids
+}
+
+// uncheckedContainers returns the IDs of the containers of which -only=missing can't know whether they are gone.
+func (b *objectsBack) uncheckedContainers() (ids []string) {
+	for _, held := range b.from.Backup.Containers {
+		isOpen := slices.Contains(b.in.Only, PartMissing) && !b.wantsPart(held.ID()) && !NamedBy(b.in.Exclude, held.ID())
+		if isOpen && b.cluster.ContainerPresence(held) == state.Unknown {
+			ids = append(ids, held.ID())
+		}
 	}
 	return ids
 }

@@ -33,7 +33,7 @@ func (p *planner) protectsApplications(b *state.Backup) bool {
 // planRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
 func (p *planner) planRefill(needs []*cluster.Need) {
-	hosts := slices.DeleteFunc(p.emptyHosts(), func(n *cluster.Node) bool { return unjoinable(p.cluster, n) != nil })
+	hosts := p.refillHosts()
 	mayJoin := p.shapeWaits().Reason == "" && p.cluster.Usable() && p.cluster.Through() != nil
 	if !mayJoin || !p.refills() {
 		return
@@ -65,11 +65,7 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 			return
 		}
 	}
-	f.containers = data.Restore{ID: p.data.NewRestoreID(newest), From: p.completed(newest), To: f.to, WithoutImages: p.unreadable(newest) != ""}
-	lost, _ := p.data.ChooseContainers(&f.containers, func(c data.Container) bool {
-		return slices.Contains(hosts, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
-	})
-	f.lacks = append(f.lacks, lost...)
+	p.chooseRefillContainers(newest)
 	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
 		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
 		return
@@ -79,6 +75,11 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
 		}
 	}
+}
+
+// refillHosts returns the empty hosts that can join.
+func (p *planner) refillHosts() []*cluster.Node {
+	return slices.DeleteFunc(p.emptyHosts(), func(n *cluster.Node) bool { return unjoinable(p.cluster, n) != nil })
 }
 
 // refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
@@ -228,6 +229,7 @@ func (p *planner) fillSteps() {
 		}
 		p.data.ContainersHazard(r)
 	}
+	p.recordRefillContainers()
 }
 
 // startSteps are the steps after the hosts have joined: services that have no task get theirs.
@@ -241,7 +243,7 @@ func (p *planner) startSteps() {
 		all.List, all.Images = slices.Concat(all.List, r.List), slices.Concat(all.Images, r.Images)
 	}
 	p.data.AdaptStep(all, nil)
-	p.data.ContainerSteps(f.containers, f.containers.Containers, nil)
+	p.refillContainerSteps()
 	wait := ServiceWait{Containers: p.data.Awaited(f.containers), Lacks: f.lacks}
 	for i := range f.to.Services {
 		a := &f.to.Services[i]

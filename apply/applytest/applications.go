@@ -3,6 +3,7 @@ package applytest
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"path"
@@ -88,19 +89,21 @@ func (w *World) NotRunning() (names []string) {
 	return names
 }
 
+func imageID(tag string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(tag))) }
+
 // seenStorage returns the volumes and images of a host, nil in a world without images.
 func (w *World) seenStorage(h *host) *state.Storage {
 	if w.Images == nil || !h.up {
 		return nil
 	}
-	s := &state.Storage{}
+	s := &state.Storage{Containers: w.seenContainers(h)}
 	for _, v := range w.seenVolumes(h) {
 		if v.Looked == state.Present {
 			s.Volumes = append(s.Volumes, state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint})
 		}
 	}
 	for _, tag := range slices.Sorted(slices.Values(w.Images[h.name])) {
-		image := state.LocalImage{ID: "sha256:" + tag, Tags: []string{tag}, Bytes: 4096}
+		image := state.LocalImage{ID: imageID(tag), Tags: []string{tag}, Bytes: 4096}
 		if state.IsPinned(tag) {
 			image.Tags, image.Digests = nil, image.Tags
 		}

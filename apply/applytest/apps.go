@@ -137,8 +137,24 @@ func restoredServices(r *repo, op ports.Operation) map[string]*App {
 	if r == nil || r.apps[op.Backup] == nil {
 		return nil
 	}
+	return withheldServices(r.apps[op.Backup], op)
+}
+
+// survivingServices are those of a directory that is prepared out of a survivor's own, nil where none waits for data.
+func (w *World) survivingServices(op ports.Operation) map[string]*App {
+	if op.Backup != "" || op.Withheld.Label == "" {
+		return nil
+	}
+	now := map[string]App{}
+	for name, a := range w.Apps {
+		now[name] = *a
+	}
+	return withheldServices(now, op)
+}
+
+func withheldServices(from map[string]App, op ports.Operation) map[string]*App {
 	apps := map[string]*App{}
-	for name, a := range r.apps[op.Backup] {
+	for name, a := range from {
 		_, data, _ := strings.Cut(a.Uses, " ")
 		kind, of, _ := strings.Cut(data, ".")
 		usesVolume := kind == state.DataVolume && slices.Contains(op.Withheld.Volumes, of)

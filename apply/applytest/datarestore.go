@@ -263,7 +263,7 @@ func (w *World) seenDataRestores(h *host) (list []state.HostRestore) {
 func (w *World) usedBy(d ports.DataRestore, key string) error {
 	used := &ports.DataUsedError{Node: d.Node, Source: d.Kind + "." + d.Name}
 	for name, a := range w.Apps {
-		if a.Uses == key && w.up(a) {
+		if isInSwarm := w.host(d.Node).nodeID != ""; a.Uses == key && w.up(a) && isInSwarm {
 			used.Containers = append(used.Containers, name+".1")
 		}
 	}

@@ -156,6 +156,9 @@ func (p *Process) Prepare(_ context.Context, op ports.Operation, progress func(p
 		}
 		if r.Phase != state.RecoverySwapped {
 			h.stagedID, h.prepared = id, restoredServices(p.w.repos[op.Repository], op)
+			if h.prepared == nil {
+				h.prepared = p.w.survivingServices(op)
+			}
 			h.staged, r.Staged, r.Phase = op.ID, "/var/lib/docker/swarm.requeen-"+op.ID+".new", state.RecoveryStaged
 		}
 		if p.prepared == nil {

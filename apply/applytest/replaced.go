@@ -22,6 +22,7 @@ func (w *World) Replace(name, hostname string) {
 	w.Wipe(name)
 	h.hostname, h.machine, h.up, h.token = hostname, h.machine+"+", true, 0
 	delete(w.Images, name)
+	maps.DeleteFunc(w.Containers, func(id string, _ *Container) bool { return strings.HasSuffix(id, "@"+name) })
 	for key, p := range w.Places {
 		if strings.HasPrefix(key, name+" ") {
 			*p = Place{}

@@ -172,6 +172,7 @@ func (p *Process) Store(ctx context.Context, q ports.StoreRequest, progress func
 			}
 		}
 		r.keepServices(id, run.apps)
+		w.keepContainers(&b, q.Containers)
 		w.keepStore(r, &b, q.Nodes)
 		return nil
 	}))

@@ -12,6 +12,8 @@ import (
 type Containers interface {
 	// StopContainers stops containers. One that is gone is no error.
 	StopContainers(ctx context.Context, s Shape, names []string) error
+	// ReadyContainers pulls the images that MakeContainers would pull. It returns why a container lacks its image, by its name.
+	ReadyContainers(ctx context.Context, r ContainerRestore) (problems map[string]string, err error)
 	// MakeContainers makes containers of backups, unless the engine has them, and starts none. It returns an outcome for each.
 	MakeContainers(ctx context.Context, r ContainerRestore) ([]ContainerMade, error)
 	// StartContainers starts containers in Compose's order. It returns why one did not start, by its name. One that is

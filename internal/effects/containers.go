@@ -120,6 +120,27 @@ func (w *World) ContainerStates(ctx context.Context, node string, names []string
 	return states, err
 }
 
+// ReadyContainers gets the images of containers that are to be made.
+func (w *World) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
+	list, err := w.recreations(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	problems := map[string]string{}
+	return problems, w.onEngineFor(ctx, r.Node, containersTimeout, func(ctx context.Context, c *engine.Client) error {
+		for _, one := range list {
+			err := c.ReadyImage(ctx, one)
+			if engineSilent(err) || ctx.Err() != nil {
+				return cmp.Or(err, ctx.Err())
+			}
+			if err != nil {
+				problems[one.Name] = diag.Hide(err.Error())
+			}
+		}
+		return nil
+	})
+}
+
 // MakeContainers makes containers of backups, each after those whose namespaces or volumes it shares.
 func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([]ports.ContainerMade, error) {
 	list, err := w.recreations(ctx, r)

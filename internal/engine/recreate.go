@@ -46,13 +46,9 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 		return "", err
 	}
 	return call(ctx, c, "make container", func(ctx context.Context) (string, error) {
-		other, err := c.api.ContainerInspect(ctx, r.Name)
-		if err != nil && !errdefs.IsNotFound(err) {
+		other, isTaken, err := c.namesake(ctx, r.Name)
+		if err != nil || isTaken && inspectedOrigin(other) == asked.origin {
 			return "", err
-		}
-		isTaken := err == nil && other.Name == "/"+r.Name // a name may also be the beginning of an ID
-		if isTaken && inspectedOrigin(other) == asked.origin {
-			return "", nil
 		}
 		id, err := c.createUnfinished(ctx, r, asked)
 		if err == nil && isTaken {
@@ -64,6 +60,31 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 		}
 		return aside, c.api.ContainerRename(ctx, id, r.Name)
 	})
+}
+
+// ReadyImage returns the error with which Recreate would fail for lack of the image. It pulls the image if need be.
+func (c *Client) ReadyImage(ctx context.Context, r Recreation) error {
+	asked, err := r.creation(r.Volumes)
+	if err != nil {
+		return err
+	}
+	return c.do(ctx, "check image", func(ctx context.Context) error {
+		other, isTaken, err := c.namesake(ctx, r.Name)
+		if err != nil || isTaken && inspectedOrigin(other) == asked.origin {
+			return err
+		}
+		_, err = c.imageFor(ctx, r, asked.imageID)
+		return err
+	})
+}
+
+// namesake returns the container that has a name.
+func (c *Client) namesake(ctx context.Context, name string) (_ container.InspectResponse, isTaken bool, _ error) {
+	other, err := c.api.ContainerInspect(ctx, name)
+	if errdefs.IsNotFound(err) {
+		return other, false, nil
+	}
+	return other, err == nil && other.Name == "/"+name, err // a name may also be the beginning of an ID
 }
 
 func (c *Client) setAside(ctx context.Context, other container.InspectResponse, name string) error {

@@ -12,6 +12,8 @@ type ContainerWork struct {
 	Backup string `json:"backup,omitempty"` // the ID of the backup that has its definition
 	// Volumes has the names of the volumes that stand for its anonymous ones now, where they differ.
 	Volumes map[string]string `json:"volumes,omitempty"`
+	// LoadsImage reports that an earlier step loads its image from the backup.
+	LoadsImage bool `json:"loads_image,omitempty"`
 }
 
 // ContainerAt is a container outside the swarm that a step waits for.

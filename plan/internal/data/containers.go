@@ -66,9 +66,10 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		isAskedFor := p.in.Names(held.ID()) || r.Recovers && p.in.Wants(held.ID())
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
-		case c.Node == nil || c.Node.Doubt != nil || c.Node.Host.Looked != state.Present:
+		case c.Node == nil || isAway(c.Node):
 			if isAskedFor || isOwed || isContinued {
-				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it.", held.Name, held.Node))
+				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
+					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isOwed || isSettled():
 		case !r.Recovers && p.awaitsData(r, c):
@@ -89,6 +90,18 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		return lacks, nil
 	}
 	return lacks, p.addNeeds(r)
+}
+
+func isAway(n *cluster.Node) bool { return n.Doubt != nil || n.Host.Looked != state.Present }
+
+// AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.
+func (p *Planner) AwayNodes(b *state.Backup, ids []string) (names []string) {
+	for _, held := range b.Containers {
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && isAway(n) && slices.Contains(ids, held.ID()) {
+			names = lists.AppendNew(names, n.Declared.Name)
+		}
+	}
+	return names
 }
 
 // awaitsData reports whether a container uses data that an interrupted restore has to bring, and this one does not.
@@ -136,7 +149,7 @@ func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 // containerNodes returns the nodes in reach on which a backup's containers with an image belong.
 func (p *Planner) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && n != nil && n.Doubt == nil && n.Host.Looked == state.Present {
+		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && n != nil && !isAway(n) {
 			list = lists.AppendNew(list, n)
 		}
 	}
@@ -212,7 +225,7 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	)
 	for _, c := range list {
 		work = append(work, document.ContainerWork{Name: c.Held.Name, Start: c.Held.Running, Source: c.Held.ID(),
-			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c)})
+			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c), LoadsImage: r.loadsImageOf(c)})
 		if !c.isThere() {
 			made = append(made, c.Held.Name)
 		}
@@ -237,6 +250,12 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	}
 	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
 	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = r.From.Repository, work
+}
+
+func (r Restore) loadsImageOf(c Container) bool {
+	return slices.ContainsFunc(r.Images, func(l ImageLoad) bool {
+		return l.Held.Image.Reference == c.Held.Image && slices.Contains(l.Nodes, c.Node)
+	})
 }
 
 // renamedVolumes returns the volumes that hold the data of a container's anonymous ones now, where they differ.

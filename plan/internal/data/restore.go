@@ -221,8 +221,15 @@ func (p *Planner) Step(n *cluster.Node, kind document.Kind, risk document.Risk, 
 
 // NewRestoreID names a restore of data as a recovery is named. Each has a name of its own:
 // a host takes one of the same name for done.
-func (p *Planner) NewRestoreID(c *lineage.Candidate) string {
-	sum := sha256.Sum256([]byte(p.plan.Cluster + "\x00" + p.plan.SwarmID + "\x00" + p.plan.ConfigSHA256 + "\x00data\x00" + c.Backup.ID + "\x00" + p.plan.PlannedAt.Format(time.RFC3339Nano)))
+func (p *Planner) NewRestoreID(c *lineage.Candidate) string { return p.restoreID(c, "data") }
+
+// ContainersRestoreID names a restore of containers alone, beside one of data from the same backup.
+func (p *Planner) ContainersRestoreID(c *lineage.Candidate) string {
+	return p.restoreID(c, "containers")
+}
+
+func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
+	sum := sha256.Sum256([]byte(p.plan.Cluster + "\x00" + p.plan.SwarmID + "\x00" + p.plan.ConfigSHA256 + "\x00" + purpose + "\x00" + c.Backup.ID + "\x00" + p.plan.PlannedAt.Format(time.RFC3339Nano)))
 	return p.plan.PlannedAt.Format(state.IDTime) + "-" + hex.EncodeToString(sum[:3])
 }
 
