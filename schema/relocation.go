@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +28,7 @@ type NewHost struct {
 	Node, Address string
 	SSH           Target // unless Local
 	Local, Sudo   bool
+	Successor     string // in place of all that: another node, which takes this one's place
 }
 
 // editedBlock is a labelled block at the top of a file.
@@ -61,6 +63,17 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 		at := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Node })
 		if at < 0 {
 			return nil, noNodeBlock(h.Node, nodes)
+		}
+		if h.Successor != "" {
+			next := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Successor })
+			if next < 0 {
+				return nil, noNodeBlock(h.Successor, nodes)
+			}
+			if err := merge(nodes[at], nodes[next], slices.Collect(maps.Values(parsed))); err != nil {
+				return nil, err
+			}
+			changes = append(changes, fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
+			continue
 		}
 		h.rewrite(nodes[at])
 		changes = append(changes, fmt.Sprintf("Node %s is at %s now.", h.Node, h.Address))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -33,6 +34,8 @@ requeen writes that URL and the path of that identity into the repository block.
 gives a node a new host, and writes its address and connection: with sudo, if the user
 is not root. If ssh uses a name, or another address than the swarm is to use, add the
 swarm's after a comma: -host m1=ssh://root@new1,10.0.0.21 or -host m1=local,10.0.0.21.
+With fewer hosts than before, name the node that takes a lost one's place and gets its
+data: -host w1=m1.
 
 Values from the environment or from -var are in no backup. Files of -var-file from other
 directories are in outside/.
@@ -61,7 +64,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	cmd.Flags().StringVar(&opts.Identity, "identity", "", "with -url: decrypt with the key (identity) in `FILE`")
 	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil, "with -url: only accept backups signed with the public key `KEY`; may be repeated")
 	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "with -url: the cluster `NAME`, if the repository has several")
-	cmd.Flags().StringArrayVar(&hosts, "host", nil, "give a node a new host, as `NODE=HOST`: m1=ssh://USER@ADDRESS; may be repeated")
+	cmd.Flags().StringArrayVar(&hosts, "host", nil, "give a node a new host, as `NODE=HOST`: m1=ssh://USER@ADDRESS, or w1=m1 for that of another node; may be repeated")
 	return cmd
 }
 
@@ -93,22 +96,31 @@ func newHosts(values []string) ([]schema.NewHost, error) {
 				Remedy: "write -host m1=ssh://root@10.0.0.21, or with a name: -host m1=ssh://root@new1,10.0.0.21"}
 		}
 		for _, other := range hosts {
-			if other.Node == h.Node || other.Address == h.Address {
+			if other.Node == h.Node || h.Address != "" && other.Address == h.Address {
 				return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host names a node or an address twice",
-					Detail: fmt.Sprintf("It has %s at %s, and %s at %s. Nothing was done.", other.Node, other.Address, h.Node, h.Address),
-					Remedy: "name each once. To put two nodes on one host, remove one's block afterwards, and write replaces = [\"NAME\"] into the other's"}
+					Detail: fmt.Sprintf("It has %s at %s, and %s at %s. Nothing was done.", other.Node, cmp.Or(other.Address, other.Successor), h.Node, cmp.Or(h.Address, h.Successor)),
+					Remedy: "name each once. To put two nodes on one host, give one the name of the other: -host w1=m1"}
 			}
 		}
 		hosts = append(hosts, h)
 	}
+	for _, h := range hosts {
+		if slices.ContainsFunc(hosts, func(other schema.NewHost) bool { return other.Node == h.Successor && other.Successor != "" }) {
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-host gives a node the place of one that is gone",
+				Detail: fmt.Sprintf("%s is to go to %s, which gets no host either. Nothing was done.", h.Node, h.Successor), Remedy: "name a node that has a host: -host w1=m1"}
+		}
+	}
 	return hosts, nil
 }
 
-// newHost reads NODE=TARGET[,ADDRESS].
+// newHost reads NODE=TARGET[,ADDRESS] or NODE=NODE.
 func newHost(value string) (schema.NewHost, error) {
 	node, rest, hasNode := strings.Cut(value, "=")
 	if !hasNode || !schema.IsName(node) {
 		return schema.NewHost{}, errors.New("it does not begin with NODE=")
+	}
+	if _, err := netip.ParseAddr(rest); err != nil && rest != "local" && schema.IsName(rest) {
+		return schema.NewHost{Node: node, Successor: rest}, nil
 	}
 	target, address, _ := strings.Cut(rest, ",")
 	h := schema.NewHost{Node: node, Local: target == "local", Sudo: os.Geteuid() != 0}
