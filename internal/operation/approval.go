@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -19,7 +20,7 @@ func (s *Session) ask(opts ApplyOptions, p *plan.Plan) (typed bool, err error) {
 	}
 	question, answer := "\nRun these steps? Type \"yes\" to run them: ", "yes"
 	if need := apply.NeedsApproval(p); len(need) > 0 && len(opts.Approve) == 0 {
-		question, answer = fmt.Sprintf("\nThis plan destroys something (%s). To run it, type the cluster's name: ", strings.Join(need, ", ")), p.Cluster
+		question, answer = fmt.Sprintf("\n%s (%s). To run it, type the cluster's name: ", view.Stake(p, need), strings.Join(need, ", ")), p.Cluster
 	}
 	err = s.Confirm(question, answer, "Nothing was changed.", "-auto-approve, or use a reviewed plan file: requeen plan -out FILE, then requeen apply FILE")
 	return err == nil && answer != "yes", err

@@ -56,6 +56,7 @@ type page struct {
 	Cluster, PlannedAt, ToolVersion, Verdict, Summary string
 	Condition, Undecided, Recovery                    string
 	Digest, Command, Expires, NotDrawn                string
+	Stake                                             string
 	Destroys, Deletes                                 []string
 	Parts                                             []pagePart
 	Overview                                          []pageFigure
@@ -79,7 +80,7 @@ func (r Review) page() *page {
 	if !p.UndecidedUntil.IsZero() {
 		d.Undecided = "requeen can't tell before " + stamp(p.UndecidedUntil) + " if the quorum is lost."
 	}
-	d.Destroys, d.Deletes = r.destroyed(), deleted(p)
+	d.Stake, d.Destroys, d.Deletes = Stake(p, r.Approvals), r.destroyed(), deleted(p)
 	for _, h := range warnings(p, r.asks) {
 		d.Hazards = append(d.Hazards, pageHazardOf(h))
 	}

@@ -91,7 +91,7 @@ func (r Review) markdownHead() string {
 	fmt.Fprintf(&b, "## requeen plan: %s\n\n", code(p.Cluster))
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("**%s** %s", prose(r.verdict(), 3000), prose(r.summary(), 3000))) + "\n\n")
 	if r.destroys() {
-		fmt.Fprintf(&b, "> [!CAUTION]\n> This plan destroys something. It runs only if you approve its digest or %s.\n\n", codes(r.Approvals))
+		fmt.Fprintf(&b, "> [!CAUTION]\n> %s. It runs only if you approve its digest or %s.\n\n", Stake(p, r.Approvals), codes(r.Approvals))
 	}
 	if list := deleted(p); len(list) > 0 {
 		fmt.Fprintf(&b, "> [!WARNING]\n> %s\n\n", prose(strings.Join(list, " "), 1000))

@@ -88,7 +88,7 @@ func (m *markup) head(d *page) {
 <p class="soft">planned %s by requeen %s</p>
 <p class="verdict">%s</p>`, d.Cluster, d.PlannedAt, d.ToolVersion, d.Verdict)
 	m.some("\n<p>%s</p>", d.Summary)
-	m.warn("This plan destroys something. It runs only if you approve this:", d.Destroys)
+	m.warn(d.Stake+". It runs only if you approve this:", d.Destroys)
 	m.warn("This plan deletes backups:", d.Deletes)
 	m.put("\n<p><strong>Condition:</strong> %s</p>", d.Condition)
 	m.some("\n<p><strong>Undecided:</strong> %s</p>", d.Undecided)

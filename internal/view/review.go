@@ -87,6 +87,18 @@ func riskCounts(steps []plan.Step) []string {
 // riskWords go with a number.
 var riskWords = map[plan.Risk]string{plan.Destructive: "destructive", plan.Deletes: "deleting", plan.Interrupts: "interrupting", plan.Safe: "safe"}
 
+// Stake says in a clause why a plan needs its approvals.
+func Stake(p *plan.Plan, approvals []string) string {
+	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
+	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
+	isLoss := func(code string) bool { return code != diag.StateGoesBack && code != diag.ManagerUnfenced }
+	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
+	if goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData) {
+		return "This plan restores a backup onto hosts that are in no swarm"
+	}
+	return "This plan destroys something"
+}
+
 // destroys tells whether anything of the plan must be approved.
 func (r Review) destroys() bool { return len(r.Approvals) > 0 }
 
