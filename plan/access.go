@@ -2,10 +2,13 @@ package plan
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -55,6 +58,18 @@ func (p *planner) authorize(b schema.Backup, on *cluster.Node) {
 			p.authorizeOn(n, b.Name, on)
 		}
 	}
+}
+
+// serverAccess says which SFTP servers the step that installs a schedule changes, "" for none.
+func (p *planner) serverAccess(b schema.Backup) string {
+	labels := lists.Filter(b.Places(), func(label string) bool {
+		r := p.cluster.Declared.Repository(label)
+		return b.Schedule.Authorize && r != nil && strings.HasPrefix(strings.ToLower(r.URL), "sftp:")
+	})
+	if len(labels) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s, in the place of its earlier key.", words.List(words.Quoted(labels)))
 }
 
 func (p *planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) {

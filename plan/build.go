@@ -428,6 +428,10 @@ type Here struct {
 	CannotDecrypt map[string]string
 	// Unset are the environment variables that the configuration or a schedule asks for, and that are not set.
 	Unset []string
+	// CannotStore says why this machine can't write to a repository, by its name. It is only tried for new hosts.
+	CannotStore map[string]string
+	// LoginLacks are the logins and mounts that new hosts need for repositories after a recovery, and will not have.
+	LoginLacks []LoginLack
 	// UnlockKey is the fingerprint of cluster.unlock_key, "" where it is not known.
 	UnlockKey string
 	// Restoring are the IDs of backups that a plan which was saved here, or a run that

@@ -110,16 +110,18 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		p.forbidden(schema.AllowRestore, why)
 		return nil
 	}
-	lacks := p.keyLacks(c)
+	lacks := slices.Concat(p.keyLacks(c), p.programLacks(c))
 	target, u := p.restoreTarget(c)
 	if u == nil {
 		u = p.unfit(c, target)
 	}
-	if u == nil {
-		_, u = p.data.Restorable(c, p.data.ComesAlong(c))
-	}
 	if u != nil {
 		lacks = append(lacks, *u)
+	}
+	if target != nil {
+		if _, u := p.data.Restorable(c, p.data.ComesAlong(c)); u != nil {
+			lacks = append(lacks, *u)
+		}
 	}
 	for _, lack := range lacks {
 		p.unmet(lack)

@@ -166,8 +166,8 @@ func (p *planner) schedule(b schema.Backup) {
 	}
 	p.authorize(b, n)
 	p.add(n, Step{Kind: PutSchedule, Schedule: &want, Repository: b.Repository, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
-		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only. Then tries there what its runs need",
-			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.in.ToolVersion, goesAlong(want)))})
+		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only.%s Then tries there what its runs need",
+			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.in.ToolVersion, goesAlong(want), p.serverAccess(b)))})
 }
 
 // scheduleDiffers says why a schedule is to be put there, "" where it is as declared.

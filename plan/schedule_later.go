@@ -28,7 +28,7 @@ func (p *planner) announceSchedules() {
 		if b.Schedule.Authorize {
 			later.Text += ", and authorizes the schedule's ssh key on the nodes that it needs"
 		}
-		later.Text += "."
+		later.Text += "." + p.serverAccess(b)
 		if later.LacksData {
 			later.Text += " This plan leaves data out, so the schedule waits for a backup of the data."
 		}

@@ -91,7 +91,7 @@ var scheduleSpec = &blockSpec{
 			misuse: []string{"a zone that is not known", "\"Local\"", "with every"}},
 		{name: "on", typ: "a node's name", required: true, doc: "The host with the timer, a manager or a worker. If it is the manager that `swarm { from }` names, it needs no ssh to the others.",
 			misuse: []string{"a node that is not declared, or has no connection"}},
-		{name: "authorize", typ: "bool", def: "false", doc: "Gives the schedule an ssh key of its own. `apply` adds it to authorized_keys on the nodes that the runs need, valid only from the address of the schedule's host. Root on that host can then log in there as you do."},
+		{name: "authorize", typ: "bool", def: "false", doc: "Gives the schedule an ssh key of its own. `apply` adds it to authorized_keys on the nodes that the runs need, valid only from the address of the schedule's host. It also adds it to your login's authorized_keys on the server of an sftp:// repository. Root on that host can then log in there as you do."},
 		{name: "environment", typ: "list of strings", def: "none", doc: "More environment variables that the runs need, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. `apply` copies their values to the host. Those that `env()` names are copied anyway. Without credentials here, the runs look for them in the usual places on that host.",
 			misuse: []string{"what can't be such a name", "a name that stands twice"}},
 		{name: "textfile", typ: "path", def: "none", doc: "A file for node_exporter's textfile collector on that host. Each run writes the metrics of `requeen status -textfile FILE` to it. If several schedules on one host have different files, each writes the metrics of its own backup. The one that runs most often also writes those of the cluster.",

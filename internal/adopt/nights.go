@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/words"
@@ -52,5 +53,9 @@ func (m *maker) schedule(b *schema.Backup) {
 	}
 	s.Authorize = true
 	b.Schedule, b.MaxAge = &s, s.Period()+min(s.Period(), runTime)
-	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for the other nodes.")
+	reached := "the other nodes"
+	if strings.HasPrefix(m.in.Repository, "sftp:") {
+		reached += " and the SFTP server"
+	}
+	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for "+reached+".")
 }

@@ -50,7 +50,7 @@ take. Nothing on the hosts is changed, and no file is overwritten. If the reposi
 directory is missing on an SFTP server or a mounted share, requeen makes it.
 
 With -schedule, requeen apply puts a timer on a node, and gives it an ssh key for the
-other nodes. The storage's credentials that are set in the environment go there, too.
+other nodes and an SFTP server. A bucket's credentials in the environment go there, too.
 -notify and -heartbeat name environment variables, because their URLs are secrets.
 
 requeen asks the manager of -from, and reaches the other nodes as the same user. If that

@@ -103,7 +103,7 @@ func repositoryNote(cfg *schema.Config) string {
 	on := cfg.Backups[0].Schedule.On
 	switch scheme, path, _ := strings.Cut(cfg.Repositories[0].URL, "://"); {
 	case scheme == "sftp":
-		return fmt.Sprintf("%s needs its own login to the SFTP server. If it has none, requeen apply ends with the command that makes one.", on)
+		return fmt.Sprintf("%s needs its own login to the SFTP server. requeen apply adds a key for it to your .ssh/authorized_keys there.", on)
 	case scheme == "file" && !cfg.Node(on).Connection.Local:
 		return fmt.Sprintf("%s needs the same share mounted at %s, or its schedule can't store anything.", on, path)
 	}

@@ -31,6 +31,7 @@ type Schedule struct {
 
 	Logins    []string // nodes that its runs log in to
 	Unreached []string // further such nodes, which this machine can't reach now
+	Servers   []string // labels of the SFTP repositories that are to accept its key
 }
 
 // ReadySchedule finds what a schedule takes along, and puts the programs on the host.

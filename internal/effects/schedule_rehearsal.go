@@ -29,6 +29,10 @@ func (w *World) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried [
 	if err != nil {
 		return nil, err
 	}
+	refused, err := w.authorizeAtServers(ctx, h, s, with.Servers)
+	if err != nil {
+		return nil, err
+	}
 	rehearsal := &host.Rehearsal{Probe: rand.Text(), Nodes: with.Logins}
 	unprobed := w.putProbes(ctx, s, with.Repositories, rehearsal)
 	if err := w.putSchedule(ctx, s, rehearsal); err != nil {
@@ -39,6 +43,7 @@ func (w *World) PutRehearsed(ctx context.Context, s ports.ScheduleAt) (untried [
 	if err != nil {
 		return nil, fmt.Errorf("its rehearsal did not finish: %w", err)
 	}
+	explainLogins(&result, refused)
 	result.Findings = append(result.Findings, unprobed...)
 	if err := h.MarkSchedule(ctx, schedule, result.Verdict(with.Unreached)); err != nil {
 		return nil, err

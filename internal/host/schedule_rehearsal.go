@@ -38,6 +38,9 @@ type RehearsalResult struct {
 	Elsewhere bool             `json:"elsewhere"` // a repository is another one on the host, and none has passed
 }
 
+// CannotUse returns the end of the summary of a finding about a repository.
+func CannotUse(repository string) string { return "can't use repository " + repository }
+
 // Verdict returns the first line of the mark, or "" if the rehearsal has passed and has left out no node.
 func (r RehearsalResult) Verdict(untried []string) string {
 	switch {

@@ -29,6 +29,7 @@ func (s *Session) here(st *state.State) plan.Here {
 	}
 	h := plan.Here{Known: true, CannotSign: map[string]string{}, IdentityOn: map[string]string{}, OpensNone: map[string][]string{}}
 	h.CannotDecrypt, h.Unset = map[string]string{}, unsetVariables(s.cfg)
+	h.LoginLacks, h.CannotStore = s.loginLacks, s.cannotStore
 	node := nodeHere(s.cfg, st)
 	for _, r := range s.cfg.Repositories {
 		if why := cannotDecrypt(r); why != "" {

@@ -231,6 +231,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 		return nil, nil, err
 	}
 	s.openedInto(st)
+	s.tryNewHosts(ctx, st)
 	for {
 		p, err := s.planned(st, s.Now(), w)
 		if err == nil && s.comparesParts(ctx, p, st, w, quiet) {

@@ -161,7 +161,7 @@ func (s *Session) repositoryFinding(b *schema.Backup, label, given string, err e
 		address = r.URL
 	}
 	scheme, path, _ := strings.Cut(address, "://")
-	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
+	summary, detail := host.CannotUse(label), words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
 		summary = "does not see the same repository " + label
 		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place.", on)

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -75,6 +76,10 @@ type Session struct {
 	deaf  sync.Map       // and of those whose engines were waited for in vain
 
 	manifests repository.Manifests
+
+	triedLogins bool // see tryNewHosts
+	loginLacks  []plan.LoginLack
+	cannotStore map[string]string
 
 	interrupted bool // while a plan was run, see mayBegin
 }

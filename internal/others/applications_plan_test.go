@@ -33,6 +33,7 @@ func TestWhatARecoveryForecasts(t *testing.T) {
 	}{
 		{diag.ServiceAdapted, "node.hostname==new-w1 in place of node.hostname==w1", func(*state.State) {}},
 		{diag.OtherArchitecture, "is for linux/arm64, but w1 is linux/amd64", func(st *state.State) {
+			st.Host("m1").System = "linux/arm64"
 			backup(st).Source("image.db:1").Image.Platform = "linux/arm64"
 		}},
 		{diag.ContainersNotRestored, "cron", func(st *state.State) { backup(st).Source("volume.pgdata").Containers = []string{"cron"} }},

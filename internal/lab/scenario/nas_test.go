@@ -1,0 +1,99 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/pages"
+)
+
+// nasScript gives the user nas a login that has nothing but SFTP, in a chroot to its home.
+const nasScript = `set -e
+useradd -M -d /var/lib/nas -s /usr/sbin/nologin -p '*' nas
+install -d -m 755 /var/lib/nas /var/lib/nas/.ssh
+install -d -o nas /var/lib/nas/backups
+install -m 600 -o nas /root/.ssh/authorized_keys /var/lib/nas/.ssh/authorized_keys
+printf 'Match User nas\n ChrootDirectory %%h\n ForceCommand internal-sftp -d /backups\n' >>/etc/ssh/sshd_config
+systemctl restart ssh`
+
+const nasKeys = "/var/lib/nas/.ssh/authorized_keys"
+
+// TestFirstHourAndWorstDayWithANAS types the manual's commands for a panel, with a sudo login and a NAS. The
+// recovery has one host for two nodes.
+func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "nas", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
+	must(t, s.lab.DeployPanel(s.ctx, func(line string) { t.Log(line) }))
+	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
+	notes, err := s.lab.WaitPanel(s.ctx, "m1", lab.PanelRows)
+	must(t, err)
+	nas, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Suite: "sid"})
+	must(t, err)
+	s.on(nas.Name, nasScript)
+	here, err := s.lab.Operator()
+	must(t, err)
+	phone, _ := phoneAt(t, here)
+	alertURL, own := "ntfy://"+phone+"/swarm?scheme=http", s.on(nas.Name, "cat "+nasKeys)
+	home, login := t.TempDir(), "nas@"+nas.Address
+
+	s.typesBlock("first-backup.md", "first hour", 5, home, "apt install ./requeen_*.deb", ":", "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'",
+		"ubuntu@m1", "ops@"+s.address("m1"), "backup@nas", login, "requeen apply", "requeen apply -auto-approve")
+	s.env = append(s.env, "ALERT_URL="+alertURL)
+	s.hasOnlyKeyOf("m1", nas.Name, own)
+
+	s.on(nas.Name, "sed -i /requeen-schedule/d "+nasKeys)
+	s.prints(s.does("apply", "-auto-approve"), "the login at repository")
+	s.hasOnlyKeyOf("m1", nas.Name, own)
+
+	for _, node := range []string{"m1", "w1"} {
+		must(t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
+	}
+	server, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "manager", Suite: "sid"})
+	must(t, err)
+	newHome := t.TempDir()
+	must(t, os.Rename(filepath.Join(home, "requeen-identity.txt"), filepath.Join(newHome, "requeen-identity.txt")))
+	must(t, os.RemoveAll(s.journal))
+	s.typesBlock("new-hosts.md", "worst day", 2, newHome, "backup@nas", login, "ubuntu@10.0.0.21", "ops@"+server.Address,
+		"ssh://ubuntu@10.0.0.22", "m1", "prod apply", "prod apply -auto-approve -approve=RQ121,RQ125")
+	if have, err := s.lab.WaitPanel(s.ctx, server.Name, lab.PanelRows); err != nil || have != notes {
+		t.Errorf("the notes were %q and are %q: %v", notes, have, err)
+	}
+	s.hasOnlyKeyOf(server.Name, nas.Name, own)
+	s.on(server.Name, "systemctl start requeen-schedule-swarm:state.service")
+	s.prints(s.does("-chdir=prod", "plan"), "nothing to do")
+}
+
+// hasOnlyKeyOf asserts that the NAS has its own keys, and one line for the schedule on a node.
+func (s *shop) hasOnlyKeyOf(node, nas, own string) {
+	s.t.Helper()
+	public := s.on(node, "cut -d' ' -f1,2 /var/lib/requeen/schedules/swarm:state/ssh/key.pub")
+	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-swarm:state:/backups/swarm", own, public)
+	if have := s.on(nas, "cat "+nasKeys); have != want {
+		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s", have, want)
+	}
+}
+
+// typesBlock runs a marked block of the manual in one shell, with pairs of placeholders and their values.
+func (s *shop) typesBlock(file, mark string, commands int, home string, placeholders ...string) {
+	s.t.Helper()
+	page, err := pages.Read("../../../docs/" + file)
+	must(s.t, err)
+	block, err := page.Marked(mark)
+	must(s.t, err)
+	script := strings.TrimSpace(strings.ReplaceAll(block.Text, "\\\n", ""))
+	if have := strings.Count(script, "\n") + 1; have != commands {
+		s.t.Errorf("%s has %d commands, want %d", file, have, commands)
+	}
+	shell := exec.CommandContext(s.ctx, "bash", "-evc", strings.NewReplacer(placeholders...).Replace(script))
+	shell.Dir, shell.Env = s.dir, slices.Concat(s.env, []string{"HOME=" + home, "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")})
+	out, err := shell.CombinedOutput()
+	s.t.Logf("%s", out)
+	must(s.t, err)
+}

@@ -1,0 +1,128 @@
+package sftp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+var _ store.Server = (*sftpStore)(nil)
+
+// keyFiles are where a login sees its authorized_keys: where it begins, or at the top of a chroot to its home.
+var keyFiles = []string{".ssh/authorized_keys", "/.ssh/authorized_keys"}
+
+// maxKeysSize bounds what is read of authorized_keys.
+const maxKeysSize = 4 << 20
+
+// ed25519Key is the type and the text of a public key. All have the same length.
+const ed25519Key = `ssh-ed25519 [A-Za-z0-9+/]{68}`
+
+var isEd25519Key = regexp.MustCompile(`^` + ed25519Key + `$`).MatchString
+
+var errNoKeyFile = errors.New("the login sees no .ssh/authorized_keys, so the server keeps its keys in another place")
+
+func (s *sftpStore) Login(ctx context.Context) (store.Login, error) {
+	return ask(ctx, s.server, func(c *connection) (store.Login, error) {
+		a, err := c.process.Accepted()
+		return store.Login{Alias: s.server.target.Host, Host: a.Host, User: a.User, Port: a.Port, HostKey: a.HostKey, IsCA: a.IsCA}, err
+	})
+}
+
+func (s *sftpStore) HasKey(ctx context.Context, public string) (bool, error) {
+	return ask(ctx, s.server, func(c *connection) (bool, error) {
+		name, text, err := readKeys(c)
+		if err != nil || hasKey(text, public) {
+			return err == nil, err
+		}
+		file, err := c.OpenFile(name, os.O_WRONLY)
+		if err != nil {
+			return false, notWritable(name, err)
+		}
+		return false, file.Close()
+	})
+}
+
+// AddKey writes no byte outside its own line, and neither makes, truncates nor replaces the file. So the other keys
+// stay valid wherever it is interrupted, and the file keeps the owner and the mode that sshd demands.
+func (s *sftpStore) AddKey(ctx context.Context, owner, public string) error {
+	if !isEd25519Key(public) {
+		return fmt.Errorf("%q is no ed25519 key", public)
+	}
+	// Two clusters with the same name may share a login, but not a directory.
+	comment := url.PathEscape(owner) + ":" + (&url.URL{Path: s.root}).EscapedPath()
+	return s.server.do(ctx, func(c *connection) error {
+		name, text, err := readKeys(c)
+		if err != nil || hasKey(text, public) {
+			return err
+		}
+		offset, written := keyEdit(text, public, comment)
+		flag := os.O_WRONLY
+		if offset == len(text) {
+			flag |= os.O_APPEND // somebody else may add a key meanwhile
+		}
+		file, err := c.OpenFile(name, flag)
+		if err != nil {
+			return notWritable(name, err)
+		}
+		_, err = file.WriteAt([]byte(written), int64(offset))
+		return notWritable(name, errors.Join(err, closeFile(file)))
+	})
+}
+
+// keyEdit returns what to write where: the key over that of the line with the comment, or else a new last line.
+func keyEdit(text, public, comment string) (offset int, written string) {
+	own := regexp.MustCompile(`(?m)^(?:[^#\s].* )?(` + ed25519Key + `) ` + regexp.QuoteMeta(comment) + `\r?$`)
+	if at := own.FindStringSubmatchIndex(text); at != nil {
+		return at[2], public
+	}
+	written = "restrict " + public + " " + comment + "\n"
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		written = "\n" + written
+	}
+	return len(text), written
+}
+
+func hasKey(text, public string) bool {
+	return public != "" && slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
+		return strings.Contains(line, public) && !strings.HasPrefix(strings.TrimSpace(line), "#")
+	})
+}
+
+// readKeys returns the name and the text of the login's authorized_keys.
+func readKeys(c *connection) (name, text string, err error) {
+	for _, name := range keyFiles {
+		file, err := c.Open(name)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		var data []byte
+		if err == nil {
+			data, err = io.ReadAll(io.LimitReader(file, maxKeysSize))
+			err = errors.Join(err, file.Close())
+		}
+		if len(data) == maxKeysSize {
+			err = errors.New("it is too large")
+		}
+		if err != nil {
+			return "", "", fmt.Errorf("the login can't read %s: %w", name, err)
+		}
+		return name, string(data), nil
+	}
+	return "", "", errNoKeyFile
+}
+
+func notWritable(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("the login can't write to %s: %w", name, err)
+}
