@@ -109,6 +109,13 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	if asked.config.Image, err = c.imageFor(ctx, r, asked.imageID); err != nil {
 		return "", err
 	}
+	if asked.config.Labels[composeImage] == asked.imageID { // each image store has an ID of its own for the same image
+		found, err := c.api.ImageInspect(ctx, asked.config.Image)
+		if err != nil {
+			return "", err
+		}
+		asked.config.Labels[composeImage] = found.ID
+	}
 	if err := c.ensureVolumes(ctx, r); err != nil {
 		return "", err
 	}

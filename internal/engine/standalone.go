@@ -19,6 +19,7 @@ import (
 const (
 	composeService   = "com.docker.compose.service"
 	composeDependsOn = "com.docker.compose.depends_on" // db:service_healthy:false,cache:service_started:false
+	composeImage     = "com.docker.compose.image"      // the image's ID; Compose replaces a container whose image has another
 	composeOneOff    = "com.docker.compose.oneoff"
 	composeFiles     = "com.docker.compose.project.config_files"
 	composeEnvFiles  = "com.docker.compose.project.environment_file"
