@@ -139,12 +139,14 @@ func TestDemoPictureIsFresh(t *testing.T) {
 		t.Fatal(err)
 	}
 	var want []string
-	said := regexp.MustCompile(`(?m)^(run|say) (.*?)( \|\| .*)?$`)
-	variable := regexp.MustCompile(`\\\$\w+`)
+	said := regexp.MustCompile(`(?m)^(run|sites) (.*?)( \|\| .*)?$`)
+	variable := regexp.MustCompile(`\\\$(\w+|\\\(.*?\\\))`)
 	for _, m := range said.FindAllStringSubmatch(string(script), -1) {
 		command := variable.ReplaceAllString(regexp.QuoteMeta(strings.ReplaceAll(m[2], `"`, "")), `\S+`)
 		if m[1] == "run" {
 			command = "requeen " + command
+		} else {
+			command = `curl http://\S+/wiki/`
 		}
 		want = append(want, command)
 	}
@@ -167,7 +169,7 @@ func TestDemoPictureTellsNothing(t *testing.T) {
 	if len(data) > 400<<10 {
 		t.Errorf("demo.svg has %d KiB", len(data)>>10)
 	}
-	ofTheLab := []string{"/var/lib/requeen-lab/demo", "/tmp/", "/var/lib/docker/", "/etc/traefik", "/srv/media"}
+	ofTheLab := []string{"/var/lib/requeen-lab/demo", "/tmp/", "/var/lib/docker/", "/etc/dokploy", "/var/lib/postgresql/data"}
 	path := regexp.MustCompile(`(?:^|[\s"'=(/])(/[a-z][\w./-]+)`)
 	for _, line := range lines {
 		for _, m := range path.FindAllStringSubmatch(strings.ReplaceAll(line, "ssh://", ""), -1) {

@@ -30,13 +30,13 @@ func TestDemo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, words := range []string{"volume.shop_pgdata", "image.localhost/shop-app:1", "4 of 4 services and 1 of 1 container run", "nothing of the lab is left"} {
+	for _, words := range []string{wikiDatabase, "image.localhost/wiki-app:1", "1 of 1 service and 5 of 5 containers run", "nothing of the lab is left"} {
 		if !strings.Contains(string(out), words) {
 			t.Errorf("the demo does not say %q", words)
 		}
 	}
-	if pages := strings.Count(string(out), lab.Shop{}.Page()); pages != 2 {
-		t.Errorf("the demo shows the shop's page %d times, not before and after the loss", pages)
+	if pages := strings.Count(string(out), lab.SitePage); pages != 2 {
+		t.Errorf("the demo shows the wiki's page %d times, not before and after the loss", pages)
 	}
 	if _, err := lab.Open("demo"); err == nil {
 		t.Error("the demo left its lab")
