@@ -21,7 +21,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-databases torture-seed bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed bench fmt clean go-version restic
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -158,7 +158,7 @@ torture: go-version
 	@mkdir -p bin && touch bin/torture.report
 	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' bin/torture.report | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
 	  echo "# RQ_SEED=$$RQ_SEED" | tee -a bin/torture.report; \
-	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-databases torture-seed; status=$$?; \
+	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed; status=$$?; \
 	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
 
 TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab,torture -count=1 -timeout 8h -v ./internal/lab/scenario
@@ -178,7 +178,8 @@ torture-others:
 	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
-	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines'
+	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines|TestPanelCapRover'
+	$(TORTURE) -run 'TestRecoveryOfMounts|TestServicesComeBackOnOneHost|TestFirstHourAndWorstDayWithANAS'
 	$(TORTURE) -run 'TestSchedule(Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestArchitectures|TestContainer'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
@@ -187,7 +188,9 @@ torture-seed:
 	GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
-# Needs micromamba: MySQL, MongoDB and Valkey are conda-forge's.
+# These need micromamba: Traefik, Compose, MySQL, MongoDB and Valkey are conda-forge's.
+torture-dokploy:
+	$(TORTURE) -run 'TestPanelDokploy$$'
 torture-databases:
 	$(TORTURE) -run 'TestDatabaseKinds$$|TestDumps$$|TestOneMoment$$'
 

@@ -62,17 +62,9 @@ func (l *Lab) DeployCondaDatabases(ctx context.Context, progress Progress) error
 	if err != nil {
 		return err
 	}
-	conda := filepath.Join(Root, "conda")
-	for name, packages := range condaPackages {
-		prefix := filepath.Join(conda, name)
-		if exists(filepath.Join(prefix, "conda-meta", "history")) {
-			continue
-		}
-		args := append([]string{"create", "-y", "-p", prefix, "-c", "conda-forge", "--override-channels"}, strings.Fields(packages)...)
-		if _, err := run(ctx, "micromamba", args...); err != nil {
-			_ = os.RemoveAll(prefix)
-			return fmt.Errorf("micromamba can't install %s from conda-forge: %w", packages, err)
-		}
+	conda, err := condaPrograms(ctx, condaPackages)
+	if err != nil {
+		return err
 	}
 	images, err := builtImages(ctx, databaseToolsScript+"conda="+conda+"\n"+condaImagesScript, "tzdata", serial(progress))
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 var (
@@ -57,6 +58,24 @@ func builtImages(ctx context.Context, script, packages string, say Progress) (st
 		return "", fmt.Errorf("the sample's images can't be built; the machine must reach its package mirror: %w", err)
 	}
 	return dir, os.Rename(filepath.Join(tmp, "images"), dir)
+}
+
+// condaPrograms installs each name's packages from conda-forge into a directory of that name, and returns the
+// directory that holds these.
+func condaPrograms(ctx context.Context, packagesByName map[string]string) (string, error) {
+	conda := filepath.Join(Root, "conda")
+	for name, packages := range packagesByName {
+		prefix := filepath.Join(conda, name)
+		if exists(filepath.Join(prefix, "conda-meta", "history")) {
+			continue
+		}
+		args := append([]string{"create", "-y", "-p", prefix, "-c", "conda-forge", "--override-channels"}, strings.Fields(packages)...)
+		if _, err := run(ctx, "micromamba", args...); err != nil {
+			_ = os.RemoveAll(prefix)
+			return "", fmt.Errorf("micromamba can't install %s from conda-forge: %w", packages, err)
+		}
+	}
+	return conda, nil
 }
 
 // importAs makes an image of a root file system, unless the engine has one of that name.

@@ -1,0 +1,86 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// newLayout deploys a panel's layout on a manager and a worker, and backs it up with the configuration that init writes.
+func newLayout(t *testing.T, name, suite string, deploy func(*lab.Lab, context.Context, lab.Progress) error, sites ...string) *shop {
+	t.Helper()
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: name, Suite: suite, Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
+	must(t, deploy(s.lab, s.ctx, func(line string) { t.Log(line) }))
+	s.servesSites(sites...)
+	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
+	s.adopts("written/cluster.rq.hcl")
+	s.applies(0)
+	return s
+}
+
+// servesSites waits until the panel and the sites answer through the proxy, with their rows.
+func (s *shop) servesSites(sites ...string) {
+	s.t.Helper()
+	must(s.t, s.lab.WaitSite(s.ctx, s.manager, "/panel", "the panel\n"))
+	for _, site := range sites {
+		must(s.t, s.lab.WaitSite(s.ctx, s.manager, site, lab.SitePage))
+	}
+}
+
+// recoversWithoutAnEdit loses both hosts and the configuration, and recovers on new hosts with another engine.
+func (s *shop) recoversWithoutAnEdit(suite string) result {
+	s.t.Helper()
+	get := []string{"backup", "get", "-config", "-out", "recovered", "-url", "file://" + s.repository(), "-identity", s.identity()}
+	for role, host := range map[string]*string{"manager": &s.manager, "worker": &s.worker} {
+		must(s.t, s.lab.Break(s.ctx, *host, lab.Destroy, lab.BreakOptions{}))
+		n, err := s.lab.Add(s.ctx, lab.AddOptions{Role: role, Suite: suite})
+		must(s.t, err)
+		get = append(get, "-host", *host+"=ssh://root@"+n.Address)
+		*host = n.Name
+	}
+	s.members = []string{s.manager}
+	must(s.t, os.RemoveAll(s.journal))
+	must(s.t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
+	s.does(get...)
+	s.adopts("recovered/lab.rq.hcl")
+	return s.applies(0)
+}
+
+// TestPanelDokploy recovers all that a Dokploy server has, with the real Traefik and Compose, on a later engine.
+func TestPanelDokploy(t *testing.T) {
+	const containers = "docker ps -a --no-trunc --filter label=com.docker.compose.project=wiki --format '{{.Names}} {{.ID}}' | sort"
+	for _, engines := range []struct{ name, from, to string }{{"from 20.10 to 28", "bookworm", "sid"}, {"from 28 to 29", "sid", "moby"}} {
+		reported(t, engines.name, func(t *testing.T) {
+			s := newLayout(t, "dokploy", engines.from, (*lab.Lab).DeployDokploy, "/shop", "/wiki")
+			s.prints(s.recoversWithoutAnEdit(engines.to), "3 of 3 containers run")
+			s.servesSites("/shop", "/wiki") // a second migration would have left a second upload
+			s.nothingToDo()
+
+			before := s.on(s.manager, containers)
+			output := s.on(s.manager, lab.ComposeUp+" 2>&1")
+			if after := s.on(s.manager, containers); after != before {
+				t.Errorf("Compose found something to change:\n%s", output)
+			}
+			s.on(s.manager, "docker service scale -d stopped=1")
+			must(t, s.lab.WaitSite(s.ctx, s.manager, "/stopped", "kept\n"))
+		})
+	}
+}
+
+// TestPanelCapRover recovers services that are tied to the IDs of lost nodes, and one whose registry is in the swarm.
+func TestPanelCapRover(t *testing.T) {
+	reported(t, "from 28 to 28", func(t *testing.T) {
+		s := newLayout(t, "caprover", "sid", (*lab.Lab).DeployCapRover, "/shop")
+		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services run")
+		s.servesSites("/shop")
+		if target := s.on(s.manager, "readlink /captain/data/letsencrypt/live/index.html"); target != "../archive/cert1.pem" {
+			t.Errorf("the certificate's link leads to %q", target)
+		}
+		s.nothingToDo()
+	})
+}
