@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -97,18 +98,23 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 	return loaded, errors.Join(errs...)
 }
 
-// adaptServices changes every service that names a lost node or an image without its digest.
+// adaptServices changes the services as the step says. One that has finished would run again, and is left alone.
 func adaptServices(ctx context.Context, t *task) error {
 	successions := t.successions()
 	for _, a := range t.seen.Swarm.Applications {
-		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
+		if only := t.step.DataRestore.Services; a.Finished || len(only) > 0 && !slices.Contains(only, a.Name) {
 			continue
 		}
-		change := ports.Adaptation{Successors: successions}
+		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
+		for _, d := range t.step.Adapt.Dropped {
+			if d.Service == a.Name {
+				change.Dropped = d.Constraints
+			}
+		}
 		if slices.Contains(t.step.Adapt.Images, a.Image) {
 			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)
 		}
-		if change.Image == "" && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
+		if change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
 			continue
 		}
 		var changes []string

@@ -181,7 +181,7 @@ func (t *task) heldSource(backup, source string) state.BackupData {
 func (t *task) heldAs(backup, source string) restoredSource {
 	d := t.heldSource(backup, source)
 	if d.Found && d.Kind == state.DataVolume {
-		d.Volume = state.SourceSubject(d.Name)
+		d.Volume = d.RestoredSubject()
 	}
 	return restoredSource{from: state.Home(d.NodeID), volume: d.Volume, oneOfSeveral: strings.Contains(d.Name, "@"), isDump: d.Dump != nil}
 }

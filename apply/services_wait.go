@@ -30,15 +30,16 @@ const (
 
 // serviceWatch is what has been seen of one service, or of one container outside the swarm.
 type serviceWatch struct {
-	name     string
-	node     string               // of a container
-	hasEnded bool                 // of a container that nothing starts again
-	running  map[string]time.Time // since when, by the ID of a task
-	refused  map[string]bool      // the IDs of tasks that their nodes refused
-	unplaced time.Time            // since when the swarm finds no node
-	runs     bool
-	dropped  bool // somebody has removed it, or scaled it to 0
-	reason   string
+	name       string
+	node       string               // of a container
+	hasEnded   bool                 // of a container that nothing starts again
+	running    map[string]time.Time // since when, by the ID of a task
+	refused    map[string]bool      // the IDs of tasks that their nodes refused
+	unplaced   time.Time            // since when the swarm finds no node
+	runs       bool                 // or it has finished
+	fitsNoNode bool                 // no node of the swarm fulfils its constraints
+	dropped    bool                 // somebody has removed it, or scaled it to 0
+	reason     string
 }
 
 // awaitAll waits for the services that ran before. It records those that do not run as complaints, which end
@@ -82,7 +83,7 @@ func (t *task) watch(watches map[string]*serviceWatch) (list []*serviceWatch) {
 	if t.step.Await.All && swarm != nil {
 		names = nil
 		for _, a := range swarm.Applications {
-			if !a.IsJob() && (a.Replicas > 0 || len(a.Tasks) > 0) {
+			if a.IsToRun() || watches[a.Name] != nil {
 				names = append(names, a.Name)
 			}
 		}
@@ -110,7 +111,7 @@ func (w *serviceWatch) observe(st *state.State, now time.Time) {
 		return
 	}
 	running := map[string]time.Time{}
-	w.runs = false
+	w.runs = a.Finished
 	for _, task := range a.Tasks {
 		if n := listed(st, task.NodeID); task.Running && n != nil && n.Ready() {
 			since, known := w.running[task.ID]
@@ -120,9 +121,13 @@ func (w *serviceWatch) observe(st *state.State, now time.Time) {
 			running[task.ID], w.runs = since, w.runs || now.Sub(since) >= steadyTime
 		}
 	}
-	w.running, w.reason = running, a.Failure
+	w.running, w.reason, w.fitsNoNode = running, a.Failure, len(a.UnmetConstraints(st.Swarm.Nodes)) > 0
+	unmet := a.UnmetConstraints(lists.Filter(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
+	if len(unmet) > 0 {
+		w.reason = "no node that takes tasks fulfils " + words.List(unmet)
+	}
 	switch {
-	case len(running) > 0 || !a.IsUnplaced() && len(a.Tasks) > 0:
+	case len(running) > 0 || !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0:
 		w.unplaced = time.Time{}
 	case w.unplaced.IsZero():
 		w.unplaced = now
@@ -148,7 +153,11 @@ func noFailure(a *state.Application, isAtRest bool) string {
 
 // isHopeless reports whether the swarm has given the same answer for long enough.
 func (w *serviceWatch) isHopeless(now time.Time) bool {
-	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= unplacedTime
+	patience := unplacedTime
+	if w.fitsNoNode { // a node that has just joined reports its hostname within moments
+		patience = steadyTime
+	}
+	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= patience
 	getsNoTask := len(w.running) == 0 && (len(w.refused) >= refusals || findsNoNode)
 	return w.hasEnded || getsNoTask
 }

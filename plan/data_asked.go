@@ -17,7 +17,7 @@ import (
 )
 
 // restorePartsSafely plans a restore into a living swarm, unless it stops a service whose database is in an
-// anonymous volume.
+// anonymous volume that it does not restore.
 func (p *planner) restorePartsSafely() {
 	before := len(p.plan.Steps)
 	p.restorePartsAsked()
@@ -29,12 +29,19 @@ func (p *planner) restorePartsSafely() {
 	}
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
-		if db := p.cluster.AnonymousDatabaseOf(service); db != nil {
+		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
 			p.plan.Steps = p.plan.Steps[:before]
 			p.unmet(Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
 	}
+}
+
+// restoresAnonymous reports whether a step restores the volume that holds a database.
+func (p *planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
+	return slices.ContainsFunc(p.cluster.Sources, func(s *cluster.Source) bool {
+		return s.Volume == db.Volume && s.IsAnonymous && p.restoresSource(state.BackupData{Kind: s.Kind, Name: s.Name})
+	})
 }
 
 // PartSwarm names the swarm itself among the parts of a backup; its data are named as

@@ -40,32 +40,33 @@ type (
 
 // What a step is about, by its purpose.
 type (
-	DataWork          = document.DataWork
-	DataSource        = document.DataSource
-	UnprotectedSource = document.UnprotectedSource
-	Adaptation        = document.Adaptation
-	Successor         = document.Successor
-	ServiceWait       = document.ServiceWait
-	ContainerWork     = document.ContainerWork
-	ContainerAt       = document.ContainerAt
-	VolumeAt          = document.VolumeAt
-	ServiceForecast   = document.ServiceForecast
-	LaterSchedule     = document.LaterSchedule
-	DataCommand       = document.DataCommand
-	DataRestore       = document.DataRestore
-	ObjectsBack       = document.ObjectsBack
-	ObjectBack        = document.ObjectBack
-	BackupAt          = document.BackupAt
-	NodeChange        = document.NodeChange
-	SwarmChange       = document.SwarmChange
-	JoinAs            = document.JoinAs
-	KeyTo             = document.KeyTo
-	Prune             = document.Prune
-	KeepRules         = document.KeepRules
-	Judged            = document.Judged
-	Copying           = document.Copying
-	Schedule          = document.Schedule
-	Access            = document.Access
+	DataWork           = document.DataWork
+	DataSource         = document.DataSource
+	UnprotectedSource  = document.UnprotectedSource
+	Adaptation         = document.Adaptation
+	DroppedConstraints = document.DroppedConstraints
+	Successor          = document.Successor
+	ServiceWait        = document.ServiceWait
+	ContainerWork      = document.ContainerWork
+	ContainerAt        = document.ContainerAt
+	VolumeAt           = document.VolumeAt
+	ServiceForecast    = document.ServiceForecast
+	LaterSchedule      = document.LaterSchedule
+	DataCommand        = document.DataCommand
+	DataRestore        = document.DataRestore
+	ObjectsBack        = document.ObjectsBack
+	ObjectBack         = document.ObjectBack
+	BackupAt           = document.BackupAt
+	NodeChange         = document.NodeChange
+	SwarmChange        = document.SwarmChange
+	JoinAs             = document.JoinAs
+	KeyTo              = document.KeyTo
+	Prune              = document.Prune
+	KeepRules          = document.KeepRules
+	Judged             = document.Judged
+	Copying            = document.Copying
+	Schedule           = document.Schedule
+	Access             = document.Access
 )
 
 // What a recovery brings back, and on which evidence.

@@ -63,6 +63,10 @@ func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
 // fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
 // asked for is, since nothing that is there is replaced.
 func (b *objectsBack) fillsFor(a *state.Application, held state.BackupData) bool {
+	if v, isOfService := held.ServiceVolume(); isOfService {
+		now := b.cluster.Application(a.Name) // the spec of the backup lacks the volume that an earlier restore has given it
+		return b.mayFill(held) && v.Service == a.Name && (now == nil || now.MountsVolume(v.Named()))
+	}
 	if !b.mayFill(held) || !b.needs(a, held) || len(b.holdersFor(a, held)) > 0 {
 		return false
 	}

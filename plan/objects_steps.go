@@ -214,6 +214,8 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 	}
 	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
 		b.hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
+	} else if s.Finished {
+		b.hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
 	}
 }
 

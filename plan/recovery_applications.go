@@ -41,6 +41,8 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 		case n != nil && n.Host.Looked == state.Present:
 			if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
+			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
+				lacks = append(lacks, text)
 			}
 		case !held.Shared && (n == nil || n.IsManager()) && mayMove(survivor.Host.SwarmDir.Store, held):
 			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service starts without it. To restore it on another node, remove the block of %[2]s, "+
@@ -105,6 +107,9 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 		return true
 	}
 	d := &cluster.Source{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
+	if v, isOfService := held.ServiceVolume(); isOfService {
+		d.Replaces = &v
+	}
 	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
 		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || data.Uses(&a, d))
 	})
@@ -229,11 +234,18 @@ func (p *planner) workingVolumes(b *state.Backup, to *data.Destination) (list []
 		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
 			continue
 		}
-		if slices.ContainsFunc(to.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) {
+		if slices.ContainsFunc(to.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || p.restoresSource(held)) {
 			list = append(list, VolumeAt{Volume: d.Volume, Node: d.Node})
 		}
 	}
 	return list
+}
+
+// restoresSource reports whether a step restores a volume or directory.
+func (p *planner) restoresSource(held state.BackupData) bool {
+	return slices.ContainsFunc(p.plan.Steps, func(s Step) bool {
+		return s.Kind == RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
+	})
 }
 
 // awaitServices plans the wait for the services, where there may be any.
@@ -268,8 +280,9 @@ func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *
 		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
 			continue
 		}
-		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
-		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
+		labels, areKnown := p.recoveredLabels(n, b, store)
+		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
+		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
 	}
 	if store != nil {
 		d.Services = store.Applications
@@ -281,6 +294,22 @@ func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *
 		}
 	}
 	return d
+}
+
+// recoveredLabels returns the labels of a node in the new cluster: the declared ones, or those of the entry that it
+// keeps or takes over.
+func (p *recovering) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
+	if n.Declared.Labels != nil || store == nil {
+		return n.Declared.Labels, n.Declared.Labels != nil
+	}
+	id := p.recoveredID(n, b)
+	for _, s := range p.plan.Steps {
+		if s.Kind == UpdateNode && s.Node == n.Declared.Name && s.Entry != "" {
+			id = s.Entry
+		}
+	}
+	_, isListed := store.Nodes[id]
+	return store.NodeLabels[id], isListed && store.NodeLabels != nil
 }
 
 // recoveredID returns the ID of a node in the new cluster, "" where it is not known to take part.

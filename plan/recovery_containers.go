@@ -19,7 +19,7 @@ import (
 // running tells what the new cluster does to what runs (safety rule 15): it
 // compares the tasks of the state that is brought back, nil where they could not
 // be read, with the containers on every host.
-func (p *recovering) running(store *state.Store) {
+func (p *recovering) running(store *state.Store, replaced []string) {
 	step := 0
 	for _, s := range p.plan.Steps {
 		if s.Kind == Init {
@@ -30,14 +30,16 @@ func (p *recovering) running(store *state.Store) {
 	if store == nil {
 		return
 	}
-	p.plan.Recovery.Containers = p.endings(store)
+	p.plan.Recovery.Containers = p.endings(store, replaced)
 	p.endingHazards(step, p.plan.Recovery.Containers)
 	p.repeatHazards(step, store)
+	p.finishedHazards(step, store)
 	p.sharedHazards(step, store)
 }
 
-// endings are the containers that end, sorted by node and name.
-func (p *recovering) endings(store *state.Store) []Ending {
+// endings are the containers that end, sorted by node and name. replaced are the services whose anonymous volumes
+// are restored: they are scaled to 0, which removes their containers.
+func (p *recovering) endings(store *state.Store, replaced []string) []Ending {
 	tasks := map[string]state.Task{}
 	for _, t := range store.Tasks {
 		tasks[t.ID] = t
@@ -57,7 +59,7 @@ func (p *recovering) endings(store *state.Store) []Ending {
 			e := Ending{Node: n.Declared.Name, Container: c.ID, Name: c.Name, Service: c.ServiceName, Task: c.TaskID, Running: isUp(c), Restarts: services[c.ServiceID]}
 			t, known := tasks[c.TaskID]
 			switch {
-			case !known || t.NodeID != n.NodeID():
+			case !known || t.NodeID != n.NodeID() || slices.Contains(replaced, c.ServiceName):
 				e.Fate, e.AnonymousVolumes = FateRemoved, slices.Clone(c.AnonymousVolumes)
 			case e.Running && (stopped[n.Declared.Name] || t.DesiredState == "shutdown" || t.DesiredState == "remove"):
 				e.Fate = FateStopped
@@ -168,6 +170,26 @@ func (p *recovering) repeatHazards(step int, store *state.Store) {
 	}
 	if len(parts) > 0 {
 		p.hazard(diag.WorkRepeats, step, "", "%s", strings.Join(parts, ". "))
+	}
+}
+
+// finishedHazards say what becomes of the services whose tasks had completed.
+func (p *recovering) finishedHazards(step int, store *state.Store) {
+	var stay, repeat []string
+	for _, a := range store.Applications {
+		if a.StaysFinished() {
+			stay = append(stay, a.Name)
+		} else if a.Finished {
+			repeat = append(repeat, a.Name)
+		}
+	}
+	if len(stay) > 0 {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ServiceAdapted, Step: step,
+			Text:   fmt.Sprintf("%s had finished, and %s 0 replicas so that no task runs again.", services(stay), words.Plural(len(stay), "gets", "get")),
+			Remedy: "The next deployment runs such a service again, and so does: docker service scale " + stay[0] + "=1"})
+	}
+	if len(repeat) > 0 {
+		p.hazard(diag.WorkRepeats, step, "", "%s had finished, but a global service may run again on every node", services(repeat))
 	}
 }
 

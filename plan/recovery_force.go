@@ -51,8 +51,8 @@ func (p *recovering) rungForce(list []*cluster.Node) {
 		r.Repository = p.safetyRepository()
 	}
 	r.Expires = p.plan.PlannedAt.Add(document.Expiry)
-	defer p.running(best.Host.SwarmDir.Store)
-	p.retain(best.Host.SwarmDir.Store)
+	defer p.running(best.Host.SwarmDir.Store, nil)
+	p.retain(best.Host.SwarmDir.Store, nil)
 	if p.goOn(best, list) {
 		return
 	}

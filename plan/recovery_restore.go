@@ -23,12 +23,12 @@ const retainTimeout = 60 * time.Second
 // retain plans, before anything is stopped, that the anonymous volumes stay which
 // the new cluster's first word would remove: nil where what it removes could not
 // be found out.
-func (p *recovering) retain(store *state.Store) {
+func (p *recovering) retain(store *state.Store, replaced []string) {
 	if store == nil {
 		return
 	}
 	volumes := map[string]int{}
-	for _, e := range p.endings(store) {
+	for _, e := range p.endings(store, replaced) {
 		volumes[e.Node] += len(e.AnonymousVolumes)
 	}
 	for _, n := range p.cluster.Nodes {
@@ -303,7 +303,8 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	case b.OpenedAt.IsZero():
 		p.hazard(diag.NotOpenedYet, s.ID, target.Declared.Name, "Backup %s has never been test-decrypted", b.ID)
 	}
-	p.retain(b.Opening.Content())
+	replaced := p.data.ReplacedServices(c)
+	p.retain(b.Opening.Content(), replaced)
 	if target.Fresh() {
 		p.step(target, Hold, Interrupts, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", target.Declared.Name)
 	} else {
@@ -315,7 +316,7 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.takeOver(target, p.backupMembers(b))
 	p.restoreHazards(b, target)
 	p.data.LackingData(c, target)
-	p.running(b.Opening.Content())
+	p.running(b.Opening.Content(), replaced)
 	p.restoreApplications(c, target)
 }
 

@@ -84,7 +84,7 @@ func (p *planner) finishApplications(needs []*cluster.Need) {
 
 // lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
 func (p *planner) lacksTask(a state.Application) bool {
-	return !a.IsJob() && (a.Replicas > 0 || len(a.Tasks) > 0) && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+	return a.IsToRun() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
 		n := p.cluster.EntryOf(t.NodeID)
 		return t.Running && n != nil && n.Ready()
 	})

@@ -248,7 +248,7 @@ func (p *planner) startSteps() {
 	for i := range f.to.Services {
 		a := &f.to.Services[i]
 		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })
-		isDown := a.Replicas > 0 && p.data.IsAdrift(a)
+		isDown := a.Replicas > 0 && !a.Finished && p.data.IsAdrift(a)
 		if !isTaken && len(f.hosts) > 0 || !isDown || !serves(all, a) {
 			continue
 		}

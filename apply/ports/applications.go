@@ -12,7 +12,7 @@ type Applications interface {
 	// LoadImage loads an image of a backup into one node's engine, and gives it state.LocalTag of its
 	// reference. It may be called for several nodes at once.
 	LoadImage(ctx context.Context, l ImageLoad, progress func(StoreProgress)) (ImageLoaded, error)
-	// AdaptService changes the placement constraints and the image of a service. A service that the
+	// AdaptService changes the placement constraints, the image and the volumes of a service. A service that the
 	// swarm does not have is a *NoServiceError. changes say in words what was changed.
 	AdaptService(ctx context.Context, a Adaptation) (changes []string, err error)
 }
@@ -44,4 +44,8 @@ type Adaptation struct {
 	Successors []state.Succession
 	// Image is the reference that it gets in place of FormerImage; "" leaves its image as it is.
 	Image, FormerImage string
+	// Dropped are the placement constraints that it loses.
+	Dropped []string
+	// Volumes are the paths at which it gets a named volume.
+	Volumes []state.ServiceVolume
 }

@@ -35,6 +35,12 @@ func (f *finder) volumes(n *Node) {
 			use(storage.Volume(name), u)
 		}
 	}
+	owned := func(m state.DataMount, owner string, u user) {
+		mounted(m, u)
+		if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
+			s.Owner = cmp.Or(s.Owner, owner+":"+m.AnonymousAt)
+		}
+	}
 	for i := range f.Swarm.Applications {
 		a := &f.Swarm.Applications[i]
 		for _, m := range a.Mounts {
@@ -47,10 +53,11 @@ func (f *finder) volumes(n *Node) {
 		c := &storage.Containers[i]
 		for _, m := range c.Mounts {
 			switch {
+			case m.AnonymousAt != "" && c.Service == "":
+				owned(m, c.Name, f.maker(c))
 			case m.AnonymousAt != "":
-				mounted(m, f.maker(c))
-				if s := f.sources[sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}]; s != nil {
-					s.Owner = cmp.Or(s.Owner, c.Name+":"+m.AnonymousAt)
+				if f.hasOwnAnonymous(c, m) {
+					owned(m, c.Service, f.containerUser(c))
 				}
 			case !f.isOfOneTask(c, m):
 				mounted(m, f.containerUser(c))
@@ -279,6 +286,9 @@ func (f *finder) carryOver() {
 			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
 			if s.Containers = d.Containers; d.Anonymous != "" {
 				s.Owner = state.SourceSubject(d.Name)
+			}
+			if v, isOfService := d.ServiceVolume(); isOfService {
+				s.Services = with(s.Services, v.Service)
 			}
 		case isThere || len(users) == 0:
 		default:

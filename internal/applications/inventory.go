@@ -63,7 +63,7 @@ type Source struct {
 	// Databases are those that run on it, with the method that is tried first.
 	Databases []state.Database
 
-	// Owner is CONTAINER:PATH of an anonymous volume, whose Subject is the engine's name for it.
+	// Owner is CONTAINER:PATH or SERVICE:PATH of an anonymous volume, whose Subject is the engine's name for it.
 	Owner string
 
 	ImageID string
@@ -101,10 +101,11 @@ type Inventory struct {
 	Sources []Source // volumes, directories, then images; each sorted by Name
 	// Unchecked are the nodes whose hosts were not checked, by name.
 	Unchecked []string
-	// Homeless are the databases whose files lie in no named volume and no bind mount.
+	// Homeless are the databases whose files lie in no source.
 	Homeless []state.Database
 
-	config *schema.Config
+	config  *schema.Config
+	perTask []state.ServiceVolume
 }
 
 // finder gathers an inventory.
@@ -134,6 +135,7 @@ func Find(in Input) *Inventory {
 			f.unchecked(n)
 		}
 	}
+	inv.perTask = f.perTask()
 	f.images()
 	f.carryOver()
 	f.prunedImages()

@@ -55,3 +55,18 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 	}
 	return nil
 }
+
+// AnonymousVolume returns the engine's name of the anonymous volume that a running task on the node has, "" for none.
+func (n *Node) AnonymousVolume(v state.ServiceVolume) string {
+	if n.Host.Storage == nil {
+		return ""
+	}
+	for _, c := range n.Host.Storage.Containers {
+		for _, m := range c.Mounts {
+			if c.Service == v.Service && m.AnonymousAt == v.Target {
+				return m.Source
+			}
+		}
+	}
+	return ""
+}

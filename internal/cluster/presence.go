@@ -38,7 +38,11 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 	} else if n := c.Successor(held.Node, held.NodeID); n != nil {
 		node = n.Declared.Name
 	}
-	return foundAt(held.Kind, held.Name, subject, node), node != ""
+	place = foundAt(held.Kind, held.Name, subject, node)
+	if v, isOfService := held.ServiceVolume(); isOfService {
+		place.Volume, place.Replaces = v.Named(), &v
+	}
+	return place, node != ""
 }
 
 // Presence reports whether the hosts still have a source of a backup. It is Unknown where the host that it
@@ -54,6 +58,10 @@ func (c *Cluster) Presence(b *state.Backup, held state.BackupData) state.Presenc
 	}
 	d, placed := c.PlaceOf(b, held)
 	switch {
+	case d.Replaces != nil && c.Application(d.Replaces.Service) == nil:
+		return state.Absent
+	case d.Replaces != nil: // each of its tasks has a volume at that path
+		return state.Present
 	case len(c.HoldersOf(b, held)) > 0:
 		return state.Present
 	case !placed && held.Found: // its node is gone

@@ -25,6 +25,8 @@ type Source struct {
 	File, Shared bool
 	Bytes        int64
 	IsAnonymous  bool // the volume has no name of its own
+	// Replaces is set of the named volume to which a service's anonymous one is restored.
+	Replaces *state.ServiceVolume
 
 	// Whose it is. A backup block without an applications block knows of no users.
 	Users

@@ -2,35 +2,80 @@ package engine
 
 import (
 	"context"
+	"path"
 	"slices"
 
+	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/state"
 )
 
-// AdaptService points a service's placement constraints to the successors of lost nodes, and gives it image
-// if it has formerImage. changes are what its owner would see of that.
-func (c *Client) AdaptService(ctx context.Context, name string, successors []state.Succession, formerImage, image string) (changes []string, err error) {
+// Adaptation is a change of a service, so that it can run after a restore.
+type Adaptation struct {
+	Successors []state.Succession // take the place of lost nodes in its placement constraints
+	Dropped    []string           // the placement constraints that it loses
+	// Image is the reference that it gets if it has FormerImage.
+	Image, FormerImage string
+	Volumes            []state.ServiceVolume // the paths at which it gets a named volume
+}
+
+// AdaptService changes a service in one update. changes are what its owner would see of that.
+func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (changes []string, err error) {
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
-		changes = nil
 		was := placedBy(spec)
-		next := state.WithSuccessors(was, successors)
-		for _, constraint := range state.OwnConstraints(next) {
-			if !slices.Contains(was, constraint) {
-				changes = append(changes, "the constraint "+constraint)
+		changes = a.place(spec)
+		if container := spec.TaskTemplate.ContainerSpec; container != nil {
+			if a.Image != "" && container.Image == a.FormerImage {
+				container.Image, changes = a.Image, append(changes, "the image "+a.Image)
+			}
+			for _, v := range a.Volumes {
+				if mountNamed(container, v) {
+					changes = append(changes, "the volume "+v.Named()+" at "+v.Target)
+				}
 			}
 		}
-		container := spec.TaskTemplate.ContainerSpec
-		if image != "" && container != nil && container.Image == formerImage {
-			container.Image, changes = image, append(changes, "the image "+image)
-		} else if slices.Equal(was, next) {
+		if len(changes) == 0 && slices.Equal(was, placedBy(spec)) {
 			return errUnchanged
-		}
-		if len(next) > 0 {
-			spec.TaskTemplate.Placement.Constraints = next
 		}
 		return nil
 	})
 	return changes, err
+}
+
+// place changes the placement constraints of a spec.
+func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
+	was := placedBy(spec)
+	kept := slices.Clone(was)
+	for _, constraint := range a.Dropped {
+		if slices.Contains(kept, constraint) {
+			kept, changes = slices.DeleteFunc(kept, func(c string) bool { return c == constraint }), append(changes, "no constraint "+constraint)
+		}
+	}
+	next := state.WithSuccessors(kept, a.Successors)
+	for _, constraint := range state.OwnConstraints(next) {
+		if !slices.Contains(was, constraint) {
+			changes = append(changes, "the constraint "+constraint)
+		}
+	}
+	if len(was) > 0 {
+		spec.TaskTemplate.Placement.Constraints = next
+	}
+	return changes
+}
+
+// mountNamed mounts the named volume in place of whatever is at its path, and reports whether that is a change.
+func mountNamed(container *swarm.ContainerSpec, v state.ServiceVolume) bool {
+	named := mount.Mount{Type: mount.TypeVolume, Source: v.Named(), Target: v.Target}
+	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == v.Target })
+	switch {
+	case at < 0:
+		container.Mounts = append(container.Mounts, named)
+	case container.Mounts[at].Source == named.Source:
+		return false
+	default:
+		named.ReadOnly = container.Mounts[at].ReadOnly
+		container.Mounts[at] = named
+	}
+	return true
 }

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/swarm"
+
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -11,7 +14,7 @@ func TestAServiceIsAdaptedOnce(t *testing.T) {
 	l := livingOf(t, database(replicated, `"Placement": {"Constraints": ["node.labels.zone==a", "node.hostname == old"]},`))
 	c, successors := l.client(), []state.Succession{{FormerHostname: "old", Hostname: "new"}}
 	for _, want := range [][]string{{"the constraint node.hostname==new", "the image nginx:requeen-00"}, nil} {
-		changes, err := c.AdaptService(t.Context(), "web", successors, "nginx:1@sha256:00", "nginx:requeen-00")
+		changes, err := c.AdaptService(t.Context(), "web", Adaptation{Successors: successors, FormerImage: "nginx:1@sha256:00", Image: "nginx:requeen-00"})
 		if err != nil || !slices.Equal(changes, want) {
 			t.Errorf("changes %q, want %q: %v", changes, want, err)
 		}
@@ -24,7 +27,7 @@ func TestAServiceIsAdaptedOnce(t *testing.T) {
 
 func TestAnImageThatWasDeployedSinceStays(t *testing.T) {
 	l := livingOf(t, database(replicated, ""))
-	changes, err := l.client().AdaptService(t.Context(), "web", nil, "nginx:0@sha256:ff", "nginx:requeen-ff")
+	changes, err := l.client().AdaptService(t.Context(), "web", Adaptation{FormerImage: "nginx:0@sha256:ff", Image: "nginx:requeen-ff"})
 	if err != nil || len(changes)+len(l.sent("POST /services/s1/update")) > 0 {
 		t.Errorf("changes %q: %v", changes, err)
 	}
@@ -46,5 +49,28 @@ func TestNoTieContradictsOrRepeatsAConstraint(t *testing.T) {
 		if slices.Contains(got, "node.id!=io.requeen.home.m3") != isTied || !isTied && !slices.Equal(got, []string{own}) {
 			t.Errorf("with %s, a service whose data are on m3 has %q", own, got)
 		}
+	}
+}
+
+func TestAServiceGetsANamedVolumeAndLosesAConstraint(t *testing.T) {
+	l := livingOf(t, database(replicated, `"Placement": {"Constraints": ["node.role==worker", "node.labels.zone==a"]},`))
+	v := state.ServiceVolume{Service: "web", Target: "/uploads"}
+	for _, want := range [][]string{{"no constraint node.role==worker", "the volume " + v.Named() + " at /uploads"}, nil} {
+		changes, err := l.client().AdaptService(t.Context(), "web", Adaptation{Dropped: []string{"node.role==worker"}, Volumes: []state.ServiceVolume{v}})
+		if err != nil || !slices.Equal(changes, want) {
+			t.Errorf("changes %q, want %q: %v", changes, want, err)
+		}
+	}
+	if got := constraintsOf(l.specs[len(l.specs)-1]); !slices.Equal(got, []string{"node.labels.zone==a"}) {
+		t.Errorf("the constraints are %q", got)
+	}
+}
+
+// The engine refuses two mounts at one path.
+func TestANamedVolumeReplacesAMountWithoutASource(t *testing.T) {
+	v := state.ServiceVolume{Service: "db", Target: "/data"}
+	spec := &swarm.ContainerSpec{Mounts: []mount.Mount{{Type: mount.TypeVolume, Target: "/data/"}}}
+	if !mountNamed(spec, v) || len(spec.Mounts) != 1 || spec.Mounts[0].Source != v.Named() {
+		t.Errorf("the mounts are %+v", spec.Mounts)
 	}
 }

@@ -220,7 +220,7 @@ func (c *Client) backHome(ctx context.Context, name string, began bool) (bool, e
 	tasks, err := call(ctx, c, "list the tasks of a service", func(ctx context.Context) ([]swarm.Task, error) {
 		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", found.ID))})
 	})
-	done := !began && workDone(tasks) > 0 // and none is started again
+	done := !began && swarmobjects.WorkDone(tasks) > 0 // and none is started again
 	for _, t := range tasks {
 		if t.DesiredState == swarm.TaskStateRunning && t.Status.State != swarm.TaskStateRunning {
 			return false, err

@@ -45,7 +45,7 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	if err != nil {
 		return Standing{}, err
 	}
-	out := Standing{ServiceScale: scaleOf(found), Wanted: serviceOf(found).Replicas, Ended: workDone(tasks), Halted: halted(found)}
+	out := Standing{ServiceScale: scaleOf(found), Wanted: serviceOf(found).Replicas, Ended: swarmobjects.WorkDone(tasks), Halted: halted(found)}
 	tasks = slices.DeleteFunc(tasks, func(t swarm.Task) bool { return over[t.Status.State] || neverBegins(t) })
 	if len(tasks) == 0 {
 		return out, nil
@@ -80,31 +80,6 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	slices.Sort(out.Gone)
 	out.Gone = slices.Compact(out.Gone)
 	return out, nil
-}
-
-// workDone counts the tasks that came to a good end by themselves, and that the service's restart
-// condition leaves so: in the place of any other the swarm has put a new one.
-func workDone(tasks []swarm.Task) (n uint64) {
-	type place struct {
-		slot int
-		node string // of a global service, whose tasks have no slots
-	}
-	newest := map[place]swarm.Task{}
-	for _, t := range tasks {
-		at := place{slot: t.Slot}
-		if t.Slot == 0 {
-			at.node = t.NodeID
-		}
-		if before, is := newest[at]; !is || t.CreatedAt.After(before.CreatedAt) {
-			newest[at] = t
-		}
-	}
-	for _, t := range newest {
-		if t.Status.State == swarm.TaskStateComplete && t.DesiredState == swarm.TaskStateShutdown {
-			n++
-		}
-	}
-	return n
 }
 
 // over are the states in which a task has no container that runs. One that was orphaned

@@ -139,7 +139,7 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	}
 	for _, m := range s.Mounts {
 		switch {
-		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name) && c.IsStandalone():
+		case m.Type == mount.TypeVolume && anonymous.MatchString(m.Name) && (c.IsStandalone() || c.Service != "" && c.Running):
 			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW, AnonymousAt: m.Destination})
 		case m.Type == mount.TypeVolume && m.Name != "" && !anonymous.MatchString(m.Name):
 			c.Mounts = append(c.Mounts, state.DataMount{Type: state.MountVolume, Source: m.Name, ReadOnly: !m.RW})

@@ -39,7 +39,7 @@ func TestWhatARecoveryForecasts(t *testing.T) {
 		{diag.ContainersNotRestored, "cron", func(st *state.State) { backup(st).Source("volume.pgdata").Containers = []string{"cron"} }},
 		{diag.DataNotHeld, "volume.pgdata is not restored", func(st *state.State) { backup(st).Source("volume.pgdata").Missing = true }},
 		{diag.DataShrunk, "volume.pgdata", func(st *state.State) { backup(st).Source("volume.pgdata").ShrunkFrom = 1 << 30 }},
-		{diag.ServiceWontRun, "node.hostname==elsewhere", func(st *state.State) {
+		{diag.ConstraintDropped, "node.hostname==elsewhere", func(st *state.State) {
 			backup(st).Opening.Store.Applications[0].Constraints = []string{"node.hostname==elsewhere"}
 		}},
 	} {

@@ -70,6 +70,12 @@ func content(all *api.StoreSnapshot) state.Store {
 			node.Hostname = n.Description.Hostname
 		}
 		c.Nodes[n.ID] = node
+		if labels := n.Spec.Annotations.Labels; len(labels) > 0 {
+			if c.NodeLabels == nil {
+				c.NodeLabels = map[string]map[string]string{}
+			}
+			c.NodeLabels[n.ID] = labels
+		}
 	}
 	for _, s := range all.Services {
 		c.Services = append(c.Services, serviceOf(s))

@@ -30,9 +30,9 @@ func Objects(ctx context.Context, dir string, unlockKey []byte) (*swarmobjects.O
 		return nil, err
 	}
 	o := objects(all)
-	o.Tasks = map[string][]state.PlannedTask{}
+	o.Tasks, o.Finished = map[string][]state.PlannedTask{}, map[string]bool{}
 	for _, a := range applications(all) {
-		o.Tasks[a.Name] = a.Tasks
+		o.Tasks[a.Name], o.Finished[a.Name] = a.Tasks, a.Finished
 	}
 	return o, nil
 }

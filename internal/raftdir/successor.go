@@ -71,6 +71,9 @@ func succeed(src *source, p Preparation, others []uint64) (*successor, error) {
 	if err := n.changeObjects(src, p, self.NodeID); err != nil {
 		return nil, err
 	}
+	if err := keepFinished(src); err != nil {
+		return nil, err
+	}
 	if err := n.withhold(src, p.Withheld); err != nil {
 		return nil, err
 	}

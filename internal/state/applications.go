@@ -34,6 +34,8 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// Finished reports that its tasks have completed, and its restart condition starts no others.
+	Finished bool `json:"finished,omitempty"`
 	// Failure is the engine's reason why its newest task that does not run was refused or has ended.
 	// It may repeat anything of the spec, so no file has it.
 	Failure    string `json:"-"`
@@ -80,6 +82,15 @@ func (a *Application) IsJob() bool { return strings.HasSuffix(a.Mode, "-job") }
 func (a *Application) Ran() bool {
 	return !a.IsJob() && slices.ContainsFunc(a.Tasks, func(t PlannedTask) bool { return t.Running })
 }
+
+// IsToRun reports whether the service is to have a task that stays.
+func (a *Application) IsToRun() bool {
+	return !a.IsJob() && !a.Finished && (a.Replicas > 0 || len(a.Tasks) > 0)
+}
+
+// StaysFinished reports whether a recovery sets the service to 0 replicas, so that it does not run again. A global
+// service has no replicas, and runs on every new node.
+func (a *Application) StaysFinished() bool { return a.Finished && a.Mode == ModeReplicated }
 
 // IsUnplaced reports whether the swarm finds no node for the service.
 func (a *Application) IsUnplaced() bool { return strings.HasPrefix(a.Failure, "no suitable node") }

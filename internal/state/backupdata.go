@@ -92,7 +92,7 @@ type BackupData struct {
 	OtherApplications []string `json:"other_applications,omitempty"`
 	// Containers are those outside the swarm that mount it, by their names.
 	Containers []string `json:"containers,omitempty"`
-	// Anonymous is the engine's name of a volume that has none of its own. Name is then CONTAINER:PATH.
+	// Anonymous is the engine's name of a volume that has none of its own. Name is then CONTAINER:PATH or SERVICE:PATH.
 	Anonymous string `json:"anonymous,omitempty"`
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`

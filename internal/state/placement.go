@@ -25,6 +25,15 @@ func Unfulfilled(n *SwarmNode, constraints []string) []string {
 	return slices.DeleteFunc(slices.Clone(constraints), func(c string) bool { is, judged := fulfils(n, c); return is || !judged })
 }
 
+// UnmetConstraints returns the owner's placement constraints of a service if none of the nodes fulfils them all.
+func (a *Application) UnmetConstraints(nodes []SwarmNode) []string {
+	own := OwnConstraints(a.Constraints)
+	if slices.ContainsFunc(nodes, func(n SwarmNode) bool { return len(Unfulfilled(&n, own)) == 0 }) {
+		return nil
+	}
+	return own
+}
+
 func unjudged(constraint string) bool {
 	_, judged := fulfils(&SwarmNode{}, constraint)
 	return !judged

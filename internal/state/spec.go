@@ -47,6 +47,8 @@ type Spec struct {
 	Binds []DataMount
 	// Tasks are those of a service of a backup that were to run.
 	Tasks []PlannedTask
+	// Finished is Application.Finished of a service of a backup.
+	Finished bool
 	// Login tells that a backup has the registry login with which a service's image is pulled. No engine tells it.
 	Login bool
 	// Lost names what a service of a backup has and the living swarm can't hold, such as "swap limit".

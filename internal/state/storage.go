@@ -9,7 +9,7 @@ import (
 // Storage is what one engine and its host keep for applications. It holds no label and no driver
 // option that could be a password.
 type Storage struct {
-	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // named ones, and the anonymous ones of containers outside the swarm; sorted by Name
+	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // named ones, and the anonymous ones that Containers mount; sorted by Name
 	Containers []LocalContainer `json:"containers,omitempty"` // stopped ones too, sorted by Name
 	Images     []LocalImage     `json:"images,omitempty"`     // sorted by ID
 	// Paths are those that services, containers and the newest backups name, sorted by Path.
@@ -40,7 +40,7 @@ type LocalContainer struct {
 	Excluded bool        `json:"excluded,omitempty"` // by BackupLabel
 	Image    string      `json:"image,omitempty"`    // the reference that it was made with
 	ImageID  string      `json:"image_id,omitempty"` // of the image that it runs
-	Mounts   []DataMount `json:"mounts,omitempty"`   // volumes and paths of the host; anonymous volumes only outside the swarm
+	Mounts   []DataMount `json:"mounts,omitempty"`   // volumes and paths of the host; anonymous volumes of a task only while it runs
 	Stack    string      `json:"stack,omitempty"`    // of its service
 	Project  string      `json:"project,omitempty"`  // of Docker Compose
 	// HealthCheck reports that it runs with a health check.

@@ -9,6 +9,8 @@ type Store struct {
 	Tasks    []Task               `json:"tasks"`    // of all nodes, sorted by node, then by ID
 	// Applications are the services with what they need to run, sorted by Name.
 	Applications []Application `json:"applications,omitempty"`
+	// NodeLabels are the labels of the nodes that have any, by node ID.
+	NodeLabels map[string]map[string]string `json:"node_labels,omitempty"`
 }
 
 // StoreNode is how a raft log knows a node.

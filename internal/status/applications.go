@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -30,6 +31,10 @@ func (j *judge) applications() {
 	}
 	if len(a.Unprotected) > 0 {
 		j.find(Note, diag.DataUnprotected, "", fmt.Sprintf("No backup holds %s. If a host is lost, its data are lost with it.", sourceNames(a.Unprotected)), j.toProtect())
+	}
+	if ids := j.cluster.Inventory().Uncovered(); len(ids) > 0 {
+		text, remedy := applications.UncoveredWords(ids)
+		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
 	j.pending(a.Pending)
 	j.notChecked(a.NotChecked)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -44,10 +45,13 @@ func blockedServices(swarm *state.Swarm) (list []BlockedService) {
 		a := &swarm.Applications[i]
 		isToRun := a.Mode == state.ModeGlobal || a.Mode == state.ModeReplicated && a.Replicas > 0
 		s := swarm.Service(a.Name)
-		if waits := s != nil && s.Waits != ""; !isToRun || a.Ran() || waits {
+		if waits := s != nil && s.Waits != ""; !isToRun || a.Ran() || a.Finished || waits {
 			continue
 		}
+		unmet := a.UnmetConstraints(lists.Filter(swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
 		switch node := noNode.FindStringSubmatch(a.Failure); {
+		case len(unmet) > 0 && a.IsToRun():
+			list = append(list, BlockedService{a.Name, LacksNode, strings.Join(unmet, ", ")})
 		case node != nil:
 			list = append(list, BlockedService{a.Name, LacksNode, node[1]})
 		case noImage.MatchString(a.Failure):

@@ -85,7 +85,10 @@ func unused(c *cluster.Cluster, n *cluster.Need) (list []UnusedSource) {
 
 // isInUse reports whether applications use a found source, on whichever node.
 func isInUse(inventory *applications.Inventory, d state.BackupData) bool {
-	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool { return s.Kind == d.Kind && s.Subject == d.Subject() })
+	return slices.ContainsFunc(inventory.Sources, func(s applications.Source) bool {
+		hasSameOwner := s.Owner != "" && s.Owner == state.SourceSubject(d.Name)
+		return s.Kind == d.Kind && (s.Subject == d.Subject() || s.Subject == d.RestoredSubject() || hasSameOwner)
+	})
 }
 
 // isGone reports whether the engine of its node says that it has no such declared volume.

@@ -15,9 +15,9 @@ import (
 
 // Applications returns the services with what they need to run, sorted by name.
 func Applications(services []swarm.Service, tasks []swarm.Task) []state.Application {
-	byService := map[string][]*swarm.Task{}
+	byService := map[string][]swarm.Task{}
 	for i := range tasks {
-		byService[tasks[i].ServiceID] = append(byService[tasks[i].ServiceID], &tasks[i])
+		byService[tasks[i].ServiceID] = append(byService[tasks[i].ServiceID], tasks[i])
 	}
 	var list []state.Application
 	for i := range services {
@@ -26,10 +26,18 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		if a.Tasks, failed = plannedTasks(byService[services[i].ID]); failed != nil {
 			a.FailedTask, a.Failure = failed.ID, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
 		}
+		isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
+		a.Finished = isScaled && len(a.Tasks) == 0 && mayFinish(&services[i]) && WorkDone(byService[services[i].ID]) > 0
 		list = append(list, a)
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
 	return list
+}
+
+// mayFinish reports whether the swarm leaves a task of the service that has completed.
+func mayFinish(s *swarm.Service) bool {
+	p := s.Spec.TaskTemplate.RestartPolicy
+	return p != nil && (p.Condition == swarm.RestartPolicyConditionNone || p.Condition == swarm.RestartPolicyConditionOnFailure)
 }
 
 func application(s *swarm.Service) state.Application {
@@ -76,8 +84,9 @@ func MountSource(s *swarm.Service, m mount.Mount) string {
 
 // plannedTasks returns the tasks that are to run. Unless all of them do, failed is the newest one
 // for which the swarm has an error.
-func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
-	for _, t := range tasks {
+func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.Task) {
+	for i := range tasks {
+		t := &tasks[i]
 		if t.Status.Err != "" && (failed == nil || t.Status.Timestamp.After(failed.Status.Timestamp)) {
 			failed = t
 		}
@@ -93,6 +102,31 @@ func plannedTasks(tasks []*swarm.Task) (list []state.PlannedTask, failed *swarm.
 		return list, nil
 	}
 	return list, failed
+}
+
+// WorkDone counts the tasks that came to a good end by themselves, and that the service's restart
+// condition leaves so: in the place of any other the swarm has put a new one.
+func WorkDone(tasks []swarm.Task) (n uint64) {
+	type place struct {
+		slot int
+		node string // of a global service, whose tasks have no slots
+	}
+	newest := map[place]swarm.Task{}
+	for _, t := range tasks {
+		at := place{slot: t.Slot}
+		if t.Slot == 0 {
+			at.node = t.NodeID
+		}
+		if before, is := newest[at]; !is || t.CreatedAt.After(before.CreatedAt) {
+			newest[at] = t
+		}
+	}
+	for _, t := range newest {
+		if t.Status.State == swarm.TaskStateComplete && t.DesiredState == swarm.TaskStateShutdown {
+			n++
+		}
+	}
+	return n
 }
 
 // mountPassword is a login among the options of a mount, which older engines repeat when it fails.

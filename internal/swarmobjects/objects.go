@@ -37,6 +37,8 @@ type Objects struct {
 	Unreadable map[string]string
 	// Tasks are those of a backup that were to run, by the name of their service.
 	Tasks map[string][]state.PlannedTask
+	// Finished has the names of the services of a backup that had finished.
+	Finished map[string]bool
 }
 
 // ClusterVolume is a volume that the swarm keeps as an object.

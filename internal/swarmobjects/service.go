@@ -28,7 +28,7 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 	out.mode(&rest.Mode)
 	out.task(&rest.TaskTemplate)
 	out.mounts(application(s).Mounts)
-	out.Tasks = o.Tasks[s.Spec.Name]
+	out.Tasks, out.Finished = o.Tasks[s.Spec.Name], o.Finished[s.Spec.Name]
 	out.networks(o, rest)
 	if e := rest.EndpointSpec; e != nil {
 		out.set("endpoint-mode", string(e.Mode))

@@ -36,6 +36,9 @@ func forecastOf(p *plan.Plan) (f forecast) {
 			troubled = append(troubled, s)
 		case s.Ran:
 			f.rows = append(f.rows, row)
+		case s.Finished:
+			row[0] += " (had finished)"
+			idle = append(idle, row)
 		default:
 			row[0] += " (did not run)"
 			idle = append(idle, row)

@@ -1,10 +1,14 @@
 package document
 
+import "github.com/requeen/requeen/internal/state"
+
 // ServiceForecast says whether a service will be able to run after a restore.
 type ServiceForecast struct {
 	Name string `json:"name"` // of the service
 	// Ran reports that it had a running task before. The run waits for it then.
 	Ran bool `json:"ran"`
+	// Finished reports that its tasks had completed. It gets 0 replicas, and does not run again.
+	Finished bool `json:"finished,omitempty"`
 	// Image is where its image comes from: ImageFromBackup, ImageOnNodes or ImageFromRegistry.
 	Image string `json:"image"`
 	// Data are the volumes and directories that are restored for it.
@@ -28,6 +32,16 @@ type Adaptation struct {
 	Successors []Successor `json:"successors,omitempty"`
 	// Images are the references that no engine resolves after a load. Services get a local tag in their place.
 	Images []string `json:"images,omitempty"`
+	// Volumes are the anonymous volumes in whose place services get the named ones that hold their data.
+	Volumes []state.ServiceVolume `json:"volumes,omitempty"`
+	// Dropped are the placement constraints that no node fulfils.
+	Dropped []DroppedConstraints `json:"dropped,omitempty"`
+}
+
+// DroppedConstraints are the placement constraints that a service loses.
+type DroppedConstraints struct {
+	Service     string   `json:"service"`     // its name
+	Constraints []string `json:"constraints"` // as its spec has them
 }
 
 // Successor is a declared node that takes the place of a lost one.

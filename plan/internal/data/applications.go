@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -27,6 +28,10 @@ func (p *Planner) ProtectionHazards(needs []*cluster.Need) {
 	}
 	if len(names) > 0 {
 		p.hazard(diag.DataUnprotected, 0, "", "No backup holds %s", words.Few(names, 8))
+	}
+	if ids := p.cluster.Inventory().Uncovered(); len(ids) > 0 {
+		text, remedy := applications.UncoveredWords(ids)
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataUnprotected, Text: text, Remedy: remedy})
 	}
 	p.homelessHazard()
 	p.projectHazards()

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
@@ -22,6 +23,8 @@ type Destination struct {
 	// successors are for the plan, and Successions are the same with the IDs of nodes.
 	successors  []document.Successor
 	Successions []state.Succession
+	// dropped are the placement constraints that services lose, by their names.
+	dropped map[string][]string
 }
 
 // DestinationNode is a node as placement constraints see it.
@@ -79,32 +82,38 @@ func (d *Destination) AddSuccessor(f cluster.Former, id, hostname string) {
 
 // constraints returns the placement constraints of a service's owner, as they are once it is adapted.
 func (d *Destination) constraints(a *state.Application) []string {
-	return state.WithSuccessors(state.OwnConstraints(a.Constraints), d.Successions)
+	return state.WithSuccessors(d.keptConstraints(a), d.Successions)
+}
+
+func (d *Destination) keptConstraints(a *state.Application) []string {
+	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.dropped[a.Name], c) })
 }
 
 // Takers returns the nodes that a service may start on. A constraint on labels that are not known keeps it
 // from none.
 func (d *Destination) Takers(a *state.Application) (list []DestinationNode) {
-	constraints := d.constraints(a)
-	for _, n := range d.Nodes {
-		keepsAway := func(c string) bool { return n.LabelsKnown || !strings.HasPrefix(strings.TrimSpace(c), "node.labels.") }
-		if !slices.ContainsFunc(state.Unfulfilled(&n.SwarmNode, constraints), keepsAway) {
-			list = append(list, n)
-		}
-	}
-	return list
+	return lists.Filter(d.Nodes, func(n DestinationNode) bool { return len(d.unfulfilled(a, n)) == 0 })
+}
+
+// unfulfilled returns the constraints that keep a service from a node, as its spec has them now.
+func (d *Destination) unfulfilled(a *state.Application, n DestinationNode) []string {
+	return lists.Filter(d.keptConstraints(a), func(c string) bool {
+		isJudged := n.LabelsKnown || !strings.HasPrefix(strings.TrimSpace(c), "node.labels.")
+		return isJudged && len(state.Unfulfilled(&n.SwarmNode, state.WithSuccessors([]string{c}, d.Successions))) > 0
+	})
 }
 
 // Uses reports whether a service mounts a volume or a directory.
 func Uses(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
-		return a.MountsVolume(d.Volume)
+		return a.MountsVolume(d.Volume) || d.Replaces != nil && d.Replaces.Service == a.Name
 	}
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 
 // usersNow returns the services of the swarm that answers whose tasks may use a place: those with a task on
-// its node, or with none anywhere. A job can't be stopped and started again.
+// its node, or with none anywhere. A job, or a service that has finished, would run again if it were
+// stopped and started.
 func (p *Planner) usersNow(d Restored) (names []string) {
 	if !p.cluster.Usable() {
 		return nil
@@ -117,7 +126,7 @@ func (p *Planner) usersNow(d Restored) (names []string) {
 		a := &p.cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
-		if mounts := Uses(a, &d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() {
+		if mounts := Uses(a, &d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() && !a.Finished {
 			names = append(names, a.Name)
 		}
 	}

@@ -20,7 +20,7 @@ func (p *Planner) Forecast(r Restore) {
 	var problems []problem
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		f := document.ServiceForecast{Name: a.Name, Ran: a.Ran() || isWithheld(a) || r.waitedForNode(a)}
+		f := document.ServiceForecast{Name: a.Name, Ran: r.ran(a), Finished: a.StaysFinished()}
 		takers := r.To.Takers(a)
 		if len(takers) == 0 {
 			f.Problems = append(f.Problems, noNode(r.To.constraints(a)))
@@ -31,6 +31,9 @@ func (p *Planner) Forecast(r Restore) {
 			if n.Declared != nil {
 				f.Nodes = append(f.Nodes, n.Declared.Declared.Name)
 			}
+		}
+		if f.Finished {
+			f.Problems = nil
 		}
 		p.plan.Services = append(p.plan.Services, f)
 		for _, text := range f.Problems {
@@ -43,6 +46,11 @@ func (p *Planner) Forecast(r Restore) {
 		names := lists.Map(group, func(o problem) string { return o.service })
 		p.hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), group[0].text)
 	}
+}
+
+// ran reports whether a service worked at the backup's time, or only waited for something that the restore brings.
+func (r Restore) ran(a *state.Application) bool {
+	return !a.Finished && (a.Ran() || isWithheld(a) || r.waitedForNode(a))
 }
 
 // isWithheld reports whether a service is to have tasks, and the backup shows it between two of them or before

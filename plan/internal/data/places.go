@@ -35,7 +35,7 @@ func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) 
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) {
+		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) || p.isNeedless(held) {
 			continue
 		}
 		if isStoredImage {
@@ -204,6 +204,12 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
+	if v := cfg.Replaces; v != nil { // its spec does not name the volume yet
+		d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, v.Service)
+	}
+	if !p.in.Wants(PartSwarm) {
+		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasFinished)
+	}
 	return d, nil
 }
 
@@ -261,5 +267,8 @@ func (p *Planner) isInPlace(b *state.Backup, held state.BackupData) bool {
 	d, placed := p.cluster.PlaceOf(b, held)
 	n := p.cluster.Node(d.Node)
 	isSameMachine := n != nil && held.Machine == state.MachineMark(n.Host.MachineID)
+	if d.Replaces != nil { // the restart of a manager's engine ends the task, and the next one gets an empty volume
+		return isSameMachine && !n.IsManager() && n.AnonymousVolume(*d.Replaces) == held.Anonymous
+	}
 	return held.Found && placed && isSameMachine && n.Host.Storage != nil && n.Content(d) == cluster.ContentData
 }

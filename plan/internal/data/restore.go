@@ -169,15 +169,21 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	r.Replace = r.Replace && !d.Fills
 	was := p.cluster.Remembered(r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
+	leavesAnonymous := !r.Recovers && p.hasAnonymousNow(d)
 	risk, what := document.Safe, "There are no data in that place now"
 	switch {
 	case back:
 		what = "This was done before the interruption, and is not done again"
+	case leavesAnonymous:
+		risk, what = document.Destructive, keptAnonymous
 	case gone:
 	case r.Replace:
 		risk, what = document.Destructive, "The current data are moved aside, not deleted"
 	default:
 		what = "If there are data in that place, they are kept and nothing is restored"
+	}
+	if !r.Recovers {
+		what += p.finishedWords(d)
 	}
 	moved := ""
 	if d.Held.Node != d.Place.Node {
@@ -200,6 +206,8 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	}
 	switch {
 	case back:
+	case leavesAnonymous:
+		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), keptAnonymous)
 	case gone:
 		p.builder.UsesOneBranch(r.From.Backup, other)
 	case r.Replace:

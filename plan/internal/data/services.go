@@ -1,0 +1,73 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+const keptAnonymous = "The current anonymous volume is kept for at least a week"
+
+// isNeedless reports whether a service's anonymous volume was empty, and is not asked for by name. The next task
+// gets an empty one without a change of the service.
+func (p *Planner) isNeedless(held state.BackupData) bool {
+	_, isOfService := held.ServiceVolume()
+	return isOfService && held.Empty() && !slices.Contains(p.in.Only, held.ID())
+}
+
+// ReplacedServices returns the services whose anonymous volumes come back with the swarm of a backup.
+func (p *Planner) ReplacedServices(c *lineage.Candidate) (names []string) {
+	for _, held := range c.Backup.Data {
+		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.isNeedless(held) {
+			names = append(names, v.Service)
+		}
+	}
+	return names
+}
+
+// EmptiedWords says that the restart of a surviving manager's engine takes a service's anonymous volume from it.
+// It returns "" for any other source, and for a cache. The volume on the host is newer than any backup.
+func (p *Planner) EmptiedWords(b *state.Backup, held state.BackupData, n *cluster.Node) string {
+	v, isOfService := held.ServiceVolume()
+	isCache := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return database.Named(db.Kind).IsCache })
+	if !isOfService || !n.IsManager() || held.Empty() || isCache {
+		return ""
+	}
+	return fmt.Sprintf("Service %s starts with an empty anonymous volume at %s, because the engine of %s is restarted. Its files stay there in the volume %s. "+
+		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
+}
+
+// hasAnonymousNow reports whether a task works with the anonymous volume that a restore replaces by a named one.
+func (p *Planner) hasAnonymousNow(d Restored) bool {
+	v := d.Place.Replaces
+	return v != nil && slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.AnonymousVolume(*v) != "" })
+}
+
+// hasFinished reports whether a service of the swarm that answers has finished.
+func (p *Planner) hasFinished(service string) bool {
+	a := p.cluster.Application(service)
+	return a != nil && a.Finished
+}
+
+// finishedWords returns a sentence on the finished services that use the data, "" for none.
+func (p *Planner) finishedWords(d Restored) string {
+	if !p.cluster.Usable() {
+		return ""
+	}
+	var names []string
+	for _, a := range p.cluster.Observed.Swarm.Applications {
+		if a.Finished && Uses(&a, &d.Place) {
+			names = append(names, a.Name)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return ". " + words.Some(names) + words.Plural(len(names), " has finished, and does", " have finished, and do") + " not run again"
+}
