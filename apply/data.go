@@ -132,7 +132,7 @@ func (t *task) recordData(step int, d StoredData) error {
 // backupData is what is known of a source before it is read.
 func (t *task) backupData(s plan.DataSource) state.BackupData {
 	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
-		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump,
+		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
 		Application: s.Application, OtherApplications: s.OtherApplications}
 	if s.Anonymous {
 		d.Anonymous = s.Volume

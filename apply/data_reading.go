@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -187,8 +188,9 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 		for _, db := range stored.Data.Databases {
 			r.t.note(r.t.step, "%s in %s was copied %s", db.Words(), s.ID(), db.MethodWords())
 		}
-		if len(stored.Apart) > 0 {
-			r.t.note(r.t.step, "%s is stored without what lies in %s: other file systems, or snapshots", s.ID(), strings.Join(stored.Apart, ", "))
+		stored.Data.Apart = stored.Apart
+		if lacking := lists.Filter(stored.Apart, func(dir string) bool { return !r.t.readsDirectory(dir) }); len(lacking) > 0 {
+			r.t.note(r.t.step, "%s is stored without what lies in %s: other file systems, or snapshots", s.ID(), strings.Join(lacking, ", "))
 		}
 		err = r.t.recordData(r.t.step.ID, stored)
 	case ctx.Err() != nil:

@@ -24,6 +24,7 @@ var dataRestoreKinds = map[plan.Kind]kind{
 	plan.RestoreVolume:     {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
 	plan.LoadImage:         {guard: guardLoad, act: loadImage},
 	plan.Adapt:             {guard: guardDataRestore, act: adaptServices},
+	plan.MakeMounts:        {guard: guardDataRestore, act: makeMounts},
 	plan.StopContainers:    {guard: guardDataRestore, act: stopContainers},
 	plan.RestoreContainers: {guard: guardDataRestore, act: restoreContainers},
 	plan.AwaitServices:     {wait: awaitAll},

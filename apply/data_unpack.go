@@ -80,11 +80,14 @@ func (t *task) canUnpackAhead(s plan.Step) bool {
 }
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
+// A place behind links is known only once its step has made them.
 func (t *task) mayBeNested(s plan.Step) bool {
-	isMounted := t.heldSource(s.DataRestore.Backup, sourceOf(s)).Mounted
-	return slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
-		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
-		return isDirectory && o.ID != s.ID && o.Node == s.Node && (isMounted || state.Within(s.DataRestore.Path, o.DataRestore.Path))
+	held := t.heldSource(s.DataRestore.Backup, sourceOf(s))
+	return len(held.Links()) > 0 || slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
+		if o.Kind != plan.RestoreVolume || o.DataRestore.Path == "" || o.ID == s.ID || o.Node != s.Node {
+			return false
+		}
+		return held.Mounted || state.Within(s.DataRestore.Path, o.DataRestore.Path) || held.Kind == state.DataDirectory && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
 	})
 }
 

@@ -206,7 +206,7 @@ func (t *task) keptOut() (texts []string) {
 			continue
 		}
 		held, h := t.heldSource(s.DataRestore.Backup, sourceOf(s)), t.seen.Host(s.Node)
-		if isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID); isOnNewHost && held.Found && !held.Shared {
+		if isOnNewHost := h != nil && held.Machine != state.MachineMark(h.MachineID); isOnNewHost && held.Found && !held.Shared && !t.cameWithAnother(s, held) {
 			texts = append(texts, fmt.Sprintf("%s is not restored, because its place on %s holds other data. If those are not the ones that you want: requeen plan -restore=%s -only=%s",
 				sourceOf(s), s.Node, s.DataRestore.Backup, words.Argument(sourceOf(s))))
 		}

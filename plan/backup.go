@@ -46,6 +46,7 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 			if s.StoredContainers = p.cluster.ContainersOf(n.Block); len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
+			s.Excluded = p.cluster.ExcludedOf(n.Block)
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)

@@ -148,7 +148,7 @@ func (p *planner) dataSummary() string {
 			parts = append(parts, sources[len(sources)-1])
 		case Quiesce:
 			parts = append(parts, strings.TrimSpace("quiesce "+words.List(r.Services)))
-		case StopContainers, RestoreContainers:
+		case MakeMounts, StopContainers, RestoreContainers:
 			parts = append(parts, s.Kind.Word()+" "+s.Node)
 		case AwaitServices:
 		case Adapt:

@@ -53,7 +53,7 @@ func (p *planner) isUnrelayed(n *cluster.Node) bool {
 }
 
 // engineKinds are the steps that can't be done without the engine of their own nodes.
-var engineKinds = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, StopContainers, RestoreContainers}
+var engineKinds = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
 
 // decideWithHelpers decides, and plans nothing if a step would fail for want of the program. An engine that is
 // stopped now is not asked when it is observed, so a recovery would find that out halfway.

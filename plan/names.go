@@ -121,6 +121,7 @@ const (
 	Resume            = document.Resume
 	RestoreVolume     = document.RestoreVolume
 	LoadImage         = document.LoadImage
+	MakeMounts        = document.MakeMounts
 	StopContainers    = document.StopContainers
 	RestoreContainers = document.RestoreContainers
 	Adapt             = document.Adapt

@@ -229,6 +229,9 @@ func (p *planner) fillSteps() {
 		}
 		p.data.ContainersHazard(r)
 	}
+	if len(p.refill.restores) > 0 && p.refill.containers.From != nil {
+		p.data.ExcludedSteps(p.refill.containers, p.refill.hosts)
+	}
 	p.recordRefillContainers()
 }
 

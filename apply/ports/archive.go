@@ -57,6 +57,8 @@ type StoreRequest struct {
 	Nodes         []state.BackupNode // the declared ones that are in the swarm
 	// Containers are those outside the swarm whose definitions are stored.
 	Containers []state.BackupContainer
+	// Excluded are the bind mounts that are left out on purpose.
+	Excluded []state.ExcludedPath
 	// Omitted is what applications use and no backup block takes, nil for nothing.
 	Omitted *state.BackupOmissions
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it

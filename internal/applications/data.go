@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -20,6 +21,9 @@ func (f *finder) volumes(n *Node) {
 		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
 		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
 		s.Unreadable = n.holdsEngine(v.Device)
+		if p := storage.Path(v.Device); p != nil {
+			s.locate(n, p)
+		}
 		s.usedBy(u)
 	}
 	mounted := func(m state.DataMount, u user) {
@@ -200,8 +204,15 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	for _, b := range newFinder(Input{Swarm: swarm}).binds(&Node{ID: h.NodeID(), Hostname: h.Hostname, Host: h}) {
 		paths = with(paths, b.path)
 	}
+	if h.Storage != nil {
+		for _, v := range h.Storage.Volumes {
+			if IsData(v.Device, h.Engine.DataRoot) {
+				paths = with(paths, v.Device)
+			}
+		}
+	}
 	for _, d := range listed {
-		if d.Kind == state.DataDirectory && d.Found {
+		if paths = with(paths, d.RealPath()); d.Kind == state.DataDirectory && d.Found {
 			paths = with(paths, state.SourceSubject(d.Name))
 		}
 		if d.Dump == nil {
@@ -216,25 +227,41 @@ func PathsToCheck(swarm *state.Swarm, h *state.Host, listed []state.BackupData) 
 	return paths
 }
 
-// paths finds the bind-mounted files and directories of a node.
+// paths finds the bind-mounted files and directories of a node, and the other file systems below them.
 func (f *finder) paths(n *Node) {
+	nested := lists.Filter(n.storage().Paths, func(p state.LocalPath) bool { return p.Nested || f.unmountedLayout(n, p) != nil })
 	for _, b := range f.binds(n) {
-		p := n.storage().Path(b.path)
-		if p == nil {
-			p = &state.LocalPath{}
+		f.path(n, b)
+		for _, p := range nested {
+			if p.Path == b.path || !state.Within(p.Path, b.path) {
+				continue
+			}
+			if s := f.path(n, bind{p.Path, b.user}); s != nil && !p.Nested {
+				s.listedLayout = f.unmountedLayout(n, p)
+				s.Unreadable = "its file system is not mounted on " + n.Name + ", so mount it, or remove or exclude the empty directory"
+			}
 		}
-		leadsToData := p.Real == "" || IsData(p.Real, n.dataRoot())
-		if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
-			continue
-		}
-		s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
-		s.File, s.Shared, s.Bytes = p.Kind == state.PathFile, p.Server != "", p.Bytes
-		s.real, s.mount, s.server = p.Real, p.Mount, p.Server
-		if s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real)); p.Kind == "" {
-			s.Unreadable = n.Name + " gives no answer for that path"
-		}
-		s.usedBy(b.user)
 	}
+}
+
+// path adds the source at a path, and returns it; nil where the path holds no data.
+func (f *finder) path(n *Node, b bind) *Source {
+	p := n.storage().Path(b.path)
+	if p == nil {
+		p = &state.LocalPath{}
+	}
+	leadsToData := p.Real == "" || IsData(p.Real, n.dataRoot())
+	if p.Kind == state.PathMissing || p.Kind == state.PathSpecial || !leadsToData {
+		return nil
+	}
+	s := f.source(sourceKey{kind: state.DataDirectory, node: n.Name, subject: b.path})
+	s.File = p.Kind == state.PathFile
+	s.locate(n, p)
+	if s.Unreadable = cmp.Or(n.holdsEngine(b.path), n.holdsEngine(p.Real)); p.Kind == "" {
+		s.Unreadable = n.Name + " gives no answer for that path"
+	}
+	s.usedBy(b.user)
+	return s
 }
 
 // unchecked lists what the services' specs say of a node whose host was not checked.
@@ -284,6 +311,7 @@ func (f *finder) carryOver() {
 		case isUnchecked && (d.Kind != state.DataImage || len(d.Containers) > 0 && !isThere):
 			s := f.source(key)
 			s.Unreadable, s.File, s.Shared, s.wanted = d.Node+" was not checked", d.File, d.Shared, true
+			s.listedLayout = d.Layout
 			if s.Containers = d.Containers; d.Anonymous != "" {
 				s.Owner = state.SourceSubject(d.Name)
 			}

@@ -72,13 +72,18 @@ type Source struct {
 	// IsPruned reports that only backups have the image.
 	IsPruned bool
 
-	inUse       bool   // a running container mounts it
-	wanted      bool   // something uses it that is not labelled
-	isAccessory bool   // it is stored only to make containers outside the swarm again
-	device      string // the directory behind a volume with the option o=bind
-	real        string // a path without links
-	mount       string // the mount point of a path's file system
-	server      string // the share that a path lies on
+	inUse        bool          // a running container mounts it
+	wanted       bool          // something uses it that is not labelled
+	isAccessory  bool          // it is stored only to make containers outside the swarm again
+	device       string        // the directory behind a volume with the option o=bind
+	real         string        // a path without links
+	mount        string        // the mount point of a path's file system
+	server       string        // the share that a path lies on
+	isNested     bool          // it is another file system below a bind mount
+	links        []state.Link  // lead to real
+	owner, mode  string        // of a path
+	sharers      []string      // the nodes that use it on its share
+	listedLayout *state.Layout // in the newest backup, of one that can't be read
 }
 
 // ID returns the name by which plans and flags call the source.
@@ -226,6 +231,9 @@ func (f *finder) sharedOnce() (list []*Source) {
 	first := map[sourceKey]int{}
 	for _, s := range f.sorted() {
 		key := sourceKey{kind: s.Kind, subject: s.Subject, variant: s.server}
+		if s.server != "" {
+			key.variant += " " + s.device
+		}
 		at, again := first[key]
 		if !s.Shared || !again {
 			if s.Shared {
@@ -239,6 +247,9 @@ func (f *finder) sharedOnce() (list []*Source) {
 			kept, other = other, kept
 		}
 		kept.absorb(other)
+		for _, node := range other.sharers {
+			kept.sharers = with(kept.sharers, node)
+		}
 		kept.Labelled = kept.Labelled && other.Labelled
 		list[at] = kept
 	}

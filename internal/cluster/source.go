@@ -24,6 +24,7 @@ type Source struct {
 	// File, Shared and Bytes are set of a found source, as in applications.Source.
 	File, Shared bool
 	Bytes        int64
+	Layout       *state.Layout
 	IsAnonymous  bool // the volume has no name of its own
 	// Replaces is set of the named volume to which a service's anonymous one is restored.
 	Replaces *state.ServiceVolume
@@ -93,6 +94,7 @@ func foundAt(kind, name, subject, node string) *Source {
 func (c *Cluster) foundSource(b *schema.Backup, found applications.Source) *Source {
 	s := foundAt(found.Kind, found.Name, found.Subject, found.Node)
 	s.origin, s.File, s.Shared, s.Bytes = found, found.File, found.Shared, found.Bytes
+	s.Layout = found.Layout()
 	s.IsAnonymous = found.Owner != ""
 	s.Exclude, s.Timeout, s.IsOptional = found.ExcludeFiles, b.Applications.Timeout, true
 	s.Users = Users{Services: found.Services, Containers: found.Containers, Databases: found.Databases}

@@ -172,12 +172,16 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 	if d.Dump != nil {
 		return w.restoreDump(ctx, d, dumpRecord(h, d), held.Bytes, open)
 	}
+	if err := h.MakeLinks(ctx, guardOf(d), held.Links()); err != nil {
+		return out, err
+	}
 	err = w.inPlace(ctx, d, held, func(place dataPlace) error {
 		if err := w.unusedPlace(ctx, d, place); err != nil {
 			return err
 		}
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
+		r.Apart = held.Apart
 		if isTree(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 		}
@@ -224,7 +228,7 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 		return held, stored, err
 	}
 	if i := slices.IndexFunc(all, is); i >= 0 {
-		held.Driver, held.Labels, held.Options = all[i].Driver, all[i].Labels, all[i].Options
+		held.Driver, held.Labels, held.Options, held.Apart = all[i].Driver, all[i].Labels, all[i].Options, all[i].Apart
 	}
 	stored = b.Stored[in]
 	stored.Snapshot = stored.Snapshot.Of(held)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,30 +10,90 @@ import (
 
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// Paths reports what lies at each of the paths, in their order. One for which the host gives no answer
-// before ctx ends has no Kind.
-func (h *Host) Paths(ctx context.Context, paths []string) []state.LocalPath {
-	list := make([]state.LocalPath, len(paths))
-	var asked []int
+// PathReport is what a host says of paths.
+type PathReport struct {
+	Paths []state.LocalPath // in the order of the question
+	// Links lead to the paths, by path. Where one belongs to another user than root, the path has none: a restore
+	// follows no such link.
+	Links map[string][]state.Link
+	// Nested are the other file systems below the paths that can hold data, each named by way of its path.
+	Nested []string
+}
+
+// Paths reports what lies at each of the paths. One for which the host gives no answer before ctx ends has no Kind.
+func (h *Host) Paths(ctx context.Context, paths []string) PathReport {
 	var input strings.Builder
-	for i, p := range paths {
-		if list[i].Path = p; !strings.ContainsAny(p, "\x00\n\r") {
-			asked = append(asked, i)
-			input.WriteString(p + "\n")
+	for _, p := range paths {
+		if strings.ContainsAny(p, "\x00\n\r") {
+			p = "" // it keeps its number
 		}
+		input.WriteString(p + "\n")
 	}
+	return parsePaths(paths, h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: strings.NewReader(input.String()), Root: true}))
+}
+
+// parsePaths reads what paths.sh prints.
+func parsePaths(paths, lines []string) PathReport {
+	r := PathReport{Paths: lists.Map(paths, func(p string) state.LocalPath { return state.LocalPath{Path: p} }), Links: map[string][]state.Link{}}
 	var mounts []mountEntry
-	for _, line := range h.linesUntil(ctx, ssh.Command{Script: scripts.Paths, Stdin: strings.NewReader(input.String()), Root: true}) {
+	var hasOthersLink []string
+	for _, line := range lines {
 		word, rest, _ := strings.Cut(line, " ")
 		if word == "mount" {
 			mounts = append(mounts, parseMount(rest))
-		} else if number, err := strconv.Atoi(word); err == nil && number >= 0 && number < len(asked) {
-			p := &list[asked[number]]
-			p.Kind, p.Real, _ = strings.Cut(rest, " ")
+			continue
+		}
+		index := word
+		if word == "owner" || word == "link" || word == "target" {
+			index, rest, _ = strings.Cut(rest, " ")
+		}
+		number, err := strconv.Atoi(index)
+		if err != nil || number < 0 || number >= len(paths) {
+			continue
+		}
+		p, links := &r.Paths[number], r.Links[paths[number]]
+		switch first, second, _ := strings.Cut(rest, " "); word {
+		case "owner":
+			p.Owner, p.Mode = first, second
+		case "link":
+			if r.Links[p.Path] = append(links, state.Link{Path: second}); first != "0" {
+				hasOthersLink = append(hasOthersLink, p.Path)
+			}
+		case "target":
+			if len(links) > 0 {
+				links[len(links)-1].Target = rest
+			}
+		default:
+			p.Kind, p.Real = first, second
+		}
+	}
+	for _, p := range hasOthersLink {
+		delete(r.Links, p)
+	}
+	for i := range r.Paths {
+		if p := &r.Paths[i]; p.Kind != "" {
 			locate(p, mounts)
+			r.Nested = lists.AppendNew(r.Nested, nestedIn(*p, mounts)...)
+		}
+	}
+	return r
+}
+
+// nestedIn returns the file systems below a directory that its archive lacks, and that can hold data.
+func nestedIn(p state.LocalPath, mounts []mountEntry) (list []string) {
+	for _, m := range mounts {
+		below, isBelow := strings.CutPrefix(m.point, p.Real+"/")
+		if !isBelow {
+			continue
+		}
+		top := mountOf(m.point, mounts)
+		holdsData := !slices.Contains(memorySystems, top.kind) && !slices.Contains(systemsWithoutData, top.kind)
+		if holdsData && top.device != mountOf(path.Dir(m.point), mounts).device {
+			list = append(list, path.Join(p.Path, below))
 		}
 	}
 	return list
@@ -87,7 +148,10 @@ func parseMount(line string) mountEntry {
 }
 
 var (
-	memorySystems  = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
+	memorySystems = []string{"tmpfs", "ramfs", "devtmpfs", "proc", "sysfs", "cgroup", "cgroup2"}
+	// systemsWithoutData show the kernel, or are the images of containers and packages.
+	systemsWithoutData = []string{"binfmt_misc", "bpf", "configfs", "debugfs", "devpts", "efivarfs", "fuse.fuse-overlayfs", "fuse.lxcfs", "fusectl", "hugetlbfs",
+		"mqueue", "nfsd", "nsfs", "overlay", "pstore", "rpc_pipefs", "securityfs", "selinuxfs", "squashfs", "tracefs"}
 	networkSystems = []string{"nfs", "nfs4", "cifs", "smb3", "ceph", "fuse.ceph-fuse", "fuse.glusterfs", "fuse.sshfs", "fuse.rclone", "fuse.juicefs", "fuse.seaweedfs"}
 )
 
@@ -106,8 +170,7 @@ func locate(p *state.LocalPath, mounts []mountEntry) {
 	on := mountOf(p.Real, mounts)
 	p.Mount = on.point
 	switch {
-	case p.Kind == state.PathMissing:
-	case slices.Contains(memorySystems, on.kind):
+	case slices.Contains(memorySystems, on.kind) && p.Kind != state.PathMissing:
 		p.Kind = state.PathSpecial
 	case slices.Contains(networkSystems, on.kind):
 		share := on.source

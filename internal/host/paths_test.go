@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,5 +44,32 @@ func TestAPathLiesOnItsInnermostMount(t *testing.T) {
 		if locate(&got, mounts); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
+	}
+}
+
+func TestWhatAHostSaysOfPaths(t *testing.T) {
+	r := parsePaths([]string{"/srv/app", "/home/u/app", "/mnt/nas/gone"}, strings.Split(`mount 1 0 8:1 / / rw - ext4 /dev/sda1 rw
+mount 2 1 8:2 / /data/app/disk rw - ext4 /dev/sdb1 rw
+mount 3 1 8:1 /x /data/app/same rw - ext4 /dev/sda1 rw
+mount 4 1 0:4 / /data/app/memory rw - tmpfs tmpfs rw
+mount 5 1 0:5 / /data/app/rootfs rw - overlay overlay rw
+mount 6 1 8:3 / /data/apples rw - ext4 /dev/sdc1 rw
+owner 0 70:71 750
+link 0 0 /srv
+target 0 /data
+link 1 1000 /home/u/app
+target 1 elsewhere
+0 directory /data/app
+1 directory /home/u/elsewhere
+2 missing /mnt/nas/gone
+mount 7 1 0:7 / /mnt/nas rw - nfs4 nas:/x rw`, "\n"))
+	if !slices.Equal(r.Nested, []string{"/srv/app/disk"}) {
+		t.Errorf("nested are %q", r.Nested)
+	}
+	if len(r.Links) != 1 || !slices.Equal(r.Links["/srv/app"], []state.Link{{Path: "/srv", Target: "/data"}}) {
+		t.Errorf("the links are %+v", r.Links)
+	}
+	if app, gone := r.Paths[0], r.Paths[2]; app.Owner != "70:71" || app.Mode != "750" || gone.Server != "nfs4 nas:/x /" {
+		t.Errorf("the paths are %+v", r.Paths)
 	}
 }

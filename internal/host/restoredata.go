@@ -36,6 +36,8 @@ type DataRestore struct {
 	File bool
 	// Mounted is set for a volume that is mounted on Place only while a container uses it.
 	Mounted MountedVolume
+	// Apart are the directories in Place of which the archive holds nothing. What is mounted there stays.
+	Apart []string
 	// Fill leaves a place that holds anything as it is.
 	Fill bool
 	// Backup and SHA256 say what is restored: the backup's ID, and the digest of the
@@ -287,7 +289,7 @@ func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Com
 	if r.File {
 		file = "1"
 	}
-	args := []string{file, r.Mounted.Name, r.Mounted.Witness, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
+	args := []string{file, r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
 	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -323,7 +324,7 @@ func (w *world) ports() ports {
 	}
 }
 
-func (m *fakeMachine) Paths(context.Context, []string) []state.LocalPath { return nil }
+func (m *fakeMachine) Paths(context.Context, []string) host.PathReport { return host.PathReport{} }
 
 func (m *fakeMachine) Servers(context.Context) []state.LocalDatabase { return nil }
 

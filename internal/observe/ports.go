@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -40,7 +41,7 @@ type machine interface {
 	// OpenLive streams certificates, snapshots and raft log as a tar archive.
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
 	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
-	Paths(ctx context.Context, paths []string) []state.LocalPath
+	Paths(ctx context.Context, paths []string) host.PathReport
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
 	ReadFiles(ctx context.Context, paths []string) map[string][]byte
 	Servers(ctx context.Context) []state.LocalDatabase

@@ -2,10 +2,14 @@ package observe
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -15,20 +19,21 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 		return
 	}
 	listed := applications.NewestData(s.Cluster, s.Repositories)
+	recorded := applications.RecordedPaths(s.Cluster, s.Repositories)
 	var wg sync.WaitGroup
 	for i := range rows {
 		r := &rows[i]
 		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.
 		waitsForLeader := s.Swarm == nil && r.host.SwarmDir.HasRaft
 		if r.engine != nil && r.host.Engine.Answered == state.Present && !waitsForLeader {
-			wg.Go(func() { l.storageOf(ctx, r, s.Swarm, listed) })
+			wg.Go(func() { l.storageOf(ctx, r, s.Swarm, listed, recorded) })
 		}
 	}
 	wg.Wait()
 }
 
 // storageOf leaves a node unchecked whose engine does not answer in time.
-func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData) {
+func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed []state.BackupData, recorded []string) {
 	call, cancel := moving(ctx, max(l.o.SwarmTimeout, l.o.HostTimeout), r.heard.time)
 	defer cancel()
 	storage, err := within(call, r.engine.Storage)
@@ -38,11 +43,7 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 	}
 	r.host.Storage = &storage
 	l.addProjectFiles(ctx, m, storage.Containers)
-	if paths := applications.PathsToCheck(swarm, &r.host, listed); len(paths) > 0 {
-		call, cancel := bounded(ctx, l.o.HostTimeout)
-		defer cancel()
-		storage.Paths = m.Paths(call, paths)
-	}
+	l.paths(ctx, m, &r.host, lists.AppendNew(applications.PathsToCheck(swarm, &r.host, listed), recorded...))
 	if swarm != nil && len(storage.Containers) > 0 {
 		call, cancel := bounded(ctx, l.o.HostTimeout)
 		defer cancel()
@@ -53,6 +54,31 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 	}
 }
 
+// paths adds what lies at paths, and on the other file systems below them.
+func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []string) {
+	ask := func(paths []string) (nested []string) {
+		if len(paths) == 0 {
+			return nil
+		}
+		call, cancel := bounded(ctx, l.o.HostTimeout)
+		defer cancel()
+		r := m.Paths(call, paths)
+		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
+		maps.Copy(h.Storage.Links, r.Links)
+		return lists.Filter(r.Nested, func(p string) bool { return applications.IsData(p, h.Engine.DataRoot) })
+	}
+	h.Storage.Links = map[string][]state.Link{}
+	nested := ask(paths)
+	ask(lists.Filter(nested, func(p string) bool { return !slices.Contains(paths, p) }))
+	slices.SortFunc(h.Storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
+	for _, p := range nested {
+		h.Storage.Path(p).Nested = true
+	}
+	if len(h.Storage.Links) == 0 {
+		h.Storage.Links = nil
+	}
+}
+
 // sizeSlack is how much longer than its limit a host may take to answer with sizes.
 const sizeSlack = 2 * time.Second
 
@@ -60,7 +86,9 @@ const sizeSlack = 2 * time.Second
 func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []state.BackupData) {
 	known := map[string]bool{}
 	for _, d := range listed {
-		known[d.Subject()] = known[d.Subject()] || d.Node == h.Name && !d.Missing
+		if d.Node == h.Name && !d.Missing {
+			known[d.Subject()], known[d.RealPath()] = true, true
+		}
 	}
 	var paths []string
 	sizes := map[string]*int64{}
@@ -69,16 +97,16 @@ func (l *look) measure(ctx context.Context, m machine, h *state.Host, listed []s
 			paths, sizes[path] = append(paths, path), size
 		}
 	}
+	for _, v := range h.Storage.Volumes {
+		known[v.Device] = known[v.Device] || known[v.Name]
+	}
 	for i := range h.Storage.Paths {
 		if p := &h.Storage.Paths[i]; (p.Kind == state.PathDirectory || p.Kind == state.PathFile) && p.Server == "" {
 			add(p.Path, p.Path, &p.Bytes)
 		}
 	}
 	for i := range h.Storage.Volumes {
-		switch v := &h.Storage.Volumes[i]; {
-		case v.Device != "" && applications.IsData(v.Device, h.Engine.DataRoot):
-			add(v.Name, v.Device, &v.Bytes)
-		case v.Driver == "local" && v.Type == "" && v.Device == "":
+		if v := &h.Storage.Volumes[i]; v.Driver == "local" && v.Type == "" && v.Device == "" {
 			add(v.Name, v.Mountpoint, &v.Bytes)
 		}
 	}

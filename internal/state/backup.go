@@ -106,6 +106,8 @@ type Backup struct {
 	Data []BackupData `json:"data,omitempty"`
 	// Containers are those outside the swarm.
 	Containers []BackupContainer `json:"containers,omitempty"`
+	// Excluded are the bind mounts that it leaves out on purpose.
+	Excluded []ExcludedPath `json:"excluded,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Omitted is what applications used and no backup held; absent where nothing of that was known.

@@ -94,6 +94,8 @@ type BackupData struct {
 	Containers []string `json:"containers,omitempty"`
 	// Anonymous is the engine's name of a volume that has none of its own. Name is then CONTAINER:PATH or SERVICE:PATH.
 	Anonymous string `json:"anonymous,omitempty"`
+	// Layout is set where a found source lay behind links, on a share, or on a file system of its own.
+	Layout *Layout `json:"layout,omitempty"`
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`
 	// Dump is set for the kind DataDatabase.
@@ -112,6 +114,7 @@ type BackupData struct {
 	Labels   map[string]string `json:"labels,omitempty"`   // of a volume
 	Options  map[string]string `json:"options,omitempty"`  // of its driver
 	Exclude  []string          `json:"exclude,omitempty"`  // patterns of the files that were left out
+	Apart    []string          `json:"apart,omitempty"`    // directories below it that were left out as other file systems
 	Quiesced []string          `json:"quiesced,omitempty"` // names of services
 	Failure  string            `json:"failure,omitempty"`  // why it is missing, or what changed
 }
@@ -204,7 +207,7 @@ func MachineMark(machineID string) string {
 func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
-	d.Exclude = nil
+	d.Exclude, d.Apart = nil, nil
 	if !d.Found {
 		d.Application, d.OtherApplications, d.Containers = "", nil, nil
 	}

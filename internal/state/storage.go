@@ -12,8 +12,10 @@ type Storage struct {
 	Volumes    []LocalVolume    `json:"volumes,omitempty"`    // named ones, and the anonymous ones that Containers mount; sorted by Name
 	Containers []LocalContainer `json:"containers,omitempty"` // stopped ones too, sorted by Name
 	Images     []LocalImage     `json:"images,omitempty"`     // sorted by ID
-	// Paths are those that services, containers and the newest backups name, sorted by Path.
+	// Paths are those that services, containers and the newest backups name, and the file systems below them; sorted by Path.
 	Paths []LocalPath `json:"paths,omitempty"`
+	// Links lead to those of the Paths whose links all belong to root, by Path.
+	Links map[string][]Link `json:"links,omitempty"`
 	// Databases are the servers that run in its containers.
 	Databases []LocalDatabase `json:"databases,omitempty"`
 }
@@ -98,6 +100,10 @@ type LocalPath struct {
 	// Server names the share that it lies on, empty on a disk of the host's own.
 	Server string `json:"server,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"` // 0 where it was not measured
+	Owner  string `json:"owner,omitempty"` // UID:GID
+	Mode   string `json:"mode,omitempty"`  // in octal
+	// Nested reports that it is another file system below one of the other paths.
+	Nested bool `json:"nested,omitempty"`
 }
 
 // Volume returns a volume by its name, nil where the engine has none.

@@ -153,6 +153,12 @@ func foundNote(d state.BackupData) string {
 	if d.Shared {
 		notes = append(notes, "shared by all nodes")
 	}
+	if l := d.Layout; l != nil && l.Server != "" {
+		notes = append(notes, "on the share at "+l.Mount)
+	}
+	if len(d.Links()) > 0 {
+		notes = append(notes, "by a link to "+d.RealPath())
+	}
 	if len(d.Containers) > 0 {
 		notes = append(notes, "outside the swarm: "+someOf(d.Containers))
 	}
@@ -167,6 +173,9 @@ func notHeld(b state.Backup) (list []string) {
 	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
 	for _, group := range words.Alike(lacking, func(d state.BackupData) string { return d.Node }) {
 		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), mostRows), group[0].Node))
+	}
+	if len(b.Excluded) > 0 {
+		list = append(list, words.Few(lists.Map(b.Excluded, func(e state.ExcludedPath) string { return e.Path + " on " + e.Node }), mostRows)+": excluded")
 	}
 	o := b.Omitted
 	if o == nil {

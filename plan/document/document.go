@@ -130,6 +130,10 @@ type Step struct {
 	Containers []ContainerWork `json:"containers,omitempty"`
 	// StoredContainers are those whose definitions a verify step adds to its backup.
 	StoredContainers []state.BackupContainer `json:"stored_containers,omitempty"`
+	// Excluded are the bind mounts that a verify step notes in its backup, or that a make-mounts step makes.
+	Excluded []state.ExcludedPath `json:"excluded,omitempty"`
+	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
+	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.
 	Adapt *Adaptation `json:"adapt,omitempty"`
 	// Await says of an await-services step what it waits for.

@@ -1,7 +1,7 @@
 # Where something is mounted, as the kernel tells it: a bind mount has the same
 # device number as its surroundings, and still nothing can be renamed out of it.
-mounts_at() { # PATH: sets mounted_at, mounted_below
-	mounted_at='' mounted_below=''
+mounts_at() { # PATH: sets mounted_at, mounted_below, and all_below with one a line
+	mounted_at='' mounted_below='' all_below=''
 	set -f
 	IFS='
 '
@@ -12,7 +12,7 @@ mounts_at() { # PATH: sets mounted_at, mounted_below
 		case $point in *\\*) point=$(printf '%b' "$point") ;; esac
 		case $point in
 		"$1") mounted_at=$point ;;
-		"$1"/*) mounted_below=$point ;;
+		"$1"/*) mounted_below=$point all_below=$all_below$point$IFS ;;
 		esac
 	done
 	unset IFS

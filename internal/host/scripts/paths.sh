@@ -1,11 +1,30 @@
 # Prints the mount table, then for each path what lies there, as root. Standard input: absolute
 # paths, one a line. Each answer is one line: NUMBER KIND PATH-WITHOUT-LINKS. Paths are checked
-# side by side, because a share whose server is gone never answers.
-while IFS= read -r line; do printf 'mount %s\n' "$line"; done <"${mount_table:-/proc/self/mountinfo}"
+# side by side, because a share whose server is gone never answers. Before an answer come
+# "owner NUMBER UID:GID MODE", and for each link on the way "link NUMBER UID PATH" and "target NUMBER TARGET".
+mounts() { sed 's/^/mount /' "${mount_table:-/proc/self/mountinfo}"; }
+mounts
+
+links() { # PATH
+	left=${1#/} at='' count=0
+	while [ -n "$left" ] && [ $count -le 40 ]; do
+		name=${left%%/*}
+		case $left in */*) left=${left#*/} ;; *) left='' ;; esac
+		case $name in
+		'' | .) continue ;;
+		..) at=${at%/*} && continue ;;
+		esac
+		[ -L "$at/$name" ] || { at=$at/$name && continue; }
+		to=$(readlink -- "$at/$name") count=$((count + 1))
+		printf 'link %s %s %s\ntarget %s %s\n' "$number" "$(stat -c %u -- "$at/$name")" "$at/$name" "$number" "$to"
+		case $to in /*) at='' ;; esac
+		left=$to/$left
+	done
+}
 
 number=0
 while IFS= read -r path; do
-	(
+	[ -z "$path" ] || (
 		if [ -d "$path" ] && cd -P -- "$path"; then
 			kind=directory real=$PWD
 			[ -n "$(find . -mindepth 1 -maxdepth 1 ! -name lost+found -print -quit)" ] || kind=empty
@@ -14,10 +33,13 @@ while IFS= read -r path; do
 		elif [ -e "$path" ]; then
 			kind=special real=$path
 		else
-			kind=missing real=$path
+			kind=missing real=$(readlink -m -- "$path") || real=$path
 		fi
+		[ $kind = missing ] || stat -L -c "owner $number %u:%g %a" -- "$path"
+		[ "$real" = "$path" ] || links "$path"
 		printf '%s %s %s\n' "$number" "$kind" "$real"
 	) 2>/dev/null &
 	number=$((number + 1))
 done
 wait
+mounts # with those that the checks have made an automounter mount

@@ -18,7 +18,7 @@ case ${path#"$base"} in */*) refuse 101 "$path is not what the restore $id set a
 reached "$rec" restored || refuse 101 "the restore $id is not over on this host"
 if [ -n "$witness" ]; then
 	guard_witness "$place" "$witness"
-elif [ -n "$inside" ] && [ -z "$(meta "$rec" volume)" ]; then # a volume without a witness was removed
+elif [ -n "$inside" ] && [ -z "$(meta "$rec" volume)$(meta "$rec" around)" ]; then # a volume without a witness was removed
 	mounts_at "$place"
 	[ -n "$mounted_at" ] || refuse 101 "$place, in which $path lies, is not mounted"
 fi

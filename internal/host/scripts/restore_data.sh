@@ -2,14 +2,15 @@
 # asks before whether it could, look how far it has come, and forget gives it up. What is
 # in the place is renamed beside it and never overwritten. The upload goes without the
 # host's lock, as that of a swarm directory.
-# A mount point is restored from the inside, by restore_inside.sh.
-# Arguments: FILE VOLUME WITNESS DIR ID CLUSTER TOKEN MACHINE PLACE. FILE is 1 for a single file;
+# A mount point, and a directory with one in it, are restored from the inside, by restore_inside.sh.
+# Arguments: FILE VOLUME WITNESS APART DIR ID CLUSTER TOKEN MACHINE PLACE. FILE is 1 for a single file;
+# APART are the directories of which the archive holds nothing, one a line;
 # VOLUME and WITNESS are of a volume that a container holds mounted. Then ready BYTES FILES FILL, look, forget,
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
 # left as it is.
-single=$1 volume=$2 witness=$3
-shift 3
+single=$1 volume=$2 witness=$3 apart=$4
+shift 4
 dir=$1 id=$2 cluster=$3 token=$4 machine=$5
 act=$7
 need tar mv stat df readlink base64 sync timeout head
@@ -47,12 +48,14 @@ parent=${parent:-/}
 there() { [ -e "$1" ] || [ -L "$1" ]; }
 
 # A restore that has begun stays on its side of the mount point.
-inside=
+inside='' around=''
+mounts_at "$place"
+find_fixed
 if [ -f "$rec/meta" ]; then
-	inside=$(meta "$rec" inside)
-elif [ "$single" != 1 ]; then
-	mounts_at "$place"
-	[ -z "$witness$mounted_at" ] || ! [ -d "$place" ] || inside=1
+	inside=$(meta "$rec" inside) around=$(meta "$rec" around)
+elif [ "$single" != 1 ] && [ -n "$witness$mounted_at$mounted_below" ] && [ -d "$place" ]; then
+	inside=1
+	[ -n "$witness$mounted_at" ] || around=1
 fi
 [ -z "$inside" ] || parent=$place
 stem=$place${inside:+/}.requeen-
@@ -66,19 +69,20 @@ mark() { # PHASE: durably, once
 guard_mounted() {
 	if [ -n "$witness" ]; then
 		guard_witness "$place" "$witness"
-	elif [ -n "$inside" ]; then
+	elif [ -n "$inside" ] && [ -z "$around" ]; then
 		mounts_at "$place"
 		[ -n "$mounted_at" ] || refuse 101 "$place is not mounted, and was when the restore began there"
 	fi
 }
 
-# Nothing can be renamed out of a mount point, and what is mounted inside would be left
-# behind.
+# Nothing can be renamed out of a mount point. What is mounted inside stays, so it must be in the way of no data.
 guard_place() {
 	guard_mounted
 	mounts_at "$place"
-	[ -z "$mounted_below" ] || refuse 101 "something is mounted on $mounted_below, inside $place"
+	find_fixed
+	[ -z "$in_the_way" ] || refuse 101 "something is mounted on $in_the_way, inside $place"
 	[ -z "$inside" ] || return 0
+	[ -z "$mounted_below" ] || refuse 101 "something is mounted on $mounted_below, inside $place"
 	[ -z "$mounted_at" ] || refuse 101 "$place is a mount point: what it holds can't be set aside by a rename"
 	if [ "$single" = 1 ]; then # the engine makes an empty directory where the source of a bind mount is missing
 		if there "$place" && ! [ -f "$place" ]; then
@@ -195,7 +199,8 @@ begin() { # ATTEMPT FILL BYTES FILES META META
 	about="$5
 place=$place
 $6${inside:+
-inside=1}${volume:+
+inside=1}${around:+
+around=1}${volume:+
 volume=$volume}"
 	guard_mounted
 	if [ -f "$rec/meta" ]; then

@@ -2,20 +2,75 @@
 # inside it and sets aside inside it, entry by entry. The file "cleared" in the restore's record
 # marks the point of no return: before it the old entries can go back, after it the new ones come in.
 
-is_data() { # PATH of an entry at the top of a mount point
-	case ${1##*/} in lost+found | .requeen-*) return 1 ;; esac
+newline='
+'
+
+# File systems below the place stay where they are, and so do the directories above them: the levels. Each level's
+# other entries are exchanged as those at the top are. Both lists have a line for each path, relative to the place.
+find_fixed() { # after mounts_at: sets fixed, levels, and in_the_way to a mount that is not within $apart
+	fixed=$newline levels='' in_the_way=''
+	while IFS= read -r point; do
+		[ -n "$point" ] || continue
+		above=$point outermost=$point is_apart=
+		while [ "$above" != "$place" ]; do
+			case $newline$all_below in *"$newline$above$newline"*) outermost=$above ;; esac
+			case $newline$apart$newline in *"$newline$above$newline"*) is_apart=1 ;; esac
+			above=${above%/*}
+		done
+		[ -n "$is_apart" ] || in_the_way=$point
+		level=${outermost#"$place"}
+		fixed=$fixed$level$newline
+		while level=${level%/*} && [ -n "$level" ]; do
+			case $fixed in *"$newline$level$newline"*) break ;; esac
+			fixed=$fixed$level$newline levels=$levels$level$newline
+		done
+	done <<-END
+		$all_below
+	END
+}
+
+any_level() { # FUNCTION ARGUMENT…: calls it with $level set, the top first, until it succeeds
+	level='' remaining=$levels
+	until "$@"; do
+		[ -n "$remaining" ] || return 1
+		level=${remaining%%"$newline"*} remaining=${remaining#*"$newline"}
+	done
+}
+
+each_level() { ! any_level always_fails "$@"; } # FUNCTION ARGUMENT…
+always_fails() { "$@"; false; }
+
+is_data() { # PATH of an entry of the level
+	case $level/${1##*/} in /lost+found | /.requeen-*) return 1 ;; esac
+	case $fixed in *"$newline$level/${1##*/}$newline"*) return 1 ;; esac
 	there "$1"
 }
 
-holds_data() { # DIRECTORY
-	for entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+holds_data() { any_level level_holds_data "$1"; } # DIRECTORY
+
+level_holds_data() {
+	for entry in "$1$level"/* "$1$level"/.[!.]* "$1$level"/..?*; do
 		is_data "$entry" && return 0
 	done
 	return 1
 }
 
-move_entries() { # FROM TO: those whose names are free there
-	from=$1 into=$2
+# Root moves entries there, and whoever owns a level may have put a link in its place.
+has_level() { # DIRECTORY
+	[ -d "$1$level" ] || return 1
+	[ -z "$level" ] || [ "$(readlink -e "$1$level")" = "$1$level" ] || refuse 101 "$1$level leads through a link"
+}
+
+make_level() { # DIRECTORY
+	mkdir -p "$1$level" && has_level "$1" || refuse 104 "$1$level can't be made"
+}
+
+move_entries() { each_level move_level "$1" "$2"; } # FROM TO: those whose names are free there
+
+move_level() {
+	has_level "$1" || return
+	make_level "$2"
+	from=$1$level into=$2$level
 	set --
 	for entry in "$from"/* "$from"/.[!.]* "$from"/..?*; do
 		is_data "$entry" && ! there "$into/${entry##*/}" || continue
@@ -54,11 +109,27 @@ clear_names() { # BASE
 		n=$((n + 1))
 		to=$1.$n
 	done
-	for entry in "$1.new"/* "$1.new"/.[!.]* "$1.new"/..?*; do
-		is_data "$entry" && there "$place/${entry##*/}" || continue
+	each_level clear_level_names "$1.new"
+}
+
+clear_level_names() { # UNPACKED
+	for entry in "$1$level"/* "$1$level"/.[!.]* "$1$level"/..?*; do
+		taken=$place$level/${entry##*/}
+		is_data "$entry" && there "$taken" && has_level "$place" || continue
 		open_aside "$to"
-		mv -t "$to" -- "$place/${entry##*/}" || refuse 101 "$place/${entry##*/} can't be moved to $to"
+		make_level "$to"
+		mv -t "$to$level" -- "$taken" || refuse 101 "$taken can't be moved to $to"
 	done
+}
+
+copy_attributes() { # UNPACKED
+	has_level "$1" || return
+	said=$(tar -C "$1$level" --create --file=- --format=posix --numeric-owner --acls --xattrs '--xattrs-include=*' --no-recursion . 2>/dev/null |
+		(cd "$place$level" && unpack_here)) || refuse 101 "$place$level can't be given its owner and mode: $(reason "$said")"
+}
+
+remove_level() { # DIRECTORY: the level, and those above it, while they are empty
+	[ -z "$level" ] || (cd "$1" && rmdir -p "./${level#/}") 2>/dev/null
 }
 
 exchange_inside() { # RECORD BASE
@@ -69,8 +140,7 @@ exchange_inside() { # RECORD BASE
 		[ -f "$rec/cleared" ] || clear_inside "$2"
 		clear_names "$2"
 		move_entries "$2.new" "$place"
-		said=$(tar -C "$2.new" --create --file=- --format=posix --numeric-owner --acls --xattrs '--xattrs-include=*' --no-recursion . 2>/dev/null |
-			(cd "$place" && unpack_here)) || refuse 101 "$place can't be given its owner and mode: $(reason "$said")"
+		each_level copy_attributes "$2.new"
 		rm -rf "$2.new" || refuse 101 "$2.new can't be removed"
 	fi
 	[ -f "$rec/cleared" ] || refuse 101 "nothing is unpacked at $2.new"
@@ -91,6 +161,7 @@ settle_inside() { # RECORD BASE
 		old=$place/${marker##*/}
 		if [ -d "$old" ] && ! [ -L "$old" ]; then
 			move_entries "$old" "$place"
+			each_level remove_level "$old"
 			rmdir "$old" 2>/dev/null || { stays=1 && continue; }
 		fi
 		rm -f "$marker"

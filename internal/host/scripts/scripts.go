@@ -55,6 +55,7 @@ var (
 	DataPaused      = Guard + Join("tar_options", "data_paused")
 	DataPause       = Guard + Join("data_pause")
 	DataHelper      = Guard + Join("data_helper")
+	MakeMounts      = Guard + Join("mounts", "make_mounts")
 	Fill            = Guard + Join("fill")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")

@@ -90,7 +90,7 @@ func dataCommand(d *cluster.Source, c *schema.Command) document.DataCommand {
 // dataSource returns a source as a step has it.
 func (p *Planner) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
-		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes,
+		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: seconds(d.Timeout), Continue: d.IsOptional}
 	if len(d.Applications) > 0 {

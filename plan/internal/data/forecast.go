@@ -112,7 +112,7 @@ func (p *Planner) unrestored(a *state.Application, r Restore, takers []Destinati
 		})
 		isThere := slices.ContainsFunc(takers, func(n DestinationNode) bool { return hasSource(n.Declared.Host.Storage, m) })
 		switch {
-		case isRestored || isThere || m.Shared:
+		case isRestored || isThere || p.isMadeEmpty(r, m.Directory()) || m.Shared:
 		case m.Directory() != "" && applications.IsData(m.Directory(), ""):
 			problems = append(problems, fmt.Sprintf("%s is not restored, and has to be there on its host", m.Directory()))
 		case m.Directory() == "" && !a.Excluded && !p.isDismissed(r.From.Backup, m.Source):

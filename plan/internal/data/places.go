@@ -53,7 +53,7 @@ func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) 
 	// A directory comes before what lies in it, which would make it look filled.
 	all := slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
-	if refusals = append(refusals, p.innerRefusals(c.Backup, list)...); len(refusals) > 0 {
+	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list)); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
@@ -79,7 +79,8 @@ func (d Restored) depthIn(list []Restored) (depth int) {
 
 // mayHold reports whether other data may lie in a directory.
 func (d Restored) mayHold(inner Restored) bool {
-	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || d.holds(&inner.Place))
+	liesBelow := inner.Held.LiesIn(d.Held) && inner.Held.RealPath() != d.Held.RealPath()
+	return d.Node == inner.Node && d.Place.Path != "" && (inner.Held.Mounted || liesBelow || d.holds(&inner.Place))
 }
 
 // holds reports whether a directory has another one in it.
@@ -95,7 +96,7 @@ func (p *Planner) innerRefusals(b *state.Backup, list []Restored) (refusals []da
 		}
 		for _, held := range b.Data {
 			inner, placed := p.cluster.PlaceOf(b, held)
-			if placed && outer.holds(inner) && !brings(list, held.ID()) {
+			if placed && outer.holds(inner) && !outer.leavesMounted(inner) && !brings(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
 					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
 			}
@@ -112,7 +113,7 @@ func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
 	node := list[0].node
 	for _, r := range list {
-		ids, reasons = append(ids, r.id), lists.AppendNew(reasons, words.Sentence(r.reason))
+		ids, reasons = lists.AppendNew(ids, r.id), lists.AppendNew(reasons, words.Sentence(r.reason))
 		if !slices.Contains(remedies, r.remedy) {
 			remedies = append(remedies, r.remedy)
 		}
@@ -164,7 +165,6 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 	}
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == held.Object })
 	n := p.cluster.Node(cfg.Node)
-	isInReach := n != nil && n.Doubt == nil && n.Host.Looked == state.Present
 	switch {
 	case !placed && held.Found:
 		return refuse(diag.DataUnfit, "", fmt.Sprintf("Write replaces = [%q] into the node that takes its place.", held.Node), "%s was on %s, which is not in the configuration", id, held.Node)
@@ -176,10 +176,10 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 			"Backup %s holds %s of %s, but no backup block declares it any more, so it is not known where it belongs", b.ID, id, held.Node)
 	case at < 0:
 		return refuse(diag.DataUnfit, "", "Use another backup.", "Backup %s lists %s, but has no archive of it", b.ID, id)
-	case !isInReach && cfg.Found:
+	case !isInReach(n) && cfg.Found:
 		return refuse(diag.DataUnfit, cfg.Node, fmt.Sprintf("Bring %[1]s back, or give it the address of a new host. Or remove its block, and write replaces = [%[1]q] into another node.", cfg.Node),
 			"%s belongs on %s, which can't be reached", id, cfg.Node)
-	case !isInReach:
+	case !isInReach(n):
 		return refuse(diag.DataUnfit, cfg.Node, "Bring "+cfg.Node+" back, or declare another node for it.", "%s belongs on %s, which can't be reached", id, cfg.Node)
 	}
 	if lack := p.resticLack(b, held, n); lack.Exists() {
@@ -255,7 +255,7 @@ func (p *Planner) repositoryIn(d Restored) string {
 // IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
 func (d Restored) IsGone() bool {
 	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted
-	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast
+	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtTarget()
 }
 
 // isInPlace reports whether a found source is still on the machine that it was read on. A recovery that

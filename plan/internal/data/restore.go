@@ -88,6 +88,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 	if r.Recovers {
 		first, dumps = startOrder(slices.Concat(files, dumps), r.To.Services)
 	}
+	p.mountSteps(r, nil, first)
 	containers := r.Containers
 	for i, d := range first {
 		if r.Recovers && d.Held.Bytes >= largeData { // no proxy waits for a media library
@@ -97,6 +98,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 			p.restoreDumpStep(r, d)
 		} else {
 			p.RestoreVolumeStep(r, d)
+			p.mountSteps(r, &d, first[i+1:])
 		}
 	}
 	if len(dumps) > 0 && r.BeforeDumps != nil {
@@ -184,6 +186,9 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	}
 	if !r.Recovers {
 		what += p.finishedWords(d)
+	}
+	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
+		where += " (by a link to " + d.Held.RealPath() + ")"
 	}
 	moved := ""
 	if d.Held.Node != d.Place.Node {

@@ -1,0 +1,28 @@
+package cluster
+
+import (
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// ExcludedOf returns the bind mounts that a backup block leaves out on purpose. Those of its newest backup stay
+// listed while their node can't be checked.
+func (c *Cluster) ExcludedOf(block schema.Backup) (list []state.ExcludedPath) {
+	if block.Applications == nil {
+		return nil
+	}
+	for _, e := range c.Inventory().ExcludedBy(block) {
+		n := c.Node(e.Node)
+		e.NodeID, e.Machine = n.NodeID(), state.MachineMark(n.Host.MachineID)
+		list = append(list, e)
+	}
+	if newest := applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block.Name]; newest != nil {
+		for _, e := range newest.Excluded {
+			if n := c.Successor(e.Node, e.NodeID); n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh()) {
+				list = append(list, e)
+			}
+		}
+	}
+	return list
+}
