@@ -98,14 +98,18 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 	return loaded, errors.Join(errs...)
 }
 
-// adaptServices changes the services as the step says. One that has finished would run again, and is left alone.
+// adaptServices changes the services as the step says. One that has finished would run again, and is left alone
+// unless its data were asked for.
 func adaptServices(ctx context.Context, t *task) error {
 	successions := t.successions()
 	for _, a := range t.seen.Swarm.Applications {
-		if only := t.step.DataRestore.Services; a.Finished || len(only) > 0 && !slices.Contains(only, a.Name) {
+		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
 			continue
 		}
 		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
+		if a.Finished && len(change.Volumes) == 0 {
+			continue
+		}
 		for _, d := range t.step.Adapt.Dropped {
 			if d.Service == a.Name {
 				change.Dropped = d.Constraints

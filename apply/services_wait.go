@@ -28,14 +28,18 @@ const (
 	longestPause = 10 * time.Second
 )
 
+// clockSlack is how far a manager's clock may be behind that of the machine that made the plan.
+const clockSlack = 10 * time.Second
+
 // serviceWatch is what has been seen of one service, or of one container outside the swarm.
 type serviceWatch struct {
 	name       string
 	node       string               // of a container
-	hasEnded   bool                 // of a container that nothing starts again
+	hasEnded   bool                 // nothing starts it again
 	running    map[string]time.Time // since when, by the ID of a task
 	refused    map[string]bool      // the IDs of tasks that their nodes refused
 	unplaced   time.Time            // since when the swarm finds no node
+	since      time.Time            // a task from before that time has not finished its work: the run has ended it
 	runs       bool                 // or it has finished
 	fitsNoNode bool                 // no node of the swarm fulfils its constraints
 	dropped    bool                 // somebody has removed it, or scaled it to 0
@@ -93,6 +97,9 @@ func (t *task) watch(watches map[string]*serviceWatch) (list []*serviceWatch) {
 			watches[name] = &serviceWatch{name: name, running: map[string]time.Time{}, refused: map[string]bool{}}
 		}
 		w := watches[name]
+		if !t.step.Await.All {
+			w.since = t.plan.PlannedAt.Add(-clockSlack)
+		}
 		if swarm != nil {
 			w.observe(t.seen, t.Clock.Now())
 		}
@@ -111,7 +118,8 @@ func (w *serviceWatch) observe(st *state.State, now time.Time) {
 		return
 	}
 	running := map[string]time.Time{}
-	w.runs = a.Finished
+	w.hasEnded = a.Finished && a.LastTaskAt.Before(w.since)
+	w.runs = a.Finished && !w.hasEnded
 	for _, task := range a.Tasks {
 		if n := listed(st, task.NodeID); task.Running && n != nil && n.Ready() {
 			since, known := w.running[task.ID]
@@ -143,6 +151,8 @@ func (w *serviceWatch) observe(st *state.State, now time.Time) {
 // noFailure says why a service does not run where the engine has no reason.
 func noFailure(a *state.Application, isAtRest bool) string {
 	switch {
+	case a.Finished:
+		return "its task has ended, and its restart condition starts no other. To start one: docker service update --force " + a.Name
 	case isAtRest && len(a.Tasks) == 0:
 		return "an interrupted run keeps it at 0"
 	case len(a.Tasks) == 0:

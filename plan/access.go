@@ -69,7 +69,7 @@ func (p *planner) serverAccess(b schema.Backup) string {
 	if len(labels) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s, in the place of its earlier key.", words.List(words.Quoted(labels)))
+	return fmt.Sprintf(" Adds its key to your login's .ssh/authorized_keys on the SFTP server of %s.", words.List(words.Quoted(labels)))
 }
 
 func (p *planner) authorizeOn(n *cluster.Node, backup string, on *cluster.Node) {

@@ -2,6 +2,7 @@ package plan_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -65,6 +66,24 @@ func TestARecoveryFillsNoLocalDiskInPlaceOfAShare(t *testing.T) {
 			state.LocalPath{Path: "/nas/wiki", Real: "/nas/wiki", Kind: state.PathMissing, Mount: c.mount, Server: c.server})
 		if isRefused := p.Recovery == nil; isRefused != (c.remedy != "") || !strings.Contains(fmt.Sprint(p.Unmet), c.remedy) {
 			t.Errorf("%s: refused: %t; unmet: %+v", name, isRefused, p.Unmet)
+		}
+	}
+}
+
+func TestAReplacedHostJoinsOnlyWithItsShare(t *testing.T) {
+	layout := &state.Layout{Real: "/nas/wiki", Mount: "/nas", Server: "nfs4 nas:/x /", Nodes: []string{"m1", "w1"}}
+	for _, server := range []string{"", layout.Server} {
+		p := protected(t, replacedWorker(func(st *state.State) {
+			b := withFound(st, time.Hour, "volume.pg w1", "volume.wiki m1")
+			b.Data[1].Shared, b.Data[1].Layout = true, layout
+			keep(st, b)
+			st.Host("w1").Storage.Paths = []state.LocalPath{{Path: "/nas/wiki", Real: "/nas/wiki", Kind: state.PathMissing, Mount: "/", Server: server}}
+		}), "")
+		joins := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
+		makesVolume := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.SharedVolume == "volume.wiki" && s.Node == "w1" })
+		asksForIt := strings.Contains(fmt.Sprint(p.Unmet), "Mount the nfs4 share nas:/x at /nas on w1")
+		if isMounted := server != ""; joins != isMounted || makesVolume != isMounted || asksForIt == isMounted {
+			t.Errorf("mounted: %t; joins: %t; makes the volume: %t; unmet: %+v", isMounted, joins, makesVolume, p.Unmet)
 		}
 	}
 }

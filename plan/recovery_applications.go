@@ -39,7 +39,9 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 		case held.Dump != nil:
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
-			if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
+			if u := p.data.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.cluster.Nodes); u != nil { // the other data do not wait for that
+				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again.", u.Reason))
+			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
 				lacks = append(lacks, text)

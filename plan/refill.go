@@ -47,6 +47,9 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 	if len(hosts) == 0 && !p.namesLostNode(f.to) {
 		return
 	}
+	if f.unmet = p.data.UnmountedShares(newest.Backup, p.wantsPart, hosts); f.unmet != nil {
+		return
+	}
 	var backups []*lineage.Candidate
 	from := map[string][]string{} // the sources by the IDs of their backups
 	for _, listed := range newest.Backup.Data {
@@ -231,6 +234,9 @@ func (p *planner) fillSteps() {
 	}
 	if len(p.refill.restores) > 0 && p.refill.containers.From != nil {
 		p.data.ExcludedSteps(p.refill.containers, p.refill.hosts)
+		if !p.refill.containers.WithoutImages { // the identity is here
+			p.data.SharedVolumeSteps(p.refill.containers, p.refill.hosts)
+		}
 	}
 	p.recordRefillContainers()
 }

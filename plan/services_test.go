@@ -161,3 +161,20 @@ func TestServicesInALivingSwarm(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreAsksBeforeItDisplacesANewerVolume(t *testing.T) {
+	in := given(t, holding("services", "", "applications {}\n", func(st *state.State) {
+		b, db := withFound(st, time.Hour, "volume.db:/data w1"), runningOn("db", "w1")
+		b.Data[0].Anonymous, db.Mounts = strings.Repeat("9", 64), volumeMount("pgdata")
+		keep(st, b)
+		st.Swarm.Applications, st.Host("w1").Storage = []state.Application{db}, &state.Storage{}
+	}))
+	in.Restore, in.Only = "latest", []string{"volume.db:/data"}
+	p, err := plan.Build(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(hazardTexts(p, diag.DataReplaced), "that db has at /data now") {
+		t.Errorf("the hazards are %+v; unmet: %+v", p.Hazards, p.Unmet)
+	}
+}

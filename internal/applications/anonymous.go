@@ -26,6 +26,17 @@ func (f *finder) hasOwnAnonymous(c *state.LocalContainer, m state.DataMount) boo
 	return at >= 0 && strings.HasSuffix(c.Name, "."+a.Tasks[at].ID)
 }
 
+// idleOwner returns the service whose anonymous volume a backup lists with data, while it is to run and does not.
+// It returns nil otherwise.
+func (f *finder) idleOwner(d state.BackupData) *state.Application {
+	v, isOfService := d.ServiceVolume()
+	a := f.services[v.Service]
+	if !isOfService || d.Empty() || a == nil || !a.IsToRun() || a.Ran() || a.MountsVolume(v.Named()) {
+		return nil
+	}
+	return a
+}
+
 // perTask returns the anonymous volumes of services with several tasks, which no backup takes.
 func (f *finder) perTask() (list []state.ServiceVolume) {
 	for i := range f.Nodes {

@@ -237,8 +237,8 @@ func (f *finder) paths(n *Node) {
 				continue
 			}
 			if s := f.path(n, bind{p.Path, b.user}); s != nil && !p.Nested {
-				s.listedLayout = f.unmountedLayout(n, p)
-				s.Unreadable = "its file system is not mounted on " + n.Name + ", so mount it, or remove or exclude the empty directory"
+				s.listedLayout, s.mount = f.unmountedLayout(n, p), p.Real // so the directory around it does not stand for it
+				s.Unreadable = "its file system is not mounted on " + n.Name + ", so mount it, or remove or exclude the directory if it is empty"
 			}
 		}
 	}
@@ -318,6 +318,10 @@ func (f *finder) carryOver() {
 			if v, isOfService := d.ServiceVolume(); isOfService {
 				s.Services = with(s.Services, v.Service)
 			}
+		case !isThere && f.idleOwner(d) != nil:
+			s := f.source(key)
+			s.Unreadable, s.Owner, s.wanted = "its service has no running task", state.SourceSubject(d.Name), true
+			s.usedBy(serviceUser(f.idleOwner(d)))
 		case isThere || len(users) == 0:
 		default:
 			s := f.source(key)

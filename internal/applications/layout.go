@@ -36,13 +36,15 @@ func (s Source) Layout() *state.Layout {
 }
 
 // unmountedLayout returns the layout that the newest backup lists for a file system of its own whose mount point is
-// now an empty directory, nil for any other path.
+// now a plain directory, nil for any other path. A directory with files counts only in the first backup on the same
+// host: its owner may have moved the data there on purpose.
 func (f *finder) unmountedLayout(n *Node, p state.LocalPath) *state.Layout {
-	if p.Kind != state.PathEmpty || p.Mount == p.Real {
+	if p.Kind != state.PathEmpty && p.Kind != state.PathDirectory || p.Mount == p.Real {
 		return nil
 	}
 	for _, d := range f.Listed {
-		if d.Node == n.Name && d.Layout != nil && d.Layout.Mount == p.Real && d.Subject() == p.Path && !d.Empty() {
+		wasMounted := d.Node == n.Name && d.Layout != nil && d.Layout.Mount == p.Real && d.Subject() == p.Path && !d.Empty()
+		if wasMounted && (p.Kind == state.PathEmpty || !d.Missing && d.Machine == state.MachineMark(n.Host.MachineID)) {
 			return d.Layout
 		}
 	}

@@ -19,7 +19,7 @@ func TestAFileSystemBelowABindMount(t *testing.T) {
 	}
 	s.on("a").Paths[1] = state.LocalPath{Path: "/srv/app/disk", Real: "/srv/app/disk", Mount: "/", Kind: state.PathEmpty}
 	for _, isMissing := range []bool{false, true} { // on the first night without the disk, and on later ones
-		s.Listed = []state.BackupData{{Kind: state.DataDirectory, Name: taken[1].Name, Node: "a", Found: true, Missing: isMissing, Layout: taken[1].Layout()}}
+		s.Listed = []state.BackupData{{Kind: state.DataDirectory, Name: taken[1].Name, Node: "a", Files: 5, Found: true, Missing: isMissing, Layout: taken[1].Layout()}}
 		if taken = Find(s.Input).TakenBy(block); len(taken) != 2 || taken[1].Unreadable == "" {
 			t.Fatalf("without the disk, taken are %+v", taken)
 		}
@@ -51,5 +51,35 @@ func TestWhichExcludedPathsABackupRecords(t *testing.T) {
 	have := lists.Map(Find(s.Input).ExcludedBy(block), func(e state.ExcludedPath) string { return e.Path + " " + e.Owner + " " + e.Mode })
 	if fmt.Sprint(have) != "[/srv/labelled 70:71 750 /srv/log 70:71 750]" {
 		t.Errorf("recorded are %q", have)
+	}
+}
+
+func TestADiskIsMissedOnceWhereFilesLieInItsMountPoint(t *testing.T) {
+	s, block := newStack(), schema.Backup{Applications: &schema.Applications{}}
+	s.run("app", state.MountBind, "/srv/app", "a")
+	s.on("a").Paths = append(s.on("a").Paths, state.LocalPath{Path: "/srv/app/disk", Real: "/srv/app/disk", Mount: "/", Kind: state.PathDirectory})
+	for name, c := range map[string]struct {
+		listed   state.BackupData
+		isMissed bool
+	}{"the first night": {isMissed: true}, "a later night": {listed: state.BackupData{Missing: true}}, "a new host": {listed: state.BackupData{Machine: "lost"}}} {
+		d := c.listed
+		d.Kind, d.Name, d.Node, d.Found, d.Layout = state.DataDirectory, "/srv/app/disk", "a", true, &state.Layout{Real: "/srv/app/disk", Mount: "/srv/app/disk"}
+		s.Listed = []state.BackupData{d}
+		taken := Find(s.Input).TakenBy(block)
+		if isMissed := len(taken) == 2 && taken[1].Unreadable != ""; isMissed != c.isMissed {
+			t.Errorf("%s: taken are %+v", name, taken)
+		}
+	}
+}
+
+func TestAnAnonymousVolumeIsMissedWhileItsServiceHasNoTask(t *testing.T) {
+	for replicas, want := range []int{0, 1} {
+		s := newStack()
+		s.Swarm.Applications = []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: uint64(replicas)}}
+		s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123"}}
+		missed := lists.Filter(Find(s.Input).Sources, func(s Source) bool { return s.Name == "db:/data" && s.Unreadable != "" })
+		if len(missed) != want {
+			t.Errorf("with %d replicas, missed are %+v", replicas, missed)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -37,7 +38,7 @@ func (w *World) authorizeAtServers(ctx context.Context, h *host.Host, s ports.Sc
 			if !ok {
 				return fmt.Errorf("repository %s is on no SFTP server", label)
 			}
-			notAdded = server.AddKey(ctx, "requeen-schedule-"+systemd.ScheduleName(of.Cluster, of.Backup), public)
+			notAdded = server.AddKey(ctx, "requeen-schedule-"+systemd.ScheduleName(of.Cluster, of.Backup)+"@"+state.MachineMark(of.MachineID), public)
 			found, err := server.Login(ctx)
 			login = host.ServerLogin(found)
 			return err

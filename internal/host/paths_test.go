@@ -25,7 +25,7 @@ func TestPathsScriptSaysWhatIsThere(t *testing.T) {
 	script.Env = append(os.Environ(), "mount_table="+dir+"/a*")
 	script.Stdin = strings.NewReader(strings.ReplaceAll("D\nD/new disk\nD/link\nD/broken\nD/pipe\n", "D", dir))
 	out, err := script.Output()
-	for _, want := range []string{"0 directory D", "1 empty D/new disk", "2 file D/a*", "3 missing D/broken", "4 special D/pipe"} {
+	for _, want := range []string{"0 directory D", "1 empty D/new disk", "2 file D/a*", "3 missing D/gone", "target 3 gone", "4 special D/pipe"} {
 		if err != nil || !strings.Contains(string(out), strings.Replace(want, "D", dir, 1)+"\n") {
 			t.Errorf("no line %q (%v) in:\n%s", want, err, out)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/lists"
 )
@@ -36,6 +37,8 @@ type Application struct {
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
 	// Finished reports that its tasks have completed, and its restart condition starts no others.
 	Finished bool `json:"finished,omitempty"`
+	// LastTaskAt is when the swarm made the newest task of a service that has finished.
+	LastTaskAt time.Time `json:"-"`
 	// Failure is the engine's reason why its newest task that does not run was refused or has ended.
 	// It may repeat anything of the spec, so no file has it.
 	Failure    string `json:"-"`

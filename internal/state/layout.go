@@ -57,7 +57,7 @@ type ExcludedPath struct {
 	Mode    string `json:"mode"`              // in octal
 	// Real and Links are as in a Layout, and empty where no link led to it.
 	Real  string `json:"real,omitempty"`
-	Links []Link `json:"links,omitempty"`
+	Links []Link `json:"links,omitempty"` // on the way to it
 }
 
 // RealPath returns the path without links.

@@ -28,6 +28,9 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		}
 		isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 		a.Finished = isScaled && len(a.Tasks) == 0 && mayFinish(&services[i]) && WorkDone(byService[services[i].ID]) > 0
+		if a.Finished {
+			a.LastTaskAt = slices.MaxFunc(byService[services[i].ID], func(x, y swarm.Task) int { return x.CreatedAt.Compare(y.CreatedAt) }).CreatedAt
+		}
 		list = append(list, a)
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })

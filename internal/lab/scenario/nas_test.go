@@ -13,6 +13,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // nasScript gives the user nas a login that has nothing but SFTP, in a chroot to its home.
@@ -51,6 +52,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	s.on(nas.Name, "sed -i /requeen-schedule/d "+nasKeys)
 	s.prints(s.does("apply", "-auto-approve"), "the login at repository")
 	s.hasOnlyKeyOf("m1", nas.Name, own)
+	own = s.on(nas.Name, "cat "+nasKeys) // the old host may still be in production
 
 	for _, node := range []string{"m1", "w1"} {
 		must(t, s.lab.Break(s.ctx, node, lab.Destroy, lab.BreakOptions{}))
@@ -74,7 +76,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 func (s *shop) hasOnlyKeyOf(node, nas, own string) {
 	s.t.Helper()
 	public := s.on(node, "cut -d' ' -f1,2 /var/lib/requeen/schedules/swarm:state/ssh/key.pub")
-	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-swarm:state:/backups/swarm", own, public)
+	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-swarm:state@%s:/backups/swarm", own, public, state.MachineMark(s.on(node, "cat /etc/machine-id")))
 	if have := s.on(nas, "cat "+nasKeys); have != want {
 		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s", have, want)
 	}

@@ -171,13 +171,13 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	r.Replace = r.Replace && !d.Fills
 	was := p.cluster.Remembered(r.ID, d.Held.ID())
 	back := was != nil && was.Phase == state.RestoreDone
-	leavesAnonymous := !r.Recovers && p.hasAnonymousNow(d)
+	displaced := p.displacedWords(r, d)
 	risk, what := document.Safe, "There are no data in that place now"
 	switch {
 	case back:
 		what = "This was done before the interruption, and is not done again"
-	case leavesAnonymous:
-		risk, what = document.Destructive, keptAnonymous
+	case displaced != "":
+		risk, what = document.Destructive, displaced
 	case gone:
 	case r.Replace:
 		risk, what = document.Destructive, "The current data are moved aside, not deleted"
@@ -211,8 +211,8 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	}
 	switch {
 	case back:
-	case leavesAnonymous:
-		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), keptAnonymous)
+	case displaced != "":
+		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), displaced)
 	case gone:
 		p.builder.UsesOneBranch(r.From.Backup, other)
 	case r.Replace:

@@ -43,6 +43,24 @@ func (p *Planner) EmptiedWords(b *state.Backup, held state.BackupData, n *cluste
 		"Mount that volume, or restore them: requeen plan -restore=%s -only=%s", v.Service, v.Target, n.Declared.Name, cmp.Or(n.AnonymousVolume(v), held.Anonymous), b.ID, words.Argument(held.ID()))
 }
 
+// displacedWords says what becomes of the newer data that a service has at the path of a restored anonymous volume.
+// It returns "" where there can be none.
+func (p *Planner) displacedWords(r Restore, d Restored) string {
+	v := d.Place.Replaces
+	if v == nil {
+		return ""
+	}
+	a := p.cluster.Application(v.Service)
+	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
+	switch {
+	case !r.Recovers && p.hasAnonymousNow(d):
+		return keptAnonymous
+	case !r.Recovers && a != nil && !a.MountsVolume(v.Named()), r.Recovers && isOwnHost && d.IsGone():
+		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
+	}
+	return ""
+}
+
 // hasAnonymousNow reports whether a task works with the anonymous volume that a restore replaces by a named one.
 func (p *Planner) hasAnonymousNow(d Restored) bool {
 	v := d.Place.Replaces
@@ -62,7 +80,7 @@ func (p *Planner) finishedWords(d Restored) string {
 	}
 	var names []string
 	for _, a := range p.cluster.Observed.Swarm.Applications {
-		if a.Finished && Uses(&a, &d.Place) {
+		if a.Finished && Uses(&a, &d.Place) && d.Place.Replaces == nil {
 			names = append(names, a.Name)
 		}
 	}

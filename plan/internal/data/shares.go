@@ -3,11 +3,13 @@ package data
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -15,13 +17,17 @@ import (
 
 // sharers returns the node that restores a source on a share, and the new hosts of the other nodes that used it.
 func (p *Planner) sharers(d Restored) []*cluster.Node {
-	nodes := []*cluster.Node{d.Node}
-	if d.Held.Layout == nil {
-		return nodes
+	return append([]*cluster.Node{d.Node}, slices.DeleteFunc(p.newSharers(d.Held), func(n *cluster.Node) bool { return n == d.Node })...)
+}
+
+// newSharers returns the new hosts of the nodes that used a source on a share.
+func (p *Planner) newSharers(held state.BackupData) (nodes []*cluster.Node) {
+	if held.Layout == nil {
+		return nil
 	}
-	for _, name := range d.Held.Layout.Nodes {
-		if n := p.cluster.Successor(name, ""); isInReach(n) && n.Fresh() && !slices.Contains(nodes, n) {
-			nodes = append(nodes, n)
+	for _, name := range held.Layout.Nodes {
+		if n := p.cluster.Successor(name, ""); isInReach(n) && n.Fresh() {
+			nodes = lists.AppendNew(nodes, n)
 		}
 	}
 	return nodes
@@ -31,24 +37,55 @@ func (p *Planner) sharers(d Restored) []*cluster.Node {
 // applications would work with an old copy, each node with its own.
 func (p *Planner) shareRefusals(list []Restored) (refusals []dataRefusal) {
 	for _, d := range list {
-		if !d.Held.Shared || d.Held.RealPath() == "" {
-			continue
-		}
-		share, point := shareOf(d.Held)
-		lacking := slices.DeleteFunc(p.sharers(d), func(n *cluster.Node) bool { return !lacksShare(n, d.Held.RealPath(), point) })
-		if len(lacking) == 0 {
-			continue
-		}
-		names, at := cluster.Names(lacking), words.Argument(point)
-		refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: lacking[0].Declared.Name,
-			reason: fmt.Sprintf("%s lay on a share that is not mounted on %s", d.Held.ID(), names),
-			remedy: fmt.Sprintf("Mount %s at %s on %s. If it is lost for good, type there to use the local disk: mkdir -p %[4]s && mount --bind %[4]s %[4]s.", share, point, names, at)})
+		refusals = append(refusals, shareRefusal(d.Held, p.sharers(d))...)
 	}
 	return refusals
 }
 
+// UnmountedShares names the shares of the wanted sources that some of the hosts used and have not mounted, nil for none.
+func (p *Planner) UnmountedShares(b *state.Backup, wanted func(id string) bool, hosts []*cluster.Node) *cluster.Unmet {
+	var refusals []dataRefusal
+	for _, held := range b.Data {
+		if wanted(held.ID()) {
+			refusals = append(refusals, shareRefusal(held, p.sharersAmong(held, hosts))...)
+		}
+	}
+	if len(refusals) == 0 {
+		return nil
+	}
+	return refusedData(b, refusals)
+}
+
+func (p *Planner) sharersAmong(held state.BackupData, hosts []*cluster.Node) []*cluster.Node {
+	return lists.Filter(p.newSharers(held), func(n *cluster.Node) bool { return slices.Contains(hosts, n) })
+}
+
+// shareRefusal returns one refusal if a source lay on a share that some of the nodes have not mounted, else none.
+func shareRefusal(held state.BackupData, nodes []*cluster.Node) []dataRefusal {
+	dir := held.RealPath()
+	if !held.Shared || dir == "" {
+		return nil
+	}
+	share, point := shareOf(held)
+	lacking := lists.Filter(nodes, func(n *cluster.Node) bool { return lacksShare(n, dir, point) })
+	if len(lacking) == 0 {
+		return nil
+	}
+	names, link, local := cluster.Names(lacking), "", point
+	if !state.Within(dir, point) { // the backup records only root's links
+		link, local = ", and make the link by which "+dir+" led into it", dir
+	}
+	return []dataRefusal{{id: held.ID(), code: diag.DataUnfit, node: lacking[0].Declared.Name,
+		reason: fmt.Sprintf("%s lay on a share that is not mounted on %s", held.ID(), names),
+		remedy: fmt.Sprintf("Mount %s at %s on %s%s. If it is lost for good, type there to use the local disk: mkdir -p %[5]s && mount --bind %[5]s %[5]s.",
+			share, point, names, link, words.Argument(local))}}
+}
+
 // shareOf returns the words for a source's share, and its mount point. Older backups record neither.
 func shareOf(held state.BackupData) (share, point string) {
+	if held.Layout == nil && held.File {
+		return "a share", path.Dir(held.RealPath())
+	}
 	if held.Layout == nil {
 		return "a share", held.RealPath()
 	}
@@ -74,16 +111,26 @@ func lacksShare(n *cluster.Node, dir, point string) bool {
 // engine would make an empty local volume of that name.
 func (p *Planner) sharedVolumeSteps(r Restore) {
 	for _, d := range r.List {
-		if d.Place.Volume == "" || !d.Held.Shared {
+		p.makeSharedVolume(r, d.Held, &d.Place, p.sharers(d)[1:])
+	}
+}
+
+// SharedVolumeSteps make the volumes that stand for a directory of a share on hosts that are to join.
+func (p *Planner) SharedVolumeSteps(r Restore, hosts []*cluster.Node) {
+	for _, held := range r.From.Backup.Data {
+		if place, _ := p.cluster.PlaceOf(r.From.Backup, held); !held.Missing && p.in.Wants(held.ID()) {
+			p.makeSharedVolume(r, held, place, p.sharersAmong(held, hosts))
+		}
+	}
+}
+
+func (p *Planner) makeSharedVolume(r Restore, held state.BackupData, place *cluster.Source, nodes []*cluster.Node) {
+	for _, n := range nodes {
+		if !held.Shared || place.Volume == "" || n.Content(place) == cluster.ContentData {
 			continue
 		}
-		for _, n := range p.sharers(d)[1:] {
-			if n.Content(&d.Place) == cluster.ContentData {
-				continue
-			}
-			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: holderOf(r.From.Backup, d.Held).ID},
-				"Makes volume %q on %s, which shares its data with %s", d.Place.Volume, n.Declared.Name, d.Place.Node)
-			p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].SharedVolume = r.From.Repository, d.Held.ID()
-		}
+		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: holderOf(r.From.Backup, held).ID},
+			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
+		p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].SharedVolume = r.From.Repository, held.ID()
 	}
 }
