@@ -52,9 +52,9 @@ note "Two empty hosts, with other addresses and hostnames."
 run lab add -name "$name" -role manager
 run lab add -name "$name" -role worker
 
-note "Two commands, and no edit."
+note "Two commands, and no edit. The flags answer the questions that apply would ask."
 run backup get -config -out . -url "$repository" -identity "$identity" -host "m1=ssh://root@$(address m2)" -host "w1=ssh://root@$(address w2)"
-run apply -auto-approve
+run apply -auto-approve -approve=RQ121,RQ125
 sites "$(address m2)"
 
 cd /
