@@ -31,8 +31,17 @@ func (f *finder) hasOwnAnonymous(c *state.LocalContainer, m state.DataMount) boo
 func (f *finder) idleOwner(d state.BackupData) *state.Application {
 	v, isOfService := d.ServiceVolume()
 	a := f.services[v.Service]
-	if !isOfService || d.Empty() || a == nil || !a.IsToRun() || a.Ran() || a.MountsVolume(v.Named()) {
+	if !isOfService || d.Empty() || a == nil || a.Ran() || a.MountsVolume(v.Named()) {
 		return nil
+	}
+	isEndedServer := a.Finished && (len(d.Databases) > 0 || d.Missing) // as after a reboot, with the condition on-failure
+	if !a.IsToRun() && !isEndedServer {
+		return nil
+	}
+	for _, s := range f.sources {
+		if s.Owner == v.String() { // a task that is starting has one
+			return nil
+		}
 	}
 	return a
 }

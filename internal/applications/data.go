@@ -306,7 +306,7 @@ func (f *finder) carryOver() {
 		key, n := sourceKey{kind: d.Kind, node: d.Node, subject: subject}, f.node(d.Node)
 		onAnyNode, users := sourceKey{kind: d.Kind, subject: subject}, f.needing(d.Kind, subject)
 		isThere := f.sources[key] != nil || inUse[onAnyNode] || n == nil && anywhere[onAnyNode]
-		isUnchecked := n != nil && n.Connected && n.storage() == nil
+		isUnchecked, idle := n != nil && n.Connected && n.storage() == nil, f.idleOwner(d)
 		switch {
 		case isUnchecked && (d.Kind != state.DataImage || len(d.Containers) > 0 && !isThere):
 			s := f.source(key)
@@ -318,10 +318,10 @@ func (f *finder) carryOver() {
 			if v, isOfService := d.ServiceVolume(); isOfService {
 				s.Services = with(s.Services, v.Service)
 			}
-		case !isThere && f.idleOwner(d) != nil:
+		case idle != nil && !isThere:
 			s := f.source(key)
-			s.Unreadable, s.Owner, s.wanted = "its service has no running task", state.SourceSubject(d.Name), true
-			s.usedBy(serviceUser(f.idleOwner(d)))
+			s.Unreadable, s.Owner = "its service has no running task", state.SourceSubject(d.Name)
+			s.usedBy(serviceUser(idle))
 		case isThere || len(users) == 0:
 		default:
 			s := f.source(key)

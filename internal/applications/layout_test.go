@@ -73,13 +73,24 @@ func TestADiskIsMissedOnceWhereFilesLieInItsMountPoint(t *testing.T) {
 }
 
 func TestAnAnonymousVolumeIsMissedWhileItsServiceHasNoTask(t *testing.T) {
-	for replicas, want := range []int{0, 1} {
+	for name, c := range map[string]struct {
+		service   state.Application
+		databases []state.Database
+		missed    int
+	}{
+		"it is down":           {service: state.Application{Replicas: 1}, missed: 1},
+		"it is scaled to 0":    {},
+		"it is left out":       {service: state.Application{Replicas: 1, Excluded: true}},
+		"a one-shot has ended": {service: state.Application{Replicas: 1, Finished: true}},
+		"a database has ended": {service: state.Application{Replicas: 1, Finished: true}, databases: []state.Database{{Kind: "postgresql"}}, missed: 1},
+	} {
 		s := newStack()
-		s.Swarm.Applications = []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: uint64(replicas)}}
-		s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123"}}
-		missed := lists.Filter(Find(s.Input).Sources, func(s Source) bool { return s.Name == "db:/data" && s.Unreadable != "" })
-		if len(missed) != want {
-			t.Errorf("with %d replicas, missed are %+v", replicas, missed)
+		c.service.Name, c.service.Mode = "db", state.ModeReplicated
+		s.Swarm.Applications = []state.Application{c.service}
+		s.Listed = []state.BackupData{{Kind: state.DataVolume, Name: "db:/data", Node: "a", Found: true, Files: 5, Anonymous: "0123", Databases: c.databases}}
+		taken := Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{}})
+		if missed := lists.Filter(taken, func(s Source) bool { return s.Name == "db:/data" && s.Unreadable != "" }); len(missed) != c.missed {
+			t.Errorf("%s: missed are %+v", name, missed)
 		}
 	}
 }

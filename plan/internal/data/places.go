@@ -204,11 +204,11 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 			d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, name)
 		}
 	}
-	if v := cfg.Replaces; v != nil { // its spec does not name the volume yet
-		d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, v.Service)
-	}
 	if !p.in.Wants(PartSwarm) {
 		d.Place.Quiesce = slices.DeleteFunc(d.Place.Quiesce, p.hasFinished)
+	}
+	if v := cfg.Replaces; v != nil { // its spec does not name the volume yet, and that change starts a task
+		d.Place.Quiesce = lists.AppendNew(d.Place.Quiesce, v.Service)
 	}
 	return d, nil
 }
