@@ -80,9 +80,9 @@ guard_place() {
 	guard_mounted
 	mounts_at "$place"
 	find_fixed
-	[ -z "$in_the_way" ] || refuse 101 "something is mounted on $in_the_way, inside $place"
+	[ -z "$in_the_way" ] || refuse 101 "something is mounted on $in_the_way, inside $place, and has to be unmounted first"
 	[ -z "$inside" ] || return 0
-	[ -z "$mounted_below" ] || refuse 101 "something is mounted on $mounted_below, inside $place"
+	[ -z "$mounted_below" ] || refuse 101 "something is mounted on $mounted_below, inside $place, and has to be unmounted first"
 	[ -z "$mounted_at" ] || refuse 101 "$place is a mount point: what it holds can't be set aside by a rename"
 	if [ "$single" = 1 ]; then # the engine makes an empty directory where the source of a bind mount is missing
 		if there "$place" && ! [ -f "$place" ]; then
