@@ -284,7 +284,7 @@ func (s *server) uploading(megabytes int) (*exec.Cmd, *bufio.Scanner) {
 // parts are ended by a later sweep, and not while they could be somebody's work.
 func TestKilledUpload(t *testing.T) {
 	s := newServer(t)
-	cmd, out := s.uploading(120)
+	cmd, out := s.uploading(16) // half of it fills one part: the server could store a second one after the sweep
 	out.Scan()
 	if out.Text() != "half" {
 		t.Fatal(out.Text())
