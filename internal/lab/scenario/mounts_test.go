@@ -128,6 +128,11 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.applies(0, "-restore=latest", "-only=directory./srv/app")
 	s.sees("new")
 
+	s.on(s.manager, "umount /srv/app/data/disk")
+	s.prints(s.applies(1, "-backup"), "directory./srv/app/data/disk", "its file system is not mounted")
+	s.on(s.manager, "mount --bind /var/lib/docker/disk /srv/app/data/disk")
+	s.applies(0, "-backup")
+
 	s.stopsShares()
 	s.movesToNewHosts("sid")
 	refused := s.run("plan")
