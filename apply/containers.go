@@ -162,7 +162,8 @@ func (r *runner) owedContainers(steps []plan.Step) (ids []string) {
 	hasBegun := !r.plan.Opened(restore.ID) || len(restore.InPlaceOf) > 0
 	for _, s := range r.plan.Steps[steps[0].ID:] {
 		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == restore.ID
-		hasBegun = hasBegun || (isOwn || s.Kind == plan.Join) && r.journal.Intended(s.ID)
+		isIrreversible := isOwn || s.Kind == plan.Join
+		hasBegun = hasBegun || isIrreversible && r.journal.Intended(s.ID)
 		if isOwn {
 			ids = append(ids, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
 		}

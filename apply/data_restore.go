@@ -98,7 +98,8 @@ func (t *task) withheld() Withheld {
 // restores its prepare step proves, where applications run until then.
 func (r *runner) readyData(ctx context.Context) error {
 	for _, s := range r.plan.Steps {
-		if !s.RestoresData() || s.Kind != plan.RestoreVolume || r.plan.Recovery != nil || r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) || r.isRestored(s) {
+		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.plan.Recovery == nil
+		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) {
 			continue
 		}
 		r.emit(Event{Type: Note, Text: "checks " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " before anything is stopped"})

@@ -86,6 +86,11 @@ func (r *runner) withheldBy(s plan.Step) []string {
 // sourceOf names what a restore-volume step restores, as -only does.
 func sourceOf(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
 
+// hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
+func (r *runner) hasRestoreBegun(s plan.Step) bool {
+	return r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
+}
+
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
 func (r *runner) isRestored(s plan.Step) bool {
 	h := r.host(s.Node)

@@ -84,10 +84,12 @@ func (t *task) canUnpackAhead(s plan.Step) bool {
 func (t *task) mayBeNested(s plan.Step) bool {
 	held := t.heldSource(s.DataRestore.Backup, sourceOf(s))
 	return len(held.Links()) > 0 || slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
-		if o.Kind != plan.RestoreVolume || o.DataRestore.Path == "" || o.ID == s.ID || o.Node != s.Node {
+		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
+		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
 			return false
 		}
-		return held.Mounted || state.Within(s.DataRestore.Path, o.DataRestore.Path) || held.Kind == state.DataDirectory && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
+		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
+		return held.Mounted || state.Within(s.DataRestore.Path, o.DataRestore.Path) || targetLiesIn
 	})
 }
 

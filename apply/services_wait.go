@@ -39,7 +39,7 @@ type serviceWatch struct {
 	running    map[string]time.Time // since when, by the ID of a task
 	refused    map[string]bool      // the IDs of tasks that their nodes refused
 	unplaced   time.Time            // since when the swarm finds no node
-	since      time.Time            // a task from before that time has not finished its work: the run has ended it
+	plannedAt  time.Time            // an older task that completes was ended by the run, and is no success
 	runs       bool                 // or it has finished
 	fitsNoNode bool                 // no node of the swarm fulfils its constraints
 	dropped    bool                 // somebody has removed it, or scaled it to 0
@@ -98,7 +98,7 @@ func (t *task) watch(watches map[string]*serviceWatch) (list []*serviceWatch) {
 		}
 		w := watches[name]
 		if !t.step.Await.All {
-			w.since = t.plan.PlannedAt.Add(-clockSlack)
+			w.plannedAt = t.plan.PlannedAt.Add(-clockSlack)
 		}
 		if swarm != nil {
 			w.observe(t.seen, t.Clock.Now())
@@ -118,7 +118,7 @@ func (w *serviceWatch) observe(st *state.State, now time.Time) {
 		return
 	}
 	running := map[string]time.Time{}
-	w.hasEnded = a.Finished && a.LastTaskAt.Before(w.since)
+	w.hasEnded = a.Finished && a.LastTaskAt.Before(w.plannedAt)
 	w.runs = a.Finished && !w.hasEnded
 	for _, task := range a.Tasks {
 		if n := listed(st, task.NodeID); task.Running && n != nil && n.Ready() {

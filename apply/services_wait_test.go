@@ -26,7 +26,7 @@ func TestHowLongAServiceIsWaitedFor(t *testing.T) {
 	} {
 		c.service.Name, c.service.Mode, c.service.Replicas = "db", state.ModeReplicated, 1
 		st := &state.State{Swarm: &state.Swarm{Nodes: nodes, Applications: []state.Application{c.service}}}
-		w := &serviceWatch{name: "db", since: began}
+		w := &serviceWatch{name: "db", plannedAt: began}
 		var waited time.Duration
 		for ; waited < limit; waited += time.Second {
 			if w.observe(st, began.Add(waited)); w.runs || w.isHopeless(began.Add(waited)) {

@@ -40,7 +40,8 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 			lost = append(lost, held.ID())
 		case n != nil && n.Host.Looked == state.Present:
 			if u := p.data.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.cluster.Nodes); u != nil { // the other data do not wait for that
-				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again.", u.Reason))
+				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
+					u.Reason, c.Backup.ID, words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {

@@ -68,7 +68,8 @@ func (w *World) heldContainer(work ports.ContainerWork) Container {
 // imageLack says why a node can't make a container, "" where it can or has that container.
 func (w *World) imageLack(node string, work ports.ContainerWork) string {
 	held, there := w.heldContainer(work), w.Containers[state.ContainerID(work.Name, node)]
-	if held.Image == "" || slices.Contains(w.Images[node], held.Image) || there != nil && there.Origin == held.Origin {
+	isMade := there != nil && there.Origin == held.Origin
+	if held.Image == "" || slices.Contains(w.Images[node], held.Image) || isMade {
 		return ""
 	}
 	return "the engine lacks its image " + held.Image

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -17,7 +16,7 @@ func (c *Cluster) ExcludedOf(block schema.Backup) (list []state.ExcludedPath) {
 		e.NodeID, e.Machine = n.NodeID(), state.MachineMark(n.Host.MachineID)
 		list = append(list, e)
 	}
-	if newest := applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block.Name]; newest != nil {
+	if newest := c.newestBackupOf(block.Name); newest != nil {
 		for _, e := range newest.Excluded {
 			if n := c.Successor(e.Node, e.NodeID); n != nil && (n.Doubt != nil || n.Host.Storage == nil || n.Fresh()) {
 				list = append(list, e)

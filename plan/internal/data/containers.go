@@ -66,7 +66,7 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		isAskedFor := p.in.Names(held.ID()) || r.Recovers && p.in.Wants(held.ID())
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
-		case c.Node == nil || isAway(c.Node):
+		case !isInReach(c.Node):
 			if isAskedFor || isOwed || isContinued {
 				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: %s can't be reached, or no node replaces it. Once that is fixed: requeen apply -restore=%s -only=%s.",
 					held.Name, held.Node, b.ID, held.ID()))
@@ -92,12 +92,10 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 	return lacks, p.addNeeds(r)
 }
 
-func isAway(n *cluster.Node) bool { return n.Doubt != nil || n.Host.Looked != state.Present }
-
 // AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.
 func (p *Planner) AwayNodes(b *state.Backup, ids []string) (names []string) {
 	for _, held := range b.Containers {
-		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && isAway(n) && slices.Contains(ids, held.ID()) {
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && !isInReach(n) && slices.Contains(ids, held.ID()) {
 			names = lists.AppendNew(names, n.Declared.Name)
 		}
 	}
@@ -149,7 +147,7 @@ func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 // containerNodes returns the nodes in reach on which a backup's containers with an image belong.
 func (p *Planner) containerNodes(b *state.Backup, reference string) (list []*cluster.Node) {
 	for _, held := range b.Containers {
-		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && n != nil && !isAway(n) {
+		if n := p.cluster.Successor(held.Node, held.NodeID); held.Image == reference && isInReach(n) {
 			list = lists.AppendNew(list, n)
 		}
 	}
