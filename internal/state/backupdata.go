@@ -76,6 +76,12 @@ type BackupData struct {
 	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is
 	// suspect then.
 	ShrunkFrom int64 `json:"shrunk_from,omitempty"`
+	// Lasting measures its files without logs and caches. It is absent where they were not measured.
+	Lasting *Lasting `json:"lasting,omitempty"`
+	// MayShrink reports that the whole source is a log or a cache, by the rule, a pattern or a label.
+	MayShrink bool `json:"may_shrink,omitempty"`
+	// Instances are the data directories of databases among its files, whether or not a server ran on them.
+	Instances []Instance `json:"instances,omitempty"`
 
 	// Found reports that an applications block has found it.
 	Found bool `json:"found,omitempty"`
