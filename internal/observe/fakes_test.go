@@ -286,6 +286,8 @@ func (r *fakeRepository) List(ctx context.Context) ([]state.Backup, error) {
 
 func (r *fakeRepository) ReadLock(context.Context) (*state.Lock, error) { return r.lock, r.lockErr }
 
+func (r *fakeRepository) Room(context.Context) *state.Room { return nil }
+
 func (r *fakeRepository) FirstUse() (*state.FirstUse, error) { return r.first, nil }
 
 func (r *fakeRepository) NoConditionalWrites(context.Context) (bool, error) {

@@ -91,6 +91,8 @@ type repositoryAPI interface {
 	ReadLock(ctx context.Context) (*state.Lock, error)
 	// FirstUse tells where a file:// repository would begin that was never used.
 	FirstUse() (*state.FirstUse, error)
+	// Room returns the size and the free space of its file system, nil where they are unknown.
+	Room(ctx context.Context) *state.Room
 	// NoConditionalWrites tells of a storage that can't hold the lock.
 	NoConditionalWrites(ctx context.Context) (bool, error)
 	Close() error

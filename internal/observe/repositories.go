@@ -24,7 +24,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 	}
 	if got.Looked == state.Present {
 		r.Looked, r.Backups, r.Lock = got.Looked, got.Backups, got.Lock
-		r.FirstUse, r.NoConditionalWrites = got.FirstUse, got.NoConditionalWrites
+		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
 	}
 	switch {
 	case err == nil:
@@ -55,6 +55,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 	if r.Lock, err = repository.ReadLock(ctx); err != nil {
 		return r, err
 	}
+	r.Room = repository.Room(ctx)
 	if r.FirstUse, err = repository.FirstUse(); err != nil || !l.o.TryLocks {
 		return r, err
 	}

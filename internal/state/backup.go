@@ -19,6 +19,8 @@ type Repository struct {
 	// NoConditionalWrites tells that the storage can't hold the lock, as far as that was
 	// found out.
 	NoConditionalWrites bool `json:"no_conditional_writes,omitempty"`
+	// Room is that of its file system. It is absent for a bucket, and where an SFTP server does not report it.
+	Room *Room `json:"room,omitempty"`
 }
 
 // Lock is the lock of a repository, or of the cluster, that is held.

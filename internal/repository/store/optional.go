@@ -17,6 +17,8 @@ type Directory interface {
 	MakeRoot(ctx context.Context) (bool, error)
 	// TryStore writes where a cluster's backups would go, and leaves nothing behind.
 	TryStore(ctx context.Context, cluster string) error
+	// Room returns the size and the free space of the file system, nil where they are unknown.
+	Room(ctx context.Context) *state.Room
 }
 
 // Remote is a Store behind a network link that may be away for a moment.

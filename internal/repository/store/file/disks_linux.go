@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"syscall"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 // autofsMagic is the type of a mount point at which something is mounted once it is
@@ -39,4 +41,13 @@ func diskRoom(dir string) (int64, error) {
 		return math.MaxInt64, err
 	}
 	return int64(fs.Bavail) * int64(fs.Bsize), nil //nolint:unconvert // widths differ between architectures
+}
+
+// roomAt returns the Room of the file system of a directory, or nil if that is unknown.
+func roomAt(dir string) *state.Room {
+	var fs syscall.Statfs_t
+	if syscall.Statfs(dir, &fs) != nil {
+		return nil
+	}
+	return state.RoomOf(fs.Bavail, fs.Blocks, uint64(fs.Frsize))
 }

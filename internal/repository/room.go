@@ -1,0 +1,27 @@
+package repository
+
+import (
+	"context"
+	"time"
+
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
+)
+
+const roomTimeout = 5 * time.Second
+
+// Room returns the size and the free space of the repository's file system. It is nil for a bucket, and where
+// the storage does not answer.
+func (r *Repository) Room(ctx context.Context) *state.Room {
+	files, ok := store.As[store.Directory](r.store)
+	if !ok {
+		return nil
+	}
+	timeout := roomTimeout
+	if end, isLimited := ctx.Deadline(); isLimited { // the caller needs time to return what else it has read
+		timeout = min(timeout, time.Until(end)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return files.Room(ctx)
+}
