@@ -95,24 +95,67 @@ func TestEachNightReadsAShareBack(t *testing.T) {
 
 func TestNoDamageFailsTwoNights(t *testing.T) {
 	t.Parallel()
-	for i, file := range []string{"config", "keys/*", "index/*", "snapshots/*", "data/*/*"} {
-		t.Run(strconv.Itoa(i), func(t *testing.T) {
+	changed := func(content []byte) []byte { content[len(content)/2]++; return content }
+	shortened := func(content []byte) []byte { return content[:8] }
+	replaced := func(old, with string) func([]byte) []byte {
+		return func(content []byte) []byte { return bytes.Replace(content, []byte(old), []byte(with), 1) }
+	}
+	for name, c := range map[string]struct {
+		files  string
+		damage func([]byte) []byte // nil removes the file
+	}{
+		"a changed config":        {"config", changed},
+		"a shortened config":      {"config", shortened},
+		"a key that is no base64": {"keys/*", replaced(`"salt":"`, `"salt":"!`)},
+		"a key that is no JSON":   {"keys/*", shortened},
+		"a key with another cost": {"keys/*", replaced(`"N":1024`, `"N":1025`)},
+		"a lost key":              {"keys/*", nil},
+		"a changed index":         {"index/*", changed},
+		"a shortened index":       {"index/*", shortened},
+		"a changed snapshot":      {"snapshots/*", changed},
+		"changed packs":           {"data/*/*", changed},
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newNights(t, 1)
 			first := n.last.Snapshot.Repository
-			for _, path := range n.files(file) {
-				flipByte(t, path)
+			for _, path := range n.files(c.files) {
+				content, err := os.ReadFile(path)
+				succeeds(t, errors.Join(err, os.Remove(path)))
+				if c.damage != nil {
+					succeeds(t, os.WriteFile(path, c.damage(content), 0o600))
+				}
 			}
 			in, err := n.OpenIncremental(ctx, "w1", n.password)
 			succeeds(t, err)
 			_, _ = putStream(in, ordersDump, bytes.NewReader(rowsOf(1))) // the night ends here, whatever came of it
 			if n.backUp(3).Snapshot.Repository == first {
-				t.Errorf("with a damaged %s the source does not begin anew", file)
+				t.Error("the source does not begin anew")
 			}
 			if b, _ := n.Get(ctx, night(1)); !b.StoredDamaged() {
-				t.Errorf("with a damaged %s the backup is not suspect", file)
+				t.Error("the backup is not suspect")
 			}
 		})
+	}
+}
+
+// Whichever byte of the key is damaged, it is found without restic, also by a reader that has begun with restic.
+func TestEveryByteOfTheKeyCounts(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	repo, path := n.restic(n.last.Snapshot.Repository, n.password), n.files("keys/*")[0]
+	key, err := os.ReadFile(path)
+	succeeds(t, errors.Join(err, repo.Holds(ctx, n.last.Snapshot.ID)))
+	for i := range key {
+		damaged := bytes.Clone(key)
+		damaged[i] = '!'
+		succeeds(t, os.WriteFile(path, damaged, 0o600))
+		if err := repo.Holds(ctx, n.last.Snapshot.ID); !errors.Is(err, restic.ErrDamaged) {
+			t.Errorf("byte %d: %v", i, err)
+		}
+	}
+	if err := repo.ReadAll(ctx, n.last.Snapshot.ID, "", nil); !errors.Is(err, restic.ErrDamaged) {
+		t.Errorf("reading: %v", err)
 	}
 }
 

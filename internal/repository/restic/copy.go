@@ -58,7 +58,7 @@ func (r Repository) Copy(ctx context.Context, from Repository, snapshot string, 
 	added, err := r.Run(ctx, Access{Snapshots: []string{snapshot}, MayAdd: true, Reads: reads},
 		Command{Args: []string{"copy", "--quiet", snapshot}, From: &from})
 	if err != nil {
-		return asDamage(err)
+		return r.explain(ctx, err)
 	}
 	if err := r.copyFile(ctx, from, snapshotsDir, snapshot); err != nil {
 		return err

@@ -31,7 +31,7 @@ func (r Repository) Check(ctx context.Context, snapshot string) error {
 // the server reports itself. Any other failure, such as a full disk or a restic that is too old, says nothing of the data.
 var damageWords = regexp.MustCompile(`repository contains errors|ciphertext verification failed|not found in (repository|index)|invalid data|wrong data|no key found|decrypting blob`)
 
-// asDamage judges the failure of a restic that only reads.
+// asDamage judges a failure by restic's words.
 func asDamage(err error) error {
 	if exit := new(ExitError); errors.As(err, &exit) && damageWords.MatchString(exit.Said) {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -48,7 +48,7 @@ func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(
 	if errors.Is(err, errMissing) && r.Check(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
-	return asDamage(err)
+	return r.explain(ctx, err)
 }
 
 // Archive returns a folder of a snapshot, or with "" all of it, as a tar archive from ./ on. Of a tree it has the

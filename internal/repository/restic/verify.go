@@ -8,18 +8,70 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
-// Holds proves that the repository exists, and that the file of a snapshot is unchanged. It needs no password.
+// Holds proves that the repository exists, and that its key and the file of a snapshot are unchanged. It needs no password.
 func (r Repository) Holds(ctx context.Context, snapshot string) error {
 	exists, err := r.Exists(ctx)
 	if err == nil && !exists {
 		err = fmt.Errorf("%w: %s is missing", ErrDamaged, configFile)
 	}
+	if err == nil {
+		err = r.checkKey(ctx)
+	}
 	if err != nil {
 		return err
 	}
 	return r.compare(ctx, snapshotsDir, snapshot)
+}
+
+// checkKey compares the key with its name. With the password it also decrypts the configuration, whose name is no digest.
+func (r Repository) checkKey(ctx context.Context) error {
+	if err := r.compareAll(ctx, keysDir); err != nil || r.Password == "" {
+		return err
+	}
+	t := trees{Repository: r}
+	if err := t.readKey(ctx); err != nil {
+		return err
+	}
+	config, err := store.ReadAll(ctx, r.Store, r.Prefix+configFile, store.RecordLimit)
+	if err != nil {
+		return err
+	}
+	if _, err := t.key.open(config); err != nil {
+		return fmt.Errorf("%w: %s has other bytes than were stored", ErrDamaged, configFile)
+	}
+	return nil
+}
+
+// compareAll compares the files of a directory with their names. Only the keys can't be absent.
+func (r Repository) compareAll(ctx context.Context, dir string) error {
+	list, err := r.files(ctx, dir)
+	if err == nil && len(list) == 0 && dir == keysDir {
+		return fmt.Errorf("%w: its key is missing", ErrDamaged)
+	}
+	for i := 0; err == nil && i < len(list); i++ {
+		err = r.compareUnlessPruned(ctx, dir, list[i])
+	}
+	return err
+}
+
+// explain judges the failure of a restic that only reads. What restic says of the files that it parses depends on
+// the damaged byte and on its version, so those files are checked here.
+func (r Repository) explain(ctx context.Context, err error) error {
+	if err = asDamage(err); errors.Is(err, ErrDamaged) || !errors.As(err, new(*ExitError)) {
+		return err
+	}
+	found := r.checkKey(ctx)
+	if found == nil {
+		found = r.compareAll(ctx, indexDir)
+	}
+	if errors.Is(found, ErrDamaged) {
+		return found
+	}
+	return err
 }
 
 // CheckAll is Check of those of the snapshots that are there. With none it checks the index and the packs.
@@ -36,7 +88,7 @@ func (r Repository) CheckAll(ctx context.Context, snapshots []string) error {
 	if err = check(false); errors.As(err, new(*ExitError)) { // restic reports a cache that it can't write as damage
 		err = check(true)
 	}
-	return asDamage(err)
+	return r.explain(ctx, err)
 }
 
 // Share is the part of a repository's files that is read back on one day.
