@@ -29,6 +29,10 @@ type Applications struct {
 	Exclude      []string // patterns of sources, such as volume.cache_*
 	ExcludeFiles []string // patterns of files in every found source
 	Images       string   // ImagesLocal, ImagesAll or ImagesNone
+	// MayShrink are patterns of sources that are logs or caches; nil = none.
+	MayShrink []string `json:",omitempty"`
+	// MayShrinkFiles are patterns of such files in every source; nil = none.
+	MayShrinkFiles []string `json:",omitempty"`
 	// NoContainers reports that no container outside the swarm is stored.
 	NoContainers bool `json:",omitempty"`
 	Timeout      time.Duration
@@ -49,6 +53,10 @@ var applicationsSpec = &blockSpec{
 		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
+			misuse: []string{badFilePattern}},
+		{name: "may_shrink", typ: "list of patterns", def: "none", doc: "Volumes and directories that are [logs or caches](application-data.md#logs-and-caches), whose shrinking is no loss. The patterns are as in `exclude`.",
+			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`"}},
+		{name: "may_shrink_files", typ: "list of patterns", def: "none", doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns are as in `exclude_files`.",
 			misuse: []string{badFilePattern}},
 		{name: "images", typ: `"local", "all" or "none"`, def: `"local"`, doc: "Which images of services and containers are stored. `local`: those that no registry outside the swarm is known to serve. An unchanged image is stored once.",
 			misuse: []string{"anything else"}},
@@ -78,8 +86,20 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 		}
 	}
 	a.Exclude = f.val
+	a.MayShrink, a.MayShrinkFiles = l.readMayShrink(c), l.readFilePatterns(c, "may_shrink_files")
 	l.readPause(c, a, isIncremental)
 	return a
+}
+
+func (l *loader) readMayShrink(c *content) []string {
+	f := l.strs(c, "may_shrink", scope{})
+	for i, pattern := range f.val {
+		if kind, _, _ := strings.Cut(pattern, "."); !isSourcePattern(pattern) || kind != DataVolume && kind != DataDirectory {
+			l.err(itemRange(c.attrs["may_shrink"].Expr, i, len(f.val)), "Not a pattern of sources", fmt.Sprintf("%q can't match a volume or a directory.", pattern),
+				`Write the name as the plan lists it, such as "volume.shop_queue". Patterns of files belong in may_shrink_files.`)
+		}
+	}
+	return f.val
 }
 
 func isSourcePattern(pattern string) bool {
@@ -128,6 +148,8 @@ func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 	in := &sourceWriter{}
 	in.texts("exclude", a.Exclude)
 	in.texts("exclude_files", a.ExcludeFiles)
+	in.texts("may_shrink", a.MayShrink)
+	in.texts("may_shrink_files", a.MayShrinkFiles)
 	if a.Images != ImagesLocal {
 		in.text("images", a.Images)
 	}

@@ -39,6 +39,10 @@ type Data struct {
 	Drill []string `json:",omitempty"`
 	// Exclude are patterns of files that are left out; nil = none.
 	Exclude []string `json:",omitempty"`
+	// MayShrink reports that all of it is a log or a cache.
+	MayShrink bool `json:",omitempty"`
+	// MayShrinkFiles are patterns of files that are logs or caches; nil = none.
+	MayShrinkFiles []string `json:",omitempty"`
 	// Dump is set for DataDatabase.
 	Dump *Dump `json:",omitempty"`
 	// Found reports that an applications block has found it, and no block declares it. Load sets it nowhere.

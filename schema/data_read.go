@@ -37,6 +37,9 @@ func dataAttrs(own ...attrSpec) []attrSpec {
 			misuse: []string{"an empty list", "a service that stands twice"}},
 		attrSpec{name: "exclude", typ: "list of patterns", def: "none", doc: "Files to leave out. " + filePatterns,
 			misuse: []string{badFilePattern}},
+		attrSpec{name: "may_shrink", typ: "bool", def: "false", doc: "Whether all of it is a [log or a cache](application-data.md#logs-and-caches), whose shrinking is no loss."},
+		attrSpec{name: "may_shrink_files", typ: "list of patterns", def: "none", doc: "Files that are logs or caches, beside the usual ones. The patterns are as in `exclude`.",
+			misuse: []string{badFilePattern}},
 		attrSpec{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long each command, and the reading, may take. If reading takes longer, the services are started again. Their tasks always have the service's `stop_grace_period` and two more minutes to end.",
 			misuse: []string{"less than a second, or more than a week"}},
 		attrSpec{name: "on_error", typ: `"fail" or "continue"`, def: `"fail"`, doc: "What happens if this data can't be read. `fail`: there is no backup. `continue`: the backup is made without it, and says so. If the command in `after` fails, the backup is made, but the run fails, unless this is `continue`.",
@@ -104,6 +107,7 @@ func (l *loader) readSource(c *content) (Data, dataPlaces) {
 		}
 	}
 	d.Quiesce, d.Exclude = l.readQuiesce(c), l.readFilePatterns(c, "exclude")
+	d.MayShrink, d.MayShrinkFiles = l.bool(c, "may_shrink", scope{}).val, l.readFilePatterns(c, "may_shrink_files")
 	d.Before, d.After, d.Drill = l.readCommand(c, beforeSpec), l.readCommand(c, afterSpec), l.readDataDrill(c)
 	d.Timeout, d.OnError = l.readDataTimeout(c), l.readOnError(c)
 	return d, at

@@ -12,6 +12,10 @@ func (w *sourceWriter) data(list []Data) {
 		in.text("path", d.Path)
 		in.texts("quiesce", d.Quiesce)
 		in.texts("exclude", d.Exclude)
+		if d.MayShrink {
+			in.line("may_shrink", "true")
+		}
+		in.texts("may_shrink_files", d.MayShrinkFiles)
 		if d.Timeout != DefaultDataTimeout {
 			in.duration("timeout", d.Timeout)
 		}

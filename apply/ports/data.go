@@ -55,6 +55,9 @@ type DataRequest struct {
 	SideBySide bool             // another source is read at the same time
 	Source     state.BackupData // what of it is known before: all but what the reading adds
 
+	// MayShrinkFiles are the patterns of the files that are declared as logs or caches.
+	MayShrinkFiles []string
+
 	Incremental bool // restic stores it
 	Direct      bool // its host writes to the storage itself
 	// Pause is how long its containers may be paused so that the copy is of one moment.

@@ -134,8 +134,12 @@ func (s Source) directory() string {
 // excludedPaths returns the directories of a node that are left out with all in them: those that exclude
 // names without a wildcard, and repositories.
 func (inv *Inventory) excludedPaths(a *schema.Applications, node string) []string {
-	paths := RepositoryPaths(inv.config)
-	for _, pattern := range a.Exclude {
+	return append(RepositoryPaths(inv.config), namedPaths(a.Exclude, node)...)
+}
+
+// namedPaths returns the directories of a node that patterns of sources name without a wildcard.
+func namedPaths(patterns []string, node string) (paths []string) {
+	for _, pattern := range patterns {
 		name, isPath := strings.CutPrefix(pattern, state.DataDirectory+".")
 		_, on, _ := strings.Cut(name, "@")
 		if isPath && !strings.ContainsAny(name, "*?[") && cmp.Or(on, node) == node {

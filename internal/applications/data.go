@@ -20,6 +20,7 @@ func (f *finder) volumes(n *Node) {
 		}
 		s := f.source(sourceKey{kind: state.DataVolume, node: n.Name, subject: v.Name})
 		s.Shared, s.Bytes, s.Labelled, s.device = v.Shared, v.Bytes, v.Excluded, v.Device
+		s.shrinkLabels.own = v.MayShrink
 		s.Unreadable = n.holdsEngine(v.Device)
 		if p := storage.Path(v.Device); p != nil {
 			s.locate(n, p)

@@ -84,6 +84,7 @@ type Source struct {
 	owner, mode  string        // of a path
 	sharers      []string      // the nodes that use it on its share
 	listedLayout *state.Layout // in the newest backup, of one that can't be read
+	shrinkLabels shrinkLabels
 }
 
 // ID returns the name by which plans and flags call the source.
@@ -173,18 +174,21 @@ func (f *finder) node(name string) *Node {
 type user struct {
 	service, container string
 	running, labelled  bool
-	needsToBeMade      bool // it needs the source only to be made again
+	needsToBeMade      bool   // it needs the source only to be made again
+	mayShrink          string // the value of its state.MayShrinkLabel
 }
 
-func serviceUser(a *state.Application) user { return user{service: a.Name, labelled: a.Excluded} }
+func serviceUser(a *state.Application) user {
+	return user{service: a.Name, labelled: a.Excluded, mayShrink: a.MayShrink}
+}
 
 func (f *finder) containerUser(c *state.LocalContainer) user {
 	if c.Service == "" {
-		return user{container: c.Name, running: c.Running, labelled: c.Excluded}
+		return user{container: c.Name, running: c.Running, labelled: c.Excluded, mayShrink: c.MayShrink}
 	}
-	u := user{service: c.Service, running: c.Running, labelled: c.Excluded}
+	u := user{service: c.Service, running: c.Running, labelled: c.Excluded, mayShrink: c.MayShrink}
 	if a := f.services[c.Service]; a != nil {
-		u.labelled = a.Excluded // its spec is newer than a container that has ended
+		u.labelled, u.mayShrink = a.Excluded, a.MayShrink // its spec is newer than a container that has ended
 	}
 	return u
 }
@@ -201,6 +205,7 @@ func (s *Source) usedBy(u user) {
 	s.isAccessory = u.needsToBeMade && (isFirst || s.isAccessory)
 	s.inUse, s.wanted = s.inUse || u.running, s.wanted || !u.labelled
 	s.Services, s.Containers = with(s.Services, u.service), with(s.Containers, u.container)
+	s.shrinkLabels.users = lists.AppendNew(s.shrinkLabels.users, u.mayShrink)
 }
 
 // with adds a name to a sorted list, once; "" is none.
@@ -251,6 +256,7 @@ func (f *finder) sharedOnce() (list []*Source) {
 			kept.sharers = with(kept.sharers, node)
 		}
 		kept.Labelled = kept.Labelled && other.Labelled
+		kept.shrinkLabels.users = lists.AppendNew(kept.shrinkLabels.users, other.shrinkLabels.users...)
 		list[at] = kept
 	}
 	return slices.DeleteFunc(list, func(s *Source) bool { // a share that another node shows

@@ -23,7 +23,19 @@ type Source struct {
 	Apart []string
 	// Visit is called with each regular file of the first walk, from several goroutines.
 	Visit func(relative string)
+	// BeginCount is called before each walk. Its result is called with each regular file, from several goroutines.
+	BeginCount func() func(File)
 }
+
+// File is a regular file that a walk has seen.
+type File struct {
+	Path   string // relative to the top; of a single file its name
+	Size   int64
+	Linked FileID // zero where it has one name
+}
+
+// FileID is the same for all names of a file.
+type FileID struct{ Device, Inode uint64 }
 
 // Size is how much a source holds.
 type Size struct {

@@ -43,6 +43,19 @@ func (s *Size) add(l listing) {
 	}
 }
 
+// regularFiles calls count with each regular file.
+func (l listing) regularFiles(count func(File)) {
+	for i := range l.files {
+		if st := &l.files[i].stat; isRegular(st) {
+			f := File{Path: path.Join(l.path, l.files[i].name), Size: st.Size}
+			if st.Nlink > 1 {
+				f.Linked = FileID{device(st), st.Ino}
+			}
+			count(f)
+		}
+	}
+}
+
 // walk calls visit with each directory, from several goroutines. It passes over those that vanish.
 func (t *Tree) walk(visit func(listing)) error {
 	var (
@@ -51,12 +64,19 @@ func (t *Tree) walk(visit func(listing)) error {
 		size     Size
 		failures error
 		descend  func(string)
+		count    func(File)
 	)
+	if t.BeginCount != nil {
+		count = t.BeginCount()
+	}
 	free := make(chan struct{}, walkers-1)
 	descend = func(dir string) {
 		l, below, err := t.list(dir)
 		if err == nil {
 			visit(l)
+		}
+		if count != nil {
+			l.regularFiles(count)
 		}
 		hasVanished := dir != "." && isGone(err) // the top must not
 		mu.Lock()

@@ -46,6 +46,11 @@ type Source struct {
 	Timeout             time.Duration
 	IsOptional          bool // the backup is made without it if it can't be read
 
+	// Shrinking is what is declared as logs and caches in it.
+	Shrinking applications.Shrinking
+	// MayShrink reports that all of it is a log or a cache, as declared or by its name.
+	MayShrink bool
+
 	origin applications.Source // of a found source
 }
 
@@ -109,7 +114,8 @@ func (c *Cluster) foundSource(b *schema.Backup, found applications.Source) *Sour
 // except for what the block says.
 func (c *Cluster) declaredSource(b *schema.Backup, d schema.Data) *Source {
 	s := &Source{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Dump: d.Dump, Quiesce: d.Quiesce, Before: d.Before, After: d.After,
-		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue}
+		Exclude: d.Exclude, Timeout: d.Timeout, IsOptional: d.OnError == schema.OnErrorContinue,
+		Shrinking: applications.Shrinking{IsWhole: d.MayShrink, Files: d.MayShrinkFiles}}
 	if d.Dump != nil {
 		if n := cmp.Or(c.runnerOf(d.Dump.Service), c.Through()); n != nil {
 			s.Node = n.Declared.Name
@@ -126,6 +132,7 @@ func (c *Cluster) declaredSource(b *schema.Backup, d schema.Data) *Source {
 func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
 	s.Applications, s.Consistency = c.applicationsOf(s), state.DataLive
+	c.resolveShrinking(s, b)
 	switch {
 	case len(s.Quiesce) > 0 && s.Dump == nil:
 		s.Consistency = state.DataQuiesced

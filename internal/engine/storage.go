@@ -77,7 +77,7 @@ func references(list []string) []string {
 var networkDrivers = []string{"rclone", "sshfs", "gluster", "ceph", "nfs", "cifs", "s3fs", "juicefs", "seaweedfs"}
 
 func localVolume(v *volume.Volume) state.LocalVolume {
-	out := state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint, Excluded: state.OptsOut(v.Labels)}
+	out := state.LocalVolume{Name: v.Name, Driver: v.Driver, Mountpoint: v.Mountpoint, Excluded: state.OptsOut(v.Labels), MayShrink: v.Labels[state.MayShrinkLabel]}
 	if v.Driver == "local" {
 		out.Type, out.Device, out.Shared = v.Options["type"], state.BindDevice(v.Options), swarmobjects.DriverOnServer(v.Driver, v.Options)
 		return out
@@ -128,8 +128,9 @@ func projectPaths(dir, label string) (paths []string) {
 
 func localContainer(s container.Summary, isTemporary bool) state.LocalContainer {
 	c := state.LocalContainer{ID: s.ID, Name: nameOf(s), Service: s.Labels[labelServiceName], Excluded: state.OptsOut(s.Labels), Image: s.Image, ImageID: s.ImageID,
-		Running: s.State == container.StateRunning || s.State == container.StatePaused,
-		Stack:   s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
+		MayShrink: s.Labels[state.MayShrinkLabel],
+		Running:   s.State == container.StateRunning || s.State == container.StatePaused,
+		Stack:     s.Labels[state.StackLabel], Project: s.Labels[state.ProjectLabel], HealthCheck: healthStatus.MatchString(s.Status)}
 	if c.Service == "" {
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()

@@ -68,10 +68,11 @@ type item struct {
 
 	volume          state.Volume
 	place           dataPlace
-	isTree          bool // restic reads its files
-	hasDatabase     bool // which needs one moment, whatever the configuration says
-	mayHaveDatabase bool // one that did not run may start
-	hasChanged      bool // since it was observed
+	census          *census // of the helper's last walk
+	isTree          bool    // restic reads its files
+	hasDatabase     bool    // which needs one moment, whatever the configuration says
+	mayHaveDatabase bool    // one that did not run may start
+	hasChanged      bool    // since it was observed
 	vanished        string
 }
 
@@ -205,12 +206,13 @@ const entrySize = 1792
 func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (observed, error) {
 	d := &it.out.Data
 	d.TakenAt = b.doors.Now().UTC()
-	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files}})
+	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles}})
 	if err != nil {
 		return a.Observed, it.failed(err)
 	}
 	it.isTree, it.folder.Holds, it.out.Apart = true, path.Base(a.Observed.Path), a.Observed.Apart
 	d.File, d.Estimated = a.Observed.IsFile, true
+	it.census = a.Observed.Census
 	it.measure(a.Observed.Size)
 	b.moved(1)
 	return a.Observed, nil
@@ -278,6 +280,7 @@ func (b *batch) readChanges(ctx context.Context) (string, error) {
 	a, err := b.helper.call(ctx, request{Changes: folders(trees)})
 	for i, tree := range a.Trees {
 		it := trees[i]
+		it.census = tree.Census
 		it.measure(tree.Size)
 		for _, e := range tree.Changes {
 			if !it.out.Data.File {
@@ -341,6 +344,7 @@ func (b *batch) commit(ctx context.Context, id string, c *restic.Composition) er
 		case made.Lacks != "" && it.limit() > 0 && !it.out.Data.Disturbed:
 			it.markFlawed(fmt.Errorf("%s was moved away and back while it was read, and is not in the copy", made.Lacks))
 		}
+		it.census.describe(&it.out.Data)
 		it.out.Object, it.out.Data.Object, it.out.Data.Folder = object, object.Name, it.folder.Name
 	}
 	return nil

@@ -35,8 +35,9 @@ type request struct {
 }
 
 type observeRequest struct {
-	Folder string
-	Source host.DataSource
+	Folder    string
+	Source    host.DataSource
+	MayShrink []string // patterns of files
 }
 
 type spoolRequest struct {
@@ -68,6 +69,7 @@ type observed struct {
 	IsFile, HasServerFiles bool
 	Apart, SQLite          []string
 	Size                   changes.Size
+	Census                 *census
 }
 
 type located struct {
@@ -80,6 +82,7 @@ type treeAnswer struct {
 	HasChanged         bool // since it was observed
 	Error, CopyError   string
 	Size               changes.Size
+	Census             *census
 	Changes            []changes.Entry
 }
 

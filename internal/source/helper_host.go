@@ -40,7 +40,8 @@ type hostHelper struct {
 
 type hostTree struct {
 	*changes.Tree
-	place host.OwnPlace
+	place   host.OwnPlace
+	counter *fileCounter // of the last walk
 }
 
 // RunReadHelper is what "requeen host-helper read DIR" does on a host: it answers requests until its input ends, and
@@ -137,7 +138,8 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Trees = h.settle(ctx, *q.Settle)
 	case q.Changes != nil:
 		for _, folder := range q.Changes {
-			a.Trees = append(a.Trees, treeAnswer{Size: h.tree(folder).Size, Changes: h.tree(folder).Changes()})
+			t := h.tree(folder)
+			a.Trees = append(a.Trees, treeAnswer{Size: t.Size, Census: t.counter.resultIn(t.Path), Changes: t.Changes()})
 		}
 		err = host.WriteResticArguments(h.dir, nil, []string{restic.CopiesDir})
 	}
@@ -160,7 +162,11 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	}
 	var mu sync.Mutex
 	candidates := map[string]bool{}
-	s := place.Source()
+	s, own := place.Source(), &hostTree{place: place}
+	s.BeginCount = func() func(changes.File) {
+		own.counter = newFileCounter(q.MayShrink)
+		return own.counter.addFile
+	}
 	s.Visit = func(relative string) {
 		file, mayBe := database.MayBeSQLite(relative)
 		if isServers := database.IsServerFile(path.Base(relative)); mayBe || isServers {
@@ -179,9 +185,10 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 		}
 	}
 	o.Path, o.IsFile, o.Apart, o.Size = place.Path, t.IsFile(), place.Apart, t.Size
+	own.Tree, o.Census = t, own.counter.resultIn(t.Path)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.trees[q.Folder] = &hostTree{t, place}
+	h.trees[q.Folder] = own
 	return o, nil
 }
 

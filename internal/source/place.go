@@ -96,7 +96,8 @@ func (r *Reader) storePlace(ctx context.Context, req ports.DataRequest, place da
 	if place.head != nil {
 		whole = io.MultiReader(place.head, stream)
 	}
-	listed := archive.NewListing(whole)
+	counter := newFileCounter(req.MayShrinkFiles)
+	listed := archive.NewFileListing(whole, counter.addEntry)
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})
 	})
@@ -111,6 +112,7 @@ func (r *Reader) storePlace(ctx context.Context, req ports.DataRequest, place da
 		return out, fmt.Errorf("%s: %s in %s: %w", d.Node, d.ID(), place.path, err)
 	}
 	d.Object, d.File = out.Object.Name, stream.File()
+	counter.result().describe(d)
 	if text := stream.Changed(); text != "" {
 		d.Changed, d.Failure = true, text
 	}

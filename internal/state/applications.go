@@ -35,6 +35,8 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// MayShrink is the value of its label io.requeen.may_shrink.
+	MayShrink string `json:"may_shrink,omitempty"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others.
 	Finished bool `json:"finished,omitempty"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.

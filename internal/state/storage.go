@@ -28,9 +28,10 @@ type LocalVolume struct {
 	Type       string `json:"type,omitempty"`       // the option of the local driver, such as nfs or tmpfs
 	Device     string `json:"device,omitempty"`     // the directory of a volume with the option o=bind
 	// Shared reports that it lies on a server, and is the same on every node.
-	Shared   bool  `json:"shared,omitempty"`
-	Excluded bool  `json:"excluded,omitempty"` // by BackupLabel
-	Bytes    int64 `json:"bytes,omitempty"`    // 0 where it was not measured
+	Shared    bool   `json:"shared,omitempty"`
+	Excluded  bool   `json:"excluded,omitempty"`   // by BackupLabel
+	Bytes     int64  `json:"bytes,omitempty"`      // 0 where it was not measured
+	MayShrink string `json:"may_shrink,omitempty"` // the value of its label io.requeen.may_shrink
 }
 
 // LocalContainer is a container of one engine.
@@ -45,6 +46,8 @@ type LocalContainer struct {
 	Mounts   []DataMount `json:"mounts,omitempty"`   // volumes and paths of the host; anonymous volumes of a task only while it runs
 	Stack    string      `json:"stack,omitempty"`    // of its service
 	Project  string      `json:"project,omitempty"`  // of Docker Compose
+	// MayShrink is the value of its label io.requeen.may_shrink.
+	MayShrink string `json:"may_shrink,omitempty"`
 	// HealthCheck reports that it runs with a health check.
 	HealthCheck bool `json:"health_check,omitempty"`
 

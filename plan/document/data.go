@@ -82,6 +82,10 @@ type DataSource struct {
 	// backup is made without it.
 	LeftOut string   `json:"left_out,omitempty"`
 	Exclude []string `json:"exclude,omitempty"` // patterns of the files that are left out
+	// MayShrink reports that the configuration or a label declares all of it as a log or a cache.
+	MayShrink bool `json:"may_shrink,omitempty"`
+	// MayShrinkFiles are the patterns of the files that are declared as logs or caches.
+	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
 
 	Incremental bool `json:"incremental,omitempty"` // restic stores it
 	Direct      bool `json:"direct,omitempty"`      // its host writes to the storage itself

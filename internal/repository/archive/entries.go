@@ -319,9 +319,11 @@ const (
 // nothing: an archive that lists is one that can be unpacked. An end without its mark is
 // a cut. Where a file's holes are is not read: archive/tar refuses files with tens of
 // thousands of them, as databases and images of disks have.
-func ListTar(r io.Reader) (entries int64, err error) {
+func ListTar(r io.Reader) (entries int64, err error) { return listTar(r, nil) }
+
+func listTar(r io.Reader, visit func(Entry, io.Reader)) (entries int64, err error) {
 	in := NewEntries(r)
-	for err = in.skip(); err == nil; err = in.skip() {
+	for err = in.skip(visit); err == nil; err = in.skip(visit) {
 		entries++
 	}
 	if err != io.EOF {
@@ -334,7 +336,8 @@ func ListTar(r io.Reader) (entries int64, err error) {
 }
 
 // skip goes to the next entry, also in GNU's older forms, and reads no more of it than its size.
-func (e *Entries) skip() error {
+// A visit that is not nil gets a regular file.
+func (e *Entries) skip(visit func(Entry, io.Reader)) error {
 	pax := map[string]string{}
 	b, size, err := e.header(pax)
 	for err == nil && (b[156] == 'L' || b[156] == 'K') { // long names
@@ -355,6 +358,11 @@ func (e *Entries) skip() error {
 		}
 	}
 	e.has(size)
+	if visit != nil && entryKinds[b[156]] == EntryFile {
+		if entry, _ := e.entry(b, size, pax); entry.Kind == EntryFile { // one with too many holes has no content
+			visit(entry, e)
+		}
+	}
 	return nil
 }
 

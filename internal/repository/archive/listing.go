@@ -17,12 +17,15 @@ type Listing struct {
 }
 
 // NewListing lists the archive that is read from src, or written where src is nil.
-func NewListing(src io.Reader) *Listing {
+func NewListing(src io.Reader) *Listing { return NewFileListing(src, nil) }
+
+// NewFileListing is NewListing that calls visit with each regular file, from a goroutine of its own.
+func NewFileListing(src io.Reader, visit func(e Entry, content io.Reader)) *Listing {
 	r, w := io.Pipe()
 	l := &Listing{src: src, pipe: w, done: make(chan struct{})}
 	go func() {
 		defer close(l.done)
-		l.entries, l.err = ListTar(r)
+		l.entries, l.err = listTar(r, visit)
 		_, _ = io.Copy(io.Discard, r)
 	}()
 	return l

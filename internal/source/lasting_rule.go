@@ -1,0 +1,73 @@
+package source
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// The rule that recognises logs and caches by their paths, in lower case. docs/application-data.md has it too.
+var (
+	transientDirectories = append(state.LogAndCacheNames(),
+		"pg_wal", "pg_xlog", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_replslot", "pgsql_tmp",
+		"#innodb_redo", "#innodb_temp", "#clone", "diagnostic.data", "wal", "translog")
+
+	transientFiles = newNamePatterns(
+		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid",
+		"pg_internal.init", "postmaster.opts", "backup_label*", "tablespace_map*",
+		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "*binlog.[0-9]*", "ib_logfile*", "ibtmp*", "*.dblwr", "undo_[0-9][0-9][0-9]", "undo[0-9][0-9][0-9]", "galera.cache",
+		"wiredtigerlog.*", "wiredtigerpreplog.*", "wiredtigertmplog.*", "wiredtigerhs.wt",
+		"*-wal", "*-shm", "*.*-journal", "*.aof", "temp-*.rdb")
+
+	// databaseFiles are data wherever they lie, as the tables of a schema that is called logs, and Kafka's segments.
+	databaseFiles = newNamePatterns("pg_control", "ibdata1", "*.ibd", "*.myd", "collection-*.wt", strings.Repeat("[0-9]", 20)+".log")
+)
+
+// isTransient reports whether a regular file is a log or a cache by its relative path, unless it is one of databaseFiles.
+func isTransient(file string) bool {
+	dir, name := path.Split(file)
+	for part := range strings.SplitSeq(dir, "/") {
+		if slices.Contains(transientDirectories, part) {
+			return true
+		}
+	}
+	return transientFiles.match(name)
+}
+
+// ruleMark returns a digest of the rule with a source's own patterns.
+func ruleMark(patterns []string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", transientDirectories, transientFiles, databaseFiles, lists.Set(patterns)))
+	return hex.EncodeToString(sum[:4])
+}
+
+// namePattern is a pattern with its longest literal part. A search for that is much faster than a match, and every
+// file of a source is tested, also during a pause.
+type namePattern struct{ pattern, literal string }
+
+type namePatterns []namePattern
+
+var wildcard = regexp.MustCompile(`\*|\[.*?\]`)
+
+func newNamePatterns(patterns ...string) namePatterns {
+	return lists.Map(patterns, func(pattern string) namePattern {
+		return namePattern{pattern, slices.MaxFunc(wildcard.Split(pattern, -1), func(a, b string) int { return len(a) - len(b) })}
+	})
+}
+
+func (list namePatterns) match(name string) bool {
+	for _, p := range list {
+		if strings.Contains(name, p.literal) {
+			if matches, _ := path.Match(p.pattern, name); matches {
+				return true
+			}
+		}
+	}
+	return false
+}

@@ -1,0 +1,44 @@
+package state
+
+import (
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// MayShrinkLabel on a service, a container or a volume declares its data as logs or caches: with the value "true"
+// all of them, or else the files that match its patterns, which are separated by commas.
+const MayShrinkLabel = "io.requeen.may_shrink"
+
+// ParseMayShrink returns what a value of MayShrinkLabel declares.
+func ParseMayShrink(value string) (isWhole bool, patterns []string) {
+	if isWhole, err := strconv.ParseBool(strings.TrimSpace(value)); err == nil {
+		return isWhole, nil
+	}
+	for pattern := range strings.SplitSeq(value, ",") {
+		if pattern = strings.TrimSpace(pattern); pattern != "" {
+			patterns = append(patterns, pattern)
+		}
+	}
+	return false, patterns
+}
+
+// LogAndCacheNames returns the names of the directories that hold logs and caches, in lower case.
+func LogAndCacheNames() []string {
+	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp", "sessions"}
+}
+
+// HasLogOrCacheName reports whether a volume or directory is a log or a cache by its name. Only the last word counts:
+// a stack may be called logs, and a disk cache.
+func (d BackupData) HasLogOrCacheName() bool {
+	name := d.Path
+	if d.Anonymous != "" {
+		_, name, _ = strings.Cut(SourceSubject(d.Name), ":")
+	} else if d.Kind == DataVolume {
+		name = d.Volume
+	}
+	base := strings.ToLower(path.Base(name))
+	lastWord := base[strings.LastIndexAny(base, "_-.")+1:]
+	return slices.Contains(LogAndCacheNames(), lastWord) || Within(name, "/var/log") || Within(name, "/var/cache")
+}
