@@ -184,8 +184,10 @@ torture-others:
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
+# Four seeds in a row draw every kind of cluster in TestEveryEmergency.
 torture-seed:
 	GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
+	for n in 1 2 3; do RQ_SEED=$$(($${RQ_SEED:-0} + n)) $(GO) test -tags slow -count=1 -timeout 1h -run 'TestEveryEmergency$$' ./plan || exit; done
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # These need micromamba: Traefik, Compose, MySQL, MongoDB and Valkey are conda-forge's.

@@ -146,16 +146,30 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 	f.report(t)
 }
 
+// groupShares is how many seeds in a row draw all groups. It has no divisor in common with the three locks and backups.
+const groupShares = 4
+
+// drawnGroups returns the groups of one manager, those of up to three without workers, and the seed's share of the others.
+func drawnGroups() (list []group) {
+	for i, g := range groups() {
+		isUsual := g.managers == 1 || g.managers <= 3 && len(g.workers) == 0
+		if torture || isUsual || (i+seed.Value())%groupShares == 0 {
+			list = append(list, g)
+		}
+	}
+	return list
+}
+
 // TestEveryEmergency plans and runs every cluster of one to five managers and up to
 // two workers, each in any state. A plan either reaches a swarm that answers or says
 // what it does not reach; no step breaks a rule; and cut after any step, any number
-// of times, what is planned anew from the hosts alone ends the same.
+// of times, what is planned anew from the hosts alone ends the same. Of the rarer clusters the seed draws a share.
 func TestEveryEmergency(t *testing.T) {
 	seed.Report(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are many, and short-lived
 	var all tally
 	began := time.Now()
-	each(groups(), func(g group) { g.through(&all) })
+	each(drawnGroups(), func(g group) { g.through(&all) })
 	t.Logf("%d states (of 1 to 5 managers: %v), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
 		all.states, all.by[1:], all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
 	all.report(t)
