@@ -223,5 +223,5 @@ func (r *runner) swarmFirst(ctx context.Context, s plan.Step, failure error) err
 	if !isA[*RunError](failure) || ctx.Err() != nil || r.mayAct() != nil {
 		return failure
 	}
-	return r.task(s).skip("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
+	return r.task(s).omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
 }

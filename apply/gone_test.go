@@ -283,7 +283,7 @@ func TestNoRecoveryWaitsForAnOldCopy(t *testing.T) {
 	if _, err, _ := start(run, q); err != nil || w.State().Swarm == nil {
 		t.Errorf("the swarm is not back: %v", err)
 	}
-	if said := texts(run, apply.StepDone); !strings.Contains(said, "the swarm comes first") {
+	if said := texts(run, apply.StepSkipped); !strings.Contains(said, "the swarm comes first") {
 		t.Errorf("said is\n%s", said)
 	}
 }

@@ -13,6 +13,29 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+func TestAFailedJoinIsNotReportedAsDone(t *testing.T) {
+	w, refused := losses[0].make(), ""
+	q := approved(recoveryPlan(t, w), t.TempDir())
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "JoinSwarm" && c.Stage == applytest.Before && (refused == "" || refused == c.Node) {
+			refused = c.Node
+			return errors.New("the join is refused")
+		}
+		return nil
+	}
+	proc := w.Process()
+	_, _, _ = start(proc, q)
+	var last apply.Event
+	for _, e := range proc.Events {
+		if e.Kind == string(plan.Join) && e.Node == refused {
+			last = e
+		}
+	}
+	if last.Type != apply.StepSkipped || !last.Omitted || !strings.Contains(last.Text, "the join is refused") {
+		t.Errorf("the join of %s ends with %+v", refused, last)
+	}
+}
+
 // TestAManagerIsGoneForGood: one that dies once the new cluster is made, and that was only to
 // join it, keeps nothing else from being done, neither in the run that meets it nor in one
 // that goes on with a cut run. What is left is told, and a plan lets the manager back.

@@ -179,7 +179,7 @@ func (r *runner) lockDeferred(ctx context.Context, s plan.Step) error {
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
-			return r.task(s).skip("another run is at work in repository " + s.Repository + ": what is to be removed there, the next plan removes")
+			return r.task(s).omit("another run is at work in repository " + s.Repository + ": what is to be removed there, the next plan removes")
 		}
 		if !r.Clock.Now().Before(late) {
 			break

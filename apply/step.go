@@ -167,10 +167,10 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 		return t.skip(t.sequence.Of.MetBy())
 	}
 	if r.LeftBehind(s) {
-		return t.skip(t.withoutIt())
+		return t.omit(t.withoutIt())
 	}
 	if s.Kind == plan.Save && r.locks.missed[s.Repository] != nil {
-		return t.skip("repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside")
+		return t.omit("repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside")
 	}
 	if err := r.awake(ctx); err != nil {
 		return err
@@ -237,7 +237,7 @@ func (r *runner) leaveOut() error {
 			return t.failed(err)
 		}
 		t.result.Skipped = append(t.result.Skipped, s.ID)
-		t.emit(Event{Type: StepSkipped, Text: text})
+		t.emit(Event{Type: StepSkipped, Text: text, Omitted: true})
 	}
 	return nil
 }
@@ -300,16 +300,27 @@ func (r *runner) mayBegin(t *task) error {
 // skip journals that there is nothing to do. A step that an earlier try had
 // begun counts as done by it.
 func (t *task) skip(seen string) error {
+	if t.journal.Intended(t.step.ID) {
+		return t.pass(Event{Type: StepDone, Text: seen})
+	}
+	return t.pass(Event{Type: StepSkipped, Text: seen})
+}
+
+// omit journals that the run continues without a step, which may have failed.
+func (t *task) omit(why string) error {
+	return t.pass(Event{Type: StepSkipped, Text: why, Omitted: true})
+}
+
+// pass ends a step without carrying it out.
+func (t *task) pass(e Event) error {
 	earlier := t.journal.Intended(t.step.ID)
-	if err := t.record(journal.Record{Type: journal.Outcome, Text: seen, Skipped: !earlier}); err != nil {
+	if err := t.record(journal.Record{Type: journal.Outcome, Text: e.Text, Skipped: !earlier}); err != nil {
 		return t.failed(err)
 	}
-	if earlier {
-		t.emit(Event{Type: StepDone, Text: seen})
-		return nil
+	if !earlier {
+		t.result.Skipped = append(t.result.Skipped, t.step.ID)
 	}
-	t.result.Skipped = append(t.result.Skipped, t.step.ID)
-	t.emit(Event{Type: StepSkipped, Text: seen})
+	t.emit(e)
 	return nil
 }
 

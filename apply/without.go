@@ -63,7 +63,7 @@ func (r *runner) goWithout(ctx context.Context, s plan.Step, failure error) erro
 	if err := t.record(journal.Record{Type: journal.Complain, Text: why}); err != nil {
 		return err
 	}
-	return t.skip(t.withoutIt())
+	return t.omit(t.withoutIt())
 }
 
 // halfJoined tells whether a host counts for the quorum and does not help it: another one that

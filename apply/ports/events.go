@@ -12,7 +12,7 @@ const (
 	StepStarted  EventType = "step_started"
 	StepProgress EventType = "step_progress"
 	StepDone     EventType = "step_done"
-	StepSkipped  EventType = "step_skipped" // found done already
+	StepSkipped  EventType = "step_skipped" // found done already, or omitted
 	StepFailed   EventType = "step_failed"
 	Note         EventType = "note" // something to know that is not a failure
 	Interrupted  EventType = "interrupted"
@@ -36,6 +36,8 @@ type Event struct {
 	Error  string    `json:"error,omitempty"`
 	Remedy string    `json:"remedy,omitempty"`
 	Digest string    `json:"plan_digest,omitempty"`
+	// Omitted is true of a skipped step that was not carried out. The run continues without it, and text has the reason.
+	Omitted bool `json:"omitted,omitempty"`
 	// LeftOut tells, when a run is done, which data its backups were made without, by the
 	// backups' IDs.
 	LeftOut map[string][]LeftOut `json:"left_out,omitempty"`

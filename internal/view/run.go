@@ -36,7 +36,11 @@ func (r *Run) Event(e ports.Event) {
 	case ports.StepDone:
 		r.finish(e, r.Screen.paint(green, "done"), e.At.Sub(r.started))
 	case ports.StepSkipped:
-		r.finish(e, r.Screen.paint(green, "already done"), 0)
+		if e.Omitted {
+			r.finish(e, r.Screen.paint(yellow, "not done"), 0)
+		} else {
+			r.finish(e, r.Screen.paint(green, "already done"), 0)
+		}
 	case ports.StepFailed:
 		r.finish(e, r.Screen.paint(red, "failed"), e.At.Sub(r.started))
 	case ports.RunFailed:
