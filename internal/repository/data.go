@@ -20,7 +20,7 @@ import (
 func (r *Repository) PutAhead(ctx context.Context, id, name string, src io.Reader, progress func(int64)) (state.StoredObject, error) {
 	stored, err := wait.UnlessHung(ctx, func() (state.StoredObject, error) { return r.putAhead(ctx, id, name, src, progress) }, nil)
 	if err != nil {
-		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "The backup does not exist", "fix what the message names, then run it again", err)
+		return stored, repoerr.Failed(r.url, "storing "+name+" of backup "+id+" failed", "No backup holds these data", "fix what the message names, then run it again", err)
 	}
 	return stored, nil
 }

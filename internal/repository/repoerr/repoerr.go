@@ -137,7 +137,7 @@ func Failed(url, what, why, remedy string, cause error) error {
 	if IsFull(cause) {
 		return &Error{
 			Kind: ErrNoSpace, Code: diag.RepositoryUnusable, URL: url, What: what, Cause: cause,
-			Why:    "No backup was stored; what was written of it is removed",
+			Why:    why,
 			Remedy: "free space or raise the quota there, then run it again; requeen never removes a good backup to make room",
 		}
 	}
