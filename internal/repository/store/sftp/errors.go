@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,9 +93,14 @@ func (a address) lost(c *connection) error {
 	return repoerr.Plain("the connection was lost: "+strings.TrimSuffix(cmp.Or(message, "the server ended the session"), "."), "check the server and the network; try: "+a.command(), errUnreachable)
 }
 
+// nasVolume matches how a path begins in the shell of a Synology, whose SFTP has the shares at the top.
+var nasVolume = regexp.MustCompile(`^/volume[0-9]+/`)
+
 func (s *sftpStore) noRoot() error {
 	remedy := "mount its disk there. For a new repository make it: echo " + words.Argument("mkdir "+words.Argument(s.root)) + " | " + s.server.command()
-	if path.IsAbs(s.root) {
+	if volume := nasVolume.FindString(s.root); volume != "" {
+		remedy = "a Synology shows its shares without the volume: write /" + strings.TrimPrefix(s.root, volume) + " in the URL. If it was there before, " + remedy
+	} else if path.IsAbs(s.root) {
 		remedy = "if it is in the home directory, write /~" + s.root + " in the URL. If it was there before, " + remedy
 	} else {
 		remedy = "if it was there before, " + remedy

@@ -224,6 +224,7 @@ func TestAFailureIsNeverAnEmptyRepository(t *testing.T) {
 		"a shell prints":   {"echo Welcome; exec PROGRAM", "/~", "", "something else than SFTP", "login shell"},
 		"no directory":     {internalSFTP, "/~/a/b", "", "no directory a/b", "echo 'mkdir a/b' | sftp "},
 		"not in the home":  {internalSFTP, "/requeen-none", "", "no directory /requeen-none", "write /~/requeen-none"},
+		"a NAS's volume":   {internalSFTP, "/volume97/requeen-none", "", "no directory /volume97/requeen-none", "write /requeen-none in"},
 		"no access":        {internalSFTP + " -P open,opendir,remove,rmdir", "/~", "", "denies access to prod", "the right to read"},
 	} {
 		t.Run(name, func(t *testing.T) {
