@@ -43,7 +43,7 @@ func scheduleCases() []golden {
 			other := placed("state")
 			other.Cluster = "test"
 			st.Host("w1").Schedules = []state.HostSchedule{placed("old"), placed("state"), other}
-		}).want("unschedule w1, unschedule w1"),
+		}).want("unschedule w1, unschedule w1", "RQ175"),
 		fresh("schedule-unreachable", "The host of the schedule can't be looked at.", scheduled(`at = "03:10"`, `on = "m3"`),
 			func(st *state.State) { lose(st, "m3") }).want("", "RQ270", "RQ301"),
 		fresh("schedule-zone", "The host of the schedule does not know its time zone, by its old name.", scheduled(`at        = "03:10"`, `on        = "m1"`, `time_zone = "US/Eastern"`),

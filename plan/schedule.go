@@ -113,7 +113,7 @@ func (p *planner) unschedule(n *cluster.Node, have state.HostSchedule) {
 	if b != nil {
 		s.Repository = b.Repository
 	}
-	p.add(n, s)
+	p.addScheduleStep(n, s)
 }
 
 // schedule puts one where it is declared, unless it is there as it would be put now.
@@ -165,7 +165,7 @@ func (p *planner) schedule(b schema.Backup) {
 		}
 	}
 	p.authorize(b, n)
-	p.add(n, Step{Kind: PutSchedule, Schedule: &want, Repository: b.Repository, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
+	p.addScheduleStep(n, Step{Kind: PutSchedule, Schedule: &want, Repository: b.Repository, Risk: Safe, TimeoutSeconds: seconds(scheduleTimeout),
 		Reason: words.Sentence(fmt.Sprintf("Schedules backup %q on %s, %s: %s. Installs requeen %s, the configuration%s, a service and a timer, for root only.%s Then tries there what its runs need",
 			b.Name, n.Declared.Name, b.Schedule.Words(), why, p.in.ToolVersion, goesAlong(want), p.serverAccess(b)))})
 }

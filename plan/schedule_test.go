@@ -1,8 +1,11 @@
 package plan_test
 
 import (
+	"cmp"
+	"slices"
 	"testing"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -65,5 +68,34 @@ func TestSchedulesStayOutOfPartialPlans(t *testing.T) {
 	in.Targets = []string{"backup.state"}
 	if s := scheduleStep(t, in); s != nil {
 		t.Errorf("planned: %+v", s)
+	}
+}
+
+func TestScheduleThatStoresElsewhereNeedsApproval(t *testing.T) {
+	const elsewhere = "sftp://backup@nas/first"
+	for name, c := range map[string]struct {
+		golden, node, backup, storesIn string
+		needsApproval                  bool
+	}{
+		"replaced":                {"schedule-new", "m1", "state", elsewhere, true},
+		"moved, and replaced":     {"schedule-new", "m2", "state", elsewhere, true},
+		"removed":                 {"schedule-stray", "m1", "state", elsewhere, true},
+		"its block has gone":      {"schedule-new", "m1", "old", "", true},
+		"changed":                 {"schedule-new", "m1", "state", "", false},
+		"moved":                   {"schedule-new", "m2", "state", "", false},
+		"removed from this block": {"schedule-stray", "m1", "state", "", false},
+	} {
+		in := caseInput(t, c.golden)
+		have := placed(c.backup)
+		have.StoresIn = cmp.Or(c.storesIn, in.Config.Repositories[0].Location())
+		in.State.Host(c.node).Schedules = []state.HostSchedule{have}
+		p, err := plan.Build(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		asks := slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ScheduleForeign && h.Node == c.node })
+		if asks != c.needsApproval || len(p.Steps) == 0 || p.Steps[0].Destroys() != asks {
+			t.Errorf("%s: hazards %+v, steps %+v", name, p.Hazards, p.Steps)
+		}
 	}
 }

@@ -23,6 +23,7 @@ type Schedule struct {
 	Keep     []string          // names of values that are not at hand here, and stay as they are there
 	SignKeys map[string][]byte // by the repository's label
 
+	StoresIn     string        // the location of the repository in which its runs make backups
 	Repositories []string      // labels of those that its runs store in
 	Directories  []string      // that its runs read on the host
 	Commands     bool          // whether commands of the backup run on the host
@@ -88,7 +89,7 @@ func (w *World) scheduled(s ports.ScheduleAt, with Schedule) host.Schedule {
 	written := w.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
-		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys,
+		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys, StoresIn: with.StoresIn,
 		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
 			Paths: written,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},

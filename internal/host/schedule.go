@@ -33,6 +33,7 @@ type Schedule struct {
 	Token           uint64
 	Declared        string            // the plan's digest of what is declared
 	Version         string            // of the program
+	StoresIn        string            // the location of the repository in which its runs make backups
 	Config          map[string][]byte // the configuration's files, by their names
 	Values          map[string][]byte // by the name of the variable or flag
 	Keep            []string          // names of values that stay as they are there
@@ -96,7 +97,7 @@ func SignKeyValue(repository string) string { return "sign_key." + repository }
 // archive is the tar stream of what is put there; its last file tells that it is whole.
 func (s Schedule) archive(dir string) ([]byte, error) {
 	files := s.Units.Files(systemd.Job{Cluster: s.Cluster, Backup: s.Backup, Dir: dir})
-	files["meta"] = fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile)
+	files["meta"] = fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\nstores_in=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile, s.StoresIn)
 	if len(s.Helpers) > 0 {
 		files["helpers"] = s.Helpers
 	}
@@ -211,6 +212,8 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Declared = value
 		case "version":
 			s.Version = value
+		case "stores_in":
+			s.StoresIn = value
 		case "damage":
 			s.Damage = strings.TrimSpace(value)
 		case "timer":

@@ -52,6 +52,7 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 			}
 		}
 		s.compareValues(st)
+		s.locateOldSchedules(ctx, st)
 		s.compareLogins(ctx, st)
 		renewRehearsals(st)
 	}

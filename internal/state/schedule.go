@@ -13,6 +13,8 @@ type HostSchedule struct {
 	// Declared is the digest of what it was put there for; empty where that can't be read.
 	Declared string `json:"declared,omitempty"`
 	Version  string `json:"version,omitempty"` // the version of the requeen that was put there
+	// StoresIn is the URL of the repository in which its runs make backups; empty where that can't be read.
+	StoresIn string `json:"stores_in,omitempty"`
 	// Damage is what of it is not as it was put there; empty where all is.
 	Damage string `json:"damage,omitempty"`
 	// Timer is systemd's word for the timer: "active" where it is enabled and runs.
