@@ -63,6 +63,13 @@ func Source(cfg *Config, o SourceOptions) ([]byte, error) {
 	return hclwrite.Format([]byte(w.b.String())), nil
 }
 
+// NodeSource writes one node block as Source does, below a comment.
+func NodeSource(n Node, comment string) ([]byte, error) {
+	w := &sourceWriter{comments: map[string]string{"node " + n.Name: comment}, used: map[string]bool{}}
+	w.node(&n)
+	return hclwrite.Format([]byte(w.b.String())), w.err
+}
+
 // sourceWriter writes lines; hclwrite.Format aligns and indents them.
 type sourceWriter struct {
 	b        strings.Builder

@@ -145,6 +145,9 @@ func (c *Cluster) unclaimed() []*state.SwarmNode {
 	return list
 }
 
+// Unmatched returns the declared nodes whose entry in the swarm is unknown. While there is one, there are no Strangers.
+func (c *Cluster) Unmatched() []string { return c.untold() }
+
 // untold names the declared nodes of which it is not known which entry they have, or
 // that they have none.
 func (c *Cluster) untold() []string {

@@ -76,9 +76,14 @@ func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (m
 	if err != nil {
 		return missing, err
 	}
+	return missing, s.scheduleObstacles(p, due)
+}
+
+// scheduleObstacles returns the goals that a plan of schedules does not reach. A node that is away is only a warning.
+func (s *Session) scheduleObstacles(p *plan.Plan, due []plan.LaterSchedule) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
-		cause := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Detail: u.Reason, Remedy: u.Remedy}
+		cause := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: notReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
 		isOfAbsentNode := u.Code == diag.ScheduleUnplaced && !slices.ContainsFunc(due, func(l plan.LaterSchedule) bool { return l.Node == u.Node })
 		if isOfAbsentNode {
 			cause.Severity, cause.Summary = diag.Warning, "The schedule has no login on "+u.Node+" yet"
@@ -87,7 +92,7 @@ func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (m
 		}
 		causes = append(causes, cause)
 	}
-	return missing, causes.Err()
+	return causes.Err()
 }
 
 // isScheduled reports whether the last observation has found a schedule at work on its host.
@@ -99,7 +104,7 @@ func (s *Session) isScheduled(l plan.LaterSchedule) bool {
 	return have != nil && have.Sound() && have.Rehearsal != state.RehearsalElsewhere
 }
 
-// runSchedules runs a plan without a review: the recovery's plan has announced it.
+// runSchedules runs a plan without a review: a recovery's plan has announced it, or node add asks for it.
 func (s *Session) runSchedules(ctx context.Context, p *plan.Plan) error {
 	for _, step := range p.Steps {
 		if !step.Schedules() {

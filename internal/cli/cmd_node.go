@@ -1,0 +1,14 @@
+package cli
+
+import "github.com/spf13/cobra"
+
+func newNodeCommand(a *app) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "node",
+		Short: "Declare nodes that have joined the swarm",
+		Long: `requeen backs up the data of the nodes that the configuration declares. The command
+here declares those that have joined since.`,
+	}
+	cmd.AddCommand(newNodeAddCommand(a))
+	return cmd
+}

@@ -1,0 +1,159 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+func newNodeAddCommand(a *app) *cobra.Command {
+	var address string
+	cmd := &cobra.Command{
+		Use:   "add [NAME]…",
+		Short: "Declare a node that has joined, so that its data are backed up",
+		Long: `Declares the nodes of the swarm that have no node block: all that are not down, or those
+with these hostnames or IDs. Each block goes into a new file, node-NAME.rq.hcl. Your
+other files stay as they are.
+
+requeen logs in to each node at its address, as it does to the declared ones. If one
+login fails, nothing is written.
+
+Then it renews the schedules without asking. Their hosts get the configuration as it is
+now, and with authorize = true a login on the new nodes. It changes nothing in the swarm,
+and makes no backup.
+
+Exit status: 0, also if there is no such node; 1 after an error.`,
+		Example:           "  requeen node add\n  requeen node add w3 -ssh ops@203.0.113.7:2222",
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE:              func(cmd *cobra.Command, names []string) error { return a.addNodes(cmd.Context(), names, address) },
+	}
+	a.varFlags(cmd)
+	a.lockTimeoutFlag(cmd)
+	a.journalFlag(cmd)
+	cmd.Flags().StringVar(&address, "ssh", "", "reach the node at `ADDRESS`, written as [USER@]HOST[:PORT]; for one node only")
+	return cmd
+}
+
+func (a *app) addNodes(ctx context.Context, names []string, address string) error {
+	var target schema.Target
+	if address != "" {
+		var err error
+		if target, err = schema.ParseTarget(address); err != nil {
+			return diag.Diagnostic{Severity: diag.Error, Summary: "-ssh is not an address", Detail: fmt.Sprintf("%q: %s.", address, err), Remedy: "write it as -ssh ops@10.0.0.23"}
+		}
+	}
+	files, err := a.nodeFiles(ctx, names, target)
+	if err != nil {
+		return err
+	}
+	if len(files) == 0 {
+		_, _ = fmt.Fprintln(a.Out, "There is no node to add.")
+		return nil
+	}
+	return a.AddNodes(ctx, files)
+}
+
+// nodeFiles observes the nodes that are to be added, and returns their blocks. target may be empty.
+func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Target) (files []operation.NodeFile, err error) {
+	ctx, stop := terminal.Interruptible(ctx)
+	defer stop()
+	declared, undeclared, err := a.UndeclaredNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	chosen, err := a.chooseNodes(declared, undeclared, names)
+	if err != nil {
+		return nil, err
+	}
+	if target.Host != "" && len(chosen) > 1 {
+		return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-ssh is for one node", Detail: fmt.Sprintf("There are %d to add. Nothing was changed.", len(chosen)),
+			Remedy: "name one: requeen node add " + chosen[0].Hostname + " -ssh " + target.String()}
+	}
+	cfg := schema.Config{Cluster: declared.Cluster, Nodes: slices.Clone(declared.Nodes)}
+	for _, n := range chosen {
+		made, err := a.adoptNode(ctx, &cfg, *n, target)
+		if err != nil {
+			return nil, err
+		}
+		node := made.Config.Nodes[0]
+		text, err := schema.NodeSource(node, strings.TrimSpace("Written by requeen node add.\n"+made.Comments["node "+node.Name]))
+		if err != nil {
+			return nil, err
+		}
+		cfg.Nodes = append(cfg.Nodes, node)
+		files = append(files, operation.NodeFile{Name: "node-" + node.Name + ".rq.hcl", Text: text})
+	}
+	return files, nil
+}
+
+// chooseNodes returns the undeclared nodes with these hostnames or IDs, or without names all that are not down.
+func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, names []string) (chosen []*state.SwarmNode, err error) {
+	hostnames := make([]string, len(undeclared))
+	for i, n := range undeclared {
+		hostnames[i] = n.Hostname
+		// A node that has joined anew leaves an entry of the same hostname behind.
+		isReplaced := n.Down() && slices.ContainsFunc(undeclared, func(o *state.SwarmNode) bool { return o.Hostname == n.Hostname && !o.Down() })
+		switch {
+		case slices.Contains(names, n.ID), slices.Contains(names, n.Hostname) && !isReplaced, len(names) == 0 && !n.Down():
+			chosen = append(chosen, n)
+		case len(names) == 0:
+			_, _ = fmt.Fprintf(a.Err, "%s is down, so it is not added. If it is gone for good: docker node rm %s\n", terminal.ShownText(n.Hostname), n.ID)
+		}
+	}
+	for _, name := range names {
+		switch {
+		case slices.ContainsFunc(chosen, func(n *state.SwarmNode) bool { return n.ID == name || n.Hostname == name }):
+		case cfg.Node(name) == nil:
+			detail := "Every node of the swarm is declared."
+			if len(hostnames) > 0 {
+				detail = "It has " + words.List(hostnames) + "."
+			}
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
+				Remedy: "let the host join with docker swarm join, then: requeen node add"}
+		case cfg.Node(name).Connection.None:
+			return nil, diag.Diagnostic{Severity: diag.Error, Summary: name + " is declared already, but without a connection", Detail: "requeen changes none of your files.",
+				Remedy: `write connection { ssh = "USER@HOST" } in its block, then: requeen apply`}
+		}
+	}
+	return chosen, nil
+}
+
+// adoptNode logs in to a node, and makes its block.
+func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNode, target schema.Target) (adopt.Adopted, error) {
+	name, login := adopt.Name(cfg, n), adopt.Login(cfg, n)
+	if target.Host != "" {
+		login.SSH, login.Become = target, ""
+	}
+	refuse := func(code, why, remedy string) (adopt.Adopted, error) {
+		return adopt.Adopted{}, diag.Diagnostic{Severity: diag.Error, Code: code, Summary: "Can't add " + name, Detail: words.Sentence(why) + " Nothing was changed.",
+			Remedy: strings.TrimSpace(remedy + " To use another address or user: requeen node add " + n.Hostname + " -ssh USER@HOST")}
+	}
+	if login.SSH.Host == "" {
+		return refuse("", "The swarm does not know its address", "")
+	}
+	st, login, err := a.observeFrom(ctx, cfg.Cluster.Name, login)
+	if err != nil {
+		return adopt.Adopted{}, err
+	}
+	h := st.Host(fromNode)
+	if p := cmp.Or(h.Problem, h.SwarmDir.Problem, h.Engine.Problem); p != nil {
+		return refuse(p.Code, login.SSH.String()+": "+p.Text, words.Sentence(p.Remedy))
+	}
+	if adopt.NodeID(h) != n.ID {
+		return refuse("", login.SSH.String()+" is another machine than node "+n.ID, "")
+	}
+	made := adopt.Node(name, n, *h, login)
+	return made, made.Diagnostics.Err()
+}
