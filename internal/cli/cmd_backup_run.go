@@ -19,6 +19,8 @@ destroys anything. An interrupted run is finished first, unless it needs your ap
 If another run is active, this one waits for it. With -fresh, it makes no backup if
 there is already one that is recent enough.
 
+If the configuration has a mistake, the URLs of the backup's notify block get a message.
+
 Schedules run this command on their hosts; -on, -given, -export, -last, -after and
 -rehearse are for them.
 

@@ -26,8 +26,8 @@ func newNotifyTestCommand(a *app) *cobra.Command {
 backup's schedule is installed, its host sends one too, as a scheduled run would and
 with the values that apply has put there. The URLs then need not be set here.
 
-It makes no backup. It checks the form of the heartbeat and does not request it, since
-that would report a backup that was not made.
+It makes no backup, but it requests the heartbeat and reads the answer. The service
+counts that like a good backup, and its period begins anew.
 
 It runs itself on the schedule's host; -on, -given, -export and -journal are for that.
 

@@ -5,7 +5,6 @@ package notify
 import (
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 )
@@ -26,20 +25,6 @@ func To(url string, m Message) Delivery {
 		if err == nil {
 			title, body := m.format(Scheme(url))
 			err = send(ctx, title, body)
-		}
-		return cause(err)
-	}
-}
-
-// Heartbeat returns the request of a dead man's switch.
-func Heartbeat(url string) Delivery {
-	return func(ctx context.Context) error {
-		if err := CheckHeartbeat(url); err != nil {
-			return err
-		}
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
-		if err == nil {
-			err = do(request)
 		}
 		return cause(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -41,7 +42,8 @@ func newWebhook(u *url.URL) (sender, error) {
 		for name, value := range prefixed(u, generic.HeaderPrefixChar) {
 			request.Header.Set(camelHump.ReplaceAllString(name, "$1-$2"), value)
 		}
-		return do(request)
+		_, err = answerTo(request)
+		return err
 	}, nil
 }
 
@@ -70,15 +72,18 @@ var webClient = &http.Client{CheckRedirect: func(next *http.Request, before []*h
 	return nil
 }}
 
-// do makes a request, and returns an error unless it is accepted.
-func do(request *http.Request) error {
+const maxAnswer = 4 << 10
+
+// answerTo makes a request and returns the beginning of the answer, or an error unless the status is good.
+func answerTo(request *http.Request) ([]byte, error) {
 	answer, err := webClient.Do(request)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	_ = answer.Body.Close()
+	defer func() { _ = answer.Body.Close() }()
 	if answer.StatusCode >= http.StatusMultipleChoices {
-		return fmt.Errorf("status %d", answer.StatusCode)
+		return nil, fmt.Errorf("status %d", answer.StatusCode)
 	}
-	return nil
+	text, _ := io.ReadAll(io.LimitReader(answer.Body, maxAnswer)) // the request has arrived
+	return text, nil
 }

@@ -56,7 +56,11 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	}
 	began := s.Now()
 	if err := s.openGiven(opts); err != nil {
-		if opts.After != "exited" { // else the run itself has notified of the same
+		switch {
+		case opts.After == "exited": // the run itself has notified of the same
+		case s.cfg == nil:
+			s.notifyUnloaded(opts, err)
+		default:
 			s.notifyRun(opts.Name, began, err)
 		}
 		return errors.Join(err, opts.leave(began, s.Now(), false))

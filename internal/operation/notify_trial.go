@@ -82,13 +82,12 @@ func (s *Session) testBlock(ctx context.Context, b schema.Backup) diag.Diagnosti
 	return append(problems, terminal.Explain(err)...)
 }
 
-// trial sends the test message. The heartbeat is only checked: a request would report a backup that was not made.
+// trial sends the test message. It requests the heartbeat too: a check that was never requested raises no alarm.
 func (s *Session) trial(b schema.Backup, from string) (results []trialResult) {
 	all := messages(b.Name, b.Notify, notify.Message{Title: fmt.Sprintf("%s: test of backup %s", s.cfg.Cluster.Name, b.Name),
 		Lines: []string{"This is a test from " + from + ". Nothing is wrong.", "If a backup fails, the message comes this way."}})
 	if url := b.Notify.Heartbeat; url.Set() {
-		check := func(context.Context) error { return notify.CheckHeartbeat(url.Reveal()) }
-		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, check)})
+		all = append(all, delivery{backup: b.Name, name: heartbeatName, send: ifKnown(url, notify.Heartbeat(url.Reveal()))})
 	}
 	deliver(all)
 	for _, d := range all {
@@ -144,10 +143,6 @@ func (r trialResult) verdict() string {
 	switch {
 	case r.NoValue:
 		return "has no value"
-	case r.Name == heartbeatName && r.Problem != nil:
-		return "is wrong"
-	case r.Name == heartbeatName:
-		return "is set, and only a good backup requests it"
 	case r.Problem != nil:
 		return "did not arrive"
 	}

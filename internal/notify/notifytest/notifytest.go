@@ -45,7 +45,7 @@ func (r *Receiver) add(got Received) {
 }
 
 // HTTP starts a web server. A path with "refuse" gets status 403 and its own URL as the
-// answer, and one with "hang" gets none.
+// answer, and one with "hang" gets none. One with "unknown" gets what Healthchecks says of an unknown check.
 func HTTP(t *testing.T) *Receiver { return HTTPAt(t, "127.0.0.1") }
 
 // HTTPAt starts it on another address of this machine, such as a lab's gateway.
@@ -58,6 +58,8 @@ func HTTPAt(t *testing.T, ip string) *Receiver {
 			<-t.Context().Done()
 		case strings.Contains(q.URL.Path, "refuse"):
 			http.Error(w, q.URL.String(), http.StatusForbidden)
+		case strings.Contains(q.URL.Path, "unknown"):
+			_, _ = io.WriteString(w, "OK (not found)")
 		default:
 			r.add(Received{q.Method + " " + q.URL.RequestURI(), q.Header, string(body)})
 			_, _ = io.WriteString(w, "{}")

@@ -1,0 +1,89 @@
+package schema
+
+import (
+	"bytes"
+	"path/filepath"
+	"regexp"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+)
+
+// blockHead matches a line that begins a block which SalvageNotify needs, and captures its type and its label.
+var blockHead = regexp.MustCompile(`(?m)^[ \t]*(cluster|backup|variable|locals|notify)[ \t]*(?:"?([\w.-]+)"?)?[ \t]*(?:\{|$)`)
+
+// SalvageNotify returns what can be read of a configuration that Load refuses: the cluster's name, or "", and
+// the URLs of a backup's notify block, or nil. If no block of that backup is found, any notify block serves.
+//
+// Each block is parsed by itself, so a mistake elsewhere in its file does not hide it.
+func SalvageNotify(dir string, opts Options, backup string) (cluster string, n *Notify) {
+	defer func() { _ = recover() }() // as in Load
+	l := newLoader(opts)
+	l.dir, _ = filepath.Abs(dir)
+	l.readDir()
+	files := l.configs
+	l.configs = nil
+	var own, other *hclsyntax.Block
+	isDeclared := false
+	for _, f := range files {
+		text, within := l.src[f.name], ""
+		for _, at := range blockHead.FindAllSubmatchIndex(text, -1) {
+			kind, label := string(text[at[2]:at[3]]), ""
+			if at[4] >= 0 {
+				label = string(text[at[4]:at[5]])
+			}
+			switch kind {
+			case "cluster":
+				cluster = label
+			case "backup":
+				within, isDeclared = label, isDeclared || label == backup
+			case "notify":
+				if b := l.firstBlock(f.name, text[at[0]:]); within == backup {
+					own = b
+				} else if b != nil {
+					other = b
+				}
+			default:
+				if b := l.firstBlock(f.name, text[at[0]:]); b != nil {
+					l.blocks[kind] = append(l.blocks[kind], b)
+				}
+			}
+		}
+	}
+	if !isDeclared {
+		own = other
+	}
+	if own == nil {
+		return cluster, nil
+	}
+	l.evaluate()
+	urls := l.value(l.read(notifySpec, own), "urls", cty.List(cty.String), scope{})
+	if !urls.ok {
+		return cluster, nil
+	}
+	return cluster, &Notify{URLs: l.secretURLs(urls.val)}
+}
+
+// maxSalvaged bounds the text in which the end of one block is looked for.
+const maxSalvaged = 8 << 10
+
+// firstBlock returns the block with which a text begins, or nil if that block has a syntax error.
+func (l *loader) firstBlock(name string, text []byte) *hclsyntax.Block {
+	text = text[:min(len(text), maxSalvaged)]
+	for end := 0; ; {
+		next := bytes.IndexByte(text[end:], '}')
+		if next < 0 {
+			return nil
+		}
+		end += next + 1
+		if _, isDeep := tooDeep(name, text[:end]); isDeep {
+			return nil
+		}
+		f, ds := hclsyntax.ParseConfig(text[:end], name, hcl.InitialPos)
+		if body, ok := f.Body.(*hclsyntax.Body); ok && !ds.HasErrors() && len(body.Blocks) > 0 {
+			l.admit(name, body)
+			return body.Blocks[0]
+		}
+	}
+}
