@@ -1,11 +1,15 @@
 package database
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // The methods by which any kind may be copied while it runs. Each Tool is a further one.
 const (
 	BySnapshot    = "snapshot"     // the server writes its data into one file, which it never changes
-	ByOldSnapshot = "old-snapshot" // the server could not be made to write its data, and its file may be of any age
+	ByOldSnapshot = "old-snapshot" // the server could not be made to write its data, and its file may be of any age or missing
+	ByNothing     = "nothing"      // the server is set to store no data, so there are none to copy
 	ByPause       = "pause"        // its containers are paused while its files are copied on their host
 	ByReading     = "none"         // its files were read while it ran, and may be torn
 )
@@ -39,14 +43,31 @@ type Snapshot struct {
 	Remedy string
 }
 
-// Container is how a server was started.
+// Container is how a server was started, and how it runs.
 type Container struct {
-	Args, Env []string // of the container
-	Title     string   // the command line that the server shows, with Server.NeedsTitle
+	Command, Env []string // of the container
+	Directory    string   // of the server's data
+	Title        string   // the command line that the server shows
+	Addresses    []string // at which it listens: paths of sockets, and ADDRESS:PORT
+	// ReadFile returns the output of ReadCommand, "" where that fails.
+	ReadFile func(name string) string
 }
 
-// LogAnswer is the output of a SnapshotCommand whose server would start from its log, which no snapshot replaces.
-const LogAnswer = "log"
+// ReadCommand prints the beginning of a regular file of a container, or of a program in its PATH.
+func ReadCommand(name string) []string {
+	return []string{"sh", "-c", `[ -f "$1" ] || set -- "$(command -v "$1")"; [ -f "$1" ] && head -c 1000000 <"$1"`, "requeen", name}
+}
+
+// MethodOfAnswer returns the method that follows from the output of a SnapshotCommand.
+func MethodOfAnswer(answer string) string {
+	switch strings.TrimSpace(answer) {
+	case "log": // the server would start from that, and no snapshot replaces it
+		return ByPause
+	case "nothing":
+		return ByNothing
+	}
+	return BySnapshot
+}
 
 // SnapshotCommand has a server write its snapshot. It runs as the server's user, with the variables env.
 func (k Kind) SnapshotCommand(c Container) (command, env []string) {
@@ -82,7 +103,9 @@ func MethodWords(method string) string {
 	}
 	switch method {
 	case ByOldSnapshot:
-		return "from an old snapshot"
+		return "without a new snapshot"
+	case ByNothing:
+		return "without its keys, since it is set to store none"
 	case BySnapshot:
 		return "from a snapshot of its own"
 	case ByPause:

@@ -2,6 +2,7 @@ package database
 
 import (
 	"path"
+	"regexp"
 	"slices"
 )
 
@@ -13,8 +14,10 @@ type Server struct {
 	Lock string
 	// Log is the pattern of an open file from which the server would start, so that a snapshot does not do.
 	Log string
-	// NeedsTitle reports that Snapshot.Login needs the server's command line.
-	NeedsTitle bool
+	// NeedsAddress reports that Snapshot.Login needs the server's title and its listening sockets.
+	NeedsAddress bool
+	// OtherRole matches the title of a process that has the server's name and keeps no data. It takes NeedsAddress.
+	OtherRole *regexp.Regexp
 
 	// Entries are the names in the data directory that Matches and IsSpread ask for.
 	Entries []string
@@ -37,10 +40,10 @@ type Entry struct{ IsFile, IsDirectory, IsLink, HasEntries bool }
 
 // Probe is what a host has to report of the processes with one name.
 type Probe struct {
-	Process    string
-	Lock, Log  string
-	NeedsTitle bool
-	Entries    []string
+	Process      string
+	Lock, Log    string
+	NeedsAddress bool
+	Entries      []string
 }
 
 // Probes returns one Probe for each name of a process. Kinds that share a name share their Lock and Log.
@@ -52,18 +55,18 @@ func Probes() (list []Probe) {
 				at, list = len(list), append(list, Probe{Process: name, Lock: k.Server.Lock, Log: k.Server.Log})
 			}
 			p := &list[at]
-			p.NeedsTitle = p.NeedsTitle || k.Server.NeedsTitle
+			p.NeedsAddress = p.NeedsAddress || k.Server.NeedsAddress
 			p.Entries = slices.Compact(slices.Sorted(slices.Values(slices.Concat(p.Entries, k.Server.Entries))))
 		}
 	}
 	return list
 }
 
-// Recognise returns the kind of a process with that data directory.
-func Recognise(process string, d Directory) (kind Kind, found bool) {
+// Recognise returns the kind of a process with that title and data directory.
+func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 	for _, k := range table {
 		if slices.Contains(k.Server.Processes, process) && (k.Server.Matches == nil || k.Server.Matches(d)) {
-			return k, true
+			return k, k.Server.OtherRole == nil || !k.Server.OtherRole.MatchString(title)
 		}
 	}
 	return Kind{}, false

@@ -2,7 +2,7 @@ package database
 
 import (
 	_ "embed" // the script
-	"os"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -23,10 +23,12 @@ var redis, valkey = redisKind(Redis, "Redis"), redisKind(Valkey, "Valkey")
 func redisKind(name, title string) Kind {
 	return Kind{
 		Name: name, Title: title, Script: redisScript, IsCache: true,
-		Server: Server{Processes: []string{name + "-server"}, Log: "*.aof", NeedsTitle: true, IgnoresMounts: true, Signs: []string{"*.aof"}},
+		Server: Server{Processes: []string{name + "-server"}, Log: "*.aof", NeedsAddress: true, IgnoresMounts: true, Signs: []string{"*.aof"},
+			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: Snapshot{
-			Login:  func(c Container) (args, env []string) { return []string{redisPortOf(c.Title)}, redisLogin(c) },
-			Remedy: "Give its container " + name + "-cli, and the password in " + strings.ToUpper(name) + "_PASSWORD_FILE. With appendonly yes it needs neither",
+			Login: redisLogin,
+			Remedy: "A snapshot needs " + name + "-cli in the container, a socket or a port without TLS, and the password, as in " +
+				strings.ToUpper(name) + "_PASSWORD_FILE. With appendonly yes it needs none of these",
 		},
 		IsDataFile: func(file string, _ []byte) bool {
 			return !strings.HasPrefix(path.Base(file), "temp-") && slices.Contains([]string{".rdb", ".aof", ".manifest"}, path.Ext(file))
@@ -34,36 +36,10 @@ func redisKind(name, title string) Kind {
 	}
 }
 
-func redisPortOf(title string) string {
-	if found := redisPort.FindStringSubmatch(title); found != nil {
-		return found[1]
+// redisLogin returns the server's addresses as arguments, and its possible passwords as numbered variables.
+func redisLogin(c Container) (args, env []string) {
+	for i, password := range redisPasswords(c) {
+		env = append(env, fmt.Sprintf("RQ_PASSWORD_%d=%s", i+1, password))
 	}
-	return "6379"
-}
-
-var (
-	redisPort     = regexp.MustCompile(`^\S+ \S*:(\d+)`)
-	redisConfig   = regexp.MustCompile(`/\S+\.conf\b`)
-	redisPassword = regexp.MustCompile(`--requirepass\s+(?:"?\$\((?:cat |< ?)([^)]+)\)|'([^']*)'|"([^"]*)"|(\S+))`)
-)
-
-// redisLogin returns what a container's command says of the password, as variables for the script. The
-// command may be one for a shell.
-func redisLogin(s Container) (env []string) {
-	command := strings.Join(s.Args, " ")
-	env = []string{"RQ_CONFIG=" + redisConfig.FindString(command)}
-	if at := slices.Index(s.Args, "--requirepass"); at >= 0 && at+1 < len(s.Args) {
-		return append(env, "RQ_PASSWORD="+s.Args[at+1])
-	}
-	found := redisPassword.FindStringSubmatch(command)
-	if found == nil {
-		return env
-	}
-	variable := func(name string) string {
-		if at := slices.IndexFunc(s.Env, func(v string) bool { return strings.HasPrefix(v, name+"=") }); at >= 0 {
-			return s.Env[at][len(name)+1:]
-		}
-		return ""
-	}
-	return append(env, "RQ_PASSWORD_FILE="+os.Expand(strings.Trim(found[1], `" `), variable), "RQ_PASSWORD="+found[2]+os.Expand(found[3]+found[4], variable))
+	return c.Addresses, env
 }

@@ -1,29 +1,34 @@
 # Redis and Valkey. It follows common.sh, which says what its functions do.
 # shellcheck disable=SC2154 # common.sh sets the variables
 
-ask() { "$cli" -p "$port" "$@" 2>&1; }
-content() { [ -z "$1" ] || cat "$1" 2>/dev/null; }
-configured() {
-	content "$RQ_CONFIG" | while read -r key value || [ -n "$key" ]; do
-		value=${value#[\"\']}
-		[ "$key" != requirepass ] || printf '%s\n' "${value%[\"\']}"
+ask() {
+	case $address in
+	/*) "$cli" -s "$address" "$@" ;;
+	*) "$cli" -h "${address%:*}" -p "${address##*:}" "$@" ;;
+	esac 2>&1
+}
+
+# redis_login sets address to the first at which the server answers, and exports the one of RQ_PASSWORD_1, _2… that it accepts.
+redis_login() { # ADDRESS…
+	unset REDISCLI_AUTH VALKEYCLI_AUTH
+	said='it listens at no socket and no port' number=0
+	for address; do
+		said=$(ask ping)
+		case $said in PONG) return ;; NOAUTH*) break ;; esac
 	done
+	case $said in NOAUTH*) ;; *) fail "the server does not answer: $said" ;; esac
+	while eval "export REDISCLI_AUTH=\"\$RQ_PASSWORD_$((number += 1))\"" && [ -n "$REDISCLI_AUTH" ]; do
+		said=$(ask ping)
+		case $said in PONG) return ;; *NOAUTH*) ;; *) fail "the server does not answer: $said" ;; esac
+	done
+	fail "no login was found: its password is not in the container's command, variables or configuration file"
 }
 
 # snapshot prints "saved". It prints "log" where the server keeps an append-only file instead, and "nothing" where it
 # is to keep no data.
-snapshot() { # PORT
-	cli=$(command -v redis-cli || command -v valkey-cli) || fail "the image has no redis-cli"
-	port=$1
-	for password in "$REDISCLI_AUTH" "$RQ_PASSWORD" "$(content "$RQ_PASSWORD_FILE")" "$(configured)" "$REDIS_PASSWORD" "$(content "$REDIS_PASSWORD_FILE")" \
-		"$VALKEY_PASSWORD" "$(content "$VALKEY_PASSWORD_FILE")"; do
-		unset REDISCLI_AUTH
-		[ -z "$password" ] || export REDISCLI_AUTH="$password"
-		said=$(ask ping)
-		[ "$said" != PONG ] || break
-	done
-	[ "$said" = PONG ] || fail "no login was found: $said"
-
+snapshot() { # ADDRESS…
+	cli=$(command -v redis-cli || command -v valkey-cli) || fail "the image has no $kind-cli"
+	redis_login "$@"
 	case $(ask info persistence) in *aof_enabled:1*) echo log && exit ;; esac
 	[ "$(ask config get save)" != save ] || { echo nothing && exit; }
 	# One that is under way began before the backup.

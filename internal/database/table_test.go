@@ -50,21 +50,6 @@ func TestFilesByTheirNames(t *testing.T) {
 	}
 }
 
-func TestRedisLogin(t *testing.T) {
-	for want, args := range map[string][]string{
-		"RQ_PASSWORD=a $b":                    {"redis-server", "--requirepass", "a $b"},
-		"RQ_PASSWORD=plain":                   {"-c", "redis-server --requirepass plain --port 1"},
-		"RQ_PASSWORD=a $c":                    {"-c", "redis-server --requirepass 'a $c'"},
-		"RQ_PASSWORD=from=env":                {"-c", `redis-server --requirepass "${PASS}"`},
-		"RQ_PASSWORD_FILE=/run/secrets/redis": {"-c", `redis-server --requirepass "$(cat /run/secrets/redis)"`},
-		"RQ_CONFIG=/etc/redis/redis.conf":     {"redis-server", "/etc/redis/redis.conf"},
-	} {
-		if env := redisLogin(Container{Args: args, Env: []string{"PASS=from=env"}}); !slices.Contains(env, want) {
-			t.Errorf("%q gives %q, want %s", args, env, want)
-		}
-	}
-}
-
 func TestTheNextMethod(t *testing.T) {
 	for _, c := range []struct{ failed, container, want string }{
 		{ByClone, "same", ByPause},

@@ -46,6 +46,10 @@ func (w *World) drillDatabases(ctx context.Context, q dataDrill, s state.BackupD
 		if db.Image == "" {
 			continue
 		}
+		if db.Method == state.ByNothing {
+			list = append(list, state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
+			continue
+		}
 		command := database.Named(db.Kind).DrillCommand(db.Program, trialDirectory)
 		err := w.startDatabase(ctx, DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}, databaseDrillLimit, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}

@@ -101,8 +101,8 @@ func feed(to types.HijackedResponse, input io.Reader) error {
 // Started is how a container was started. Args and Env may hold passwords.
 type Started struct {
 	User
-	Image     string // its ID
-	Args, Env []string
+	Image        string // its ID
+	Command, Env []string
 }
 
 // Started inspects a container.
@@ -111,5 +111,5 @@ func (c *Client) Started(ctx context.Context, id string) (Started, error) {
 	if err != nil || found.Config == nil {
 		return Started{}, err
 	}
-	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Args: found.Args, Env: found.Config.Env}, nil
+	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Command: append([]string{found.Path}, found.Args...), Env: found.Config.Env}, nil
 }

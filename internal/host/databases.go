@@ -47,12 +47,12 @@ func databasesArgs(directory string) []string {
 	var processes, tests []string
 	probes := ""
 	for _, p := range database.Probes() {
-		title := "-"
-		if p.NeedsTitle {
-			title = "title"
+		address := "-"
+		if p.NeedsAddress {
+			address = "address"
 		}
 		processes = append(processes, p.Process)
-		probes += ";" + strings.Join(append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), title}, p.Entries...), " ")
+		probes += ";" + strings.Join(append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), address}, p.Entries...), " ")
 	}
 	signs := database.ServerFiles()
 	for _, pattern := range signs {
@@ -74,6 +74,8 @@ type serverProcess struct {
 	name                string
 	entries             database.Directory
 	mounts              []mountEntry
+	sockets             []string // that it has open, as socket:[INODE]
+	listeners           []listener
 }
 
 func parseDatabases(text string) (found Databases, err error) {
@@ -102,8 +104,8 @@ func parseDatabases(text string) (found Databases, err error) {
 		}
 	}
 	for _, p := range processes {
-		if kind, isServer := database.Recognise(p.name, p.entries); isServer && p.Container != "" {
-			p.Kind, p.Spread = kind.Name, kind.IsSpread(p.entries)
+		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
+			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries), p.addresses()
 			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
 		}
 	}
@@ -120,6 +122,12 @@ func (p *serverProcess) addFact(word, value string) {
 		p.Program = value
 	case "title":
 		p.Title = value
+	case "open":
+		p.sockets = append(p.sockets, value)
+	case "listener":
+		if l, ok := parseListener(value); ok {
+			p.listeners = append(p.listeners, l)
+		}
 	case "log":
 		p.AppendOnly = true
 	case "entry":

@@ -38,6 +38,22 @@ func TestServersAreLocatedOnTheHost(t *testing.T) {
 	}
 }
 
+func TestAddressesOfAServer(t *testing.T) {
+	const rest = " 0A 00000000:00000000 00:00000000 00000000   999        0 "
+	found, err := parseDatabases("process redis-server 999:999 /data\ncontainer abc\n" +
+		"open socket:[1]\nopen socket:[2]\nopen socket:[3]\nopen socket:[4]\nopen socket:[5]\n" +
+		"listener    0: 00000000:3FFB 00000000:0000" + rest + "1 1\n" +
+		"listener    1: 0500000A:18EB 00000000:0000" + rest + "2 1\n" +
+		"listener    2: 0100007F:0050 00000000:0000" + rest + "77 1\n" + // another process's
+		"listener    0: 00000000000000000000000000000000:18EB 00000000000000000000000000000000:0000" + rest + "3 1\n" +
+		"listener 0000000000000000: 00000002 00000000 00010000 0001 01     4 /run/redis.sock\n" +
+		"listener 0000000000000000: 00000002 00000000 00010000 0001 01     5 near.sock\nend\n")
+	want := []string{"/run/redis.sock", "/data/near.sock", "10.0.0.5:6379", "::1:6379", "127.0.0.1:16379"}
+	if err != nil || !slices.Equal(found.Servers[0].Addresses, want) {
+		t.Errorf("%+v, %v", found, err)
+	}
+}
+
 func TestIsExcluded(t *testing.T) {
 	patterns := []string{"*.tmp", "cache", "/app/old.db"}
 	for _, p := range []string{"./a.tmp", "./x/cache/main.db", "./app/old.db", "./app/main.db", "./x/app/old.db", "."} {
@@ -64,6 +80,7 @@ func TestServersAreRecognised(t *testing.T) {
 		"no log":     {"mariadbd", "mkdir mysql; touch ibdata1 aria_log_control", "mariadb spread"},
 		"mongodb":    {"mongod", ": >WiredTiger; exec 3>WiredTiger.lock; cd /", "mongodb"},
 		"redis":      {"redis-server", ":", "redis titled"},
+		"sentinel":   {"redis-server", ": '[sentinel]'", ""},
 		"valkey":     {"valkey-server", "exec 3>1.aof", "valkey log titled"},
 	}
 	for name, c := range cases {

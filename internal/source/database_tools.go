@@ -129,11 +129,16 @@ func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string)
 	}
 }
 
-// snapshot has a server write its data. usesLog reports that it would start from its log instead,
-// which a snapshot does not replace.
-func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (usesLog bool, err error) {
-	command, env := database.Named(db.Kind).SnapshotCommand(database.Container{Args: db.started.Args, Env: db.started.Env, Title: db.server.Title})
+// snapshot has a server write its data, and returns the method by which its files are then copied.
+func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (method string, err error) {
+	readFile := func(name string) string {
+		var content strings.Builder
+		_, _ = r.inDatabase(ctx, node, db.server, engine.Exec{Args: database.ReadCommand(name), Stdout: &content})
+		return content.String()
+	}
+	command, env := database.Named(db.Kind).SnapshotCommand(database.Container{Command: db.started.Command, Env: db.started.Env,
+		Directory: db.server.Directory, Title: db.server.Title, Addresses: db.server.Addresses, ReadFile: readFile})
 	var answer Head
 	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: command, Env: env, Stdout: &answer})
-	return strings.TrimSpace(answer.String()) == database.LogAnswer, err
+	return database.MethodOfAnswer(answer.String()), err
 }

@@ -211,11 +211,11 @@ func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDa
 			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
 		}
 		if db.Method == state.BySnapshot {
-			if usesLog, err := r.snapshot(ctx, node, *db); err != nil {
+			method, err := r.snapshot(ctx, node, *db)
+			if err != nil {
 				return &copyError{*db, err}
-			} else if usesLog {
-				db.Method = state.ByPause
 			}
+			db.Method = method
 		}
 	}
 	return nil

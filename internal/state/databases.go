@@ -18,6 +18,7 @@ const (
 	ByBaseBackup  = database.ByBaseBackup
 	ByOldSnapshot = database.ByOldSnapshot
 	BySnapshot    = database.BySnapshot
+	ByNothing     = database.ByNothing
 	ByPause       = database.ByPause
 	ByReading     = database.ByReading
 )
@@ -40,6 +41,8 @@ type LocalDatabase struct {
 	Program    string `json:"-"` // the server's path in the container
 	// Title is what the server shows as its command line, of Redis and Valkey.
 	Title string `json:"-"`
+	// Addresses are those at which Redis or Valkey listens in its container: paths of sockets, and ADDRESS:PORT.
+	Addresses []string `json:"-"`
 }
 
 // In returns the database's directory relative to a directory of the host, "" where it lies elsewhere.
@@ -57,7 +60,7 @@ type Database struct {
 	Kind string `json:"kind"` // such as postgresql
 	// Name is that of its service, or of its container outside the swarm.
 	Name   string `json:"name"`
-	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, pause or none
+	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, nothing (of a cache that stores no data), pause or none
 
 	// Of a server in a backup, for a drill to start it.
 
@@ -119,7 +122,7 @@ func (d Database) IsFlawed() bool { return d.Method == ByReading || d.Method == 
 // Flaw returns what a backup has of a database whose copy is flawed, and the remedy. source is the ID of its source.
 func (d Database) Flaw(source string) (has, remedy string) {
 	if d.Method == ByOldSnapshot {
-		return "only an old snapshot of " + d.Words() + ", since the server could not be made to write a new one",
+		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
 			database.Named(d.Kind).Snapshot.Remedy
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"

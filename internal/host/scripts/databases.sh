@@ -3,7 +3,7 @@
 # of database: all names come from the table in internal/database, which also judges the facts.
 # Arguments: DIRECTORY PROCESSES PROBES SIGNS LOGS HEADER TEST…
 #   PROCESSES  their names, one a line
-#   PROBES     for each ";NAME LOCK LOG TITLE ENTRY…", with - for no LOCK, LOG or TITLE
+#   PROBES     for each ";NAME LOCK LOG ADDRESS ENTRY…", with - for no LOCK, LOG or ADDRESS
 #   SIGNS      patterns of servers' files
 #   LOGS       suffixes of SQLite's logs, and HEADER the beginning of its files
 #   TEST…      of find, for the files that may be any of these
@@ -26,6 +26,13 @@ entry() { # DIRECTORY NAME: f for a file, d a directory, l a link, e a directory
 		done
 	fi
 	printf 'entry %s %s\n' "$facts" "$2"
+}
+
+address() { # prints the title of $proc, its sockets, and those that listen in its network
+	printf 'title %s\n' "$(tr '\0\n' '  ' <"$proc/cmdline")"
+	find "$proc/fd" -lname 'socket:*' -printf 'open %l\n'
+	grep -hE ':0000 0A | 00010000 0001 01 ' "$proc/net/unix" "$proc/net/tcp" "$proc/net/tcp6" |
+		while IFS= read -r line; do printf 'listener %s\n' "$line"; done
 }
 
 process() { # ITS DIRECTORY IN /proc
@@ -52,7 +59,7 @@ process() { # ITS DIRECTORY IN /proc
 	printf 'container %s\n' "$(grep -oE '[0-9a-f]{64}' "$proc/cgroup" | tail -n 1)"
 	printf 'program %s\n' "$(readlink "$proc/exe")"
 	[ "$2" = - ] || [ -z "$(find "$proc/fd" -lname "$2")" ] || echo log
-	[ "$3" = - ] || printf 'title %s\n' "$(tr '\0\n' '  ' <"$proc/cmdline")"
+	[ "$3" = - ] || address
 	shift 3
 	for name; do entry "$proc/root$dir" "$name"; done
 	mounts "$proc/mountinfo"

@@ -29,7 +29,7 @@ const (
 	countsSaves  = "sh -c '/ask info persistence | grep -c rdb_bgsave_in_progress:1; true'"
 	mysqlClients = "select count(*) from information_schema.processlist where user = 'root' and db is null"
 	// hiddenPassword is a command from which requeen can't read the password.
-	hiddenPassword = ` --args "sh -c 'p=\$(cat /run/secrets/password); exec %s-server --dir /data --requirepass \"\$p\"'"`
+	hiddenPassword = ` --args "sh -c 'read -r p </run/secrets/password; exec %s-server --dir /data --requirepass \"\$p\"'"`
 )
 
 var databaseKinds = []databaseKind{
@@ -196,8 +196,8 @@ func (s databases) meetsWrongPasswords() {
 			s.prints(r, k.words()+" can't be copied "+k.method, k.refusal)
 		}
 		if s.hasNoLeftovers(k); k.isCopying == isSaving {
-			s.prints(r, "only an old snapshot of "+k.words(), strings.ToUpper(k.title)+"_PASSWORD_FILE")
-			s.prints(s.run("status"), "only an old snapshot of "+k.words())
+			s.prints(r, "no new snapshot of "+k.words(), strings.ToUpper(k.title)+"_PASSWORD_FILE")
+			s.prints(s.run("status"), "no new snapshot of "+k.words())
 			delete(acknowledged, k.service)
 			continue
 		}

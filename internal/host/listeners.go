@@ -1,0 +1,64 @@
+package host
+
+import (
+	"cmp"
+	"encoding/binary"
+	"net/netip"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// listener is a listening socket in the network of a process. It may be another process's.
+type listener struct {
+	inode   string
+	path    string // of a Unix socket
+	address netip.AddrPort
+}
+
+// parseListener reads a line of /proc/net/unix, tcp or tcp6.
+func parseListener(line string) (l listener, ok bool) {
+	fields := strings.Fields(line)
+	if len(fields) < 8 {
+		return l, false
+	}
+	digits, portDigits, isTCP := strings.Cut(fields[1], ":")
+	if !isTCP {
+		return listener{inode: fields[6], path: strings.Join(fields[7:], " ")}, fields[7][0] != '@'
+	}
+	var octets []byte
+	for ; len(digits) >= 8; digits = digits[8:] {
+		word, _ := strconv.ParseUint(digits[:8], 16, 32)
+		octets = binary.LittleEndian.AppendUint32(octets, uint32(word))
+	}
+	address, isValid := netip.AddrFromSlice(octets)
+	port, err := strconv.ParseUint(portDigits, 16, 16)
+	if !isValid || err != nil || len(fields) < 10 {
+		return l, false
+	}
+	switch address {
+	case netip.IPv4Unspecified():
+		address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	case netip.IPv6Unspecified():
+		address = netip.IPv6Loopback()
+	}
+	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port))}, true
+}
+
+// addresses returns where the process listens: the paths of its sockets first, then ADDRESS:PORT by rising port.
+func (p *serverProcess) addresses() (list []string) {
+	slices.SortStableFunc(p.listeners, func(a, b listener) int { return cmp.Compare(a.address.Port(), b.address.Port()) })
+	for _, l := range p.listeners {
+		switch {
+		case !slices.Contains(p.sockets, "socket:["+l.inode+"]"):
+		case l.path == "":
+			list = append(list, l.address.Addr().String()+":"+strconv.Itoa(int(l.address.Port())))
+		case path.IsAbs(l.path):
+			list = append(list, l.path)
+		default:
+			list = append(list, path.Join(p.Directory, l.path))
+		}
+	}
+	return list
+}
