@@ -194,7 +194,7 @@ torture-live:
 torture-dokploy:
 	$(TORTURE) -run 'TestPanelDokploy$$'
 torture-databases:
-	$(TORTURE) -run 'TestDatabaseKinds$$|TestDumps$$|TestOneMoment$$'
+	$(TORTURE) -run 'TestDatabaseKinds$$|TestUsualDatabases$$|TestDumps$$|TestOneMoment$$'
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/performance.md

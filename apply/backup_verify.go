@@ -182,7 +182,8 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 	req := StoreRequest{Run: t.run(), Status: st, MinIndex: t.sequence.Facts.MinIndex, SeenAt: t.sequence.Facts.SeenAt,
 		EngineVersion: t.sequence.Facts.EngineVersion, Address: t.sequence.Facts.Address, ToolVersion: t.req.ToolVersion,
 		DataRoots: dataRoots(t.seen), Data: t.DataOf(t.sequence), Emptied: slices.Contains(t.req.Approval.Codes, diag.SuspectBackup), Drill: t.step.Drill,
-		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen), Omitted: omissions(t.plan), Containers: t.step.StoredContainers, Excluded: t.step.Excluded}
+		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen), Omitted: omissions(t.plan), Containers: t.step.StoredContainers, Excluded: t.step.Excluded,
+		Homeless: t.step.Homeless}
 	h := t.seen.Host(t.step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
 		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)

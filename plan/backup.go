@@ -47,6 +47,9 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
 			s.Excluded = p.cluster.ExcludedOf(n.Block)
+			if n.Block.Applications != nil {
+				s.Homeless = p.data.Homeless()
+			}
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {
 				s.DrillCommands = drillCommands(n.Block, s.Drill)

@@ -133,6 +133,7 @@ func (p *recovering) applicationSteps(r data.Restore, store *state.Store, lacks 
 	lacks = append(lacks, lost...)
 	p.data.RestoreSteps(r)
 	p.data.ContainersHazard(r)
+	p.data.LostDatabasesHazard(b)
 	wait := ServiceWait{All: !r.To.Known, Containers: p.data.Awaited(r), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
 	for _, text := range wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})

@@ -59,6 +59,8 @@ type StoreRequest struct {
 	Containers []state.BackupContainer
 	// Excluded are the bind mounts that are left out on purpose.
 	Excluded []state.ExcludedPath
+	// Homeless are the databases whose files lie in no source.
+	Homeless []state.Database
 	// Omitted is what applications use and no backup block takes, nil for nothing.
 	Omitted *state.BackupOmissions
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it

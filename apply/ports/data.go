@@ -85,7 +85,7 @@ type StoredData struct {
 	// Apart are directories below whose content is not in it: other file systems, or
 	// snapshots of this one.
 	Apart []string `json:"apart,omitempty"`
-	// Fallbacks say which methods have failed for its databases. They may quote a server, so no file has them.
+	// Fallbacks say which methods have failed for its databases, and name what their copies lack. They may quote a server, so no file has them.
 	Fallbacks []string `json:"-"`
 	// Paused is how long its containers were paused.
 	Paused time.Duration `json:"-"`

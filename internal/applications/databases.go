@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -18,12 +17,15 @@ func (f *finder) databases(n *Node) (homeless []state.Database) {
 		}
 		c, isHeld := &storage.Containers[at], false
 		db := state.Database{Kind: server.Kind, Name: cmp.Or(c.Service, c.Name), Method: server.Method()}
+		if server.Spread {
+			db.Method = state.ByReading
+		}
 		for _, s := range f.sources {
 			if s.Node == n.Name && server.In(s.place(storage)) != "" {
 				s.Databases, isHeld = append(s.Databases, db), true
 			}
 		}
-		if !isHeld && !database.Named(server.Kind).IsCache && !f.containerUser(c).labelled {
+		if !isHeld && !server.IsCache() && !f.containerUser(c).labelled {
 			homeless = append(homeless, db)
 		}
 	}
@@ -38,12 +40,19 @@ func (s *Source) place(storage *state.Storage) string {
 	return cmp.Or(s.real, s.Subject)
 }
 
-// knownSQLite adds the SQLite files that the newest backup has met. To find them takes a walk through the source.
-func (f *finder) knownSQLite() {
+// knownDatabases adds what the newest backup has learnt: the methods that work, and the SQLite files. To find those
+// takes a walk through the source.
+func (f *finder) knownDatabases() {
 	for _, d := range f.Listed {
 		s := f.sources[sourceKey{kind: d.Kind, node: d.Node, subject: d.Subject()}]
+		if s == nil {
+			continue
+		}
+		for i, db := range s.Databases {
+			s.Databases[i] = db.Expected(d)
+		}
 		for _, db := range d.Databases {
-			if s != nil && db.Kind == state.SQLite {
+			if db.Kind == state.SQLite {
 				s.Databases = append(s.Databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
 			}
 		}

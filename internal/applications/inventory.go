@@ -60,7 +60,7 @@ type Source struct {
 	// ExcludeFiles are the patterns of files that a block leaves out of it.
 	ExcludeFiles []string
 
-	// Databases are those that run on it, with the method that is tried first.
+	// Databases are those that run on it, with the method that their next copy will probably have.
 	Databases []state.Database
 
 	// Owner is CONTAINER:PATH or SERVICE:PATH of an anonymous volume, whose Subject is the engine's name for it.
@@ -145,7 +145,7 @@ func Find(in Input) *Inventory {
 	f.images()
 	f.carryOver()
 	f.prunedImages()
-	f.knownSQLite()
+	f.knownDatabases()
 	inv.Sources = f.named(f.sharedOnce())
 	return inv
 }

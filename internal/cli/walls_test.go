@@ -49,7 +49,7 @@ var walls = map[string]struct {
 	"internal/host/scripts":          {nil, "the texts that run on hosts; it runs none"},
 	"internal/host/systemd":          {nil, "the texts of units; it reaches no machine"},
 	"internal/host/hosttest":         {[]string{"internal/host/scripts"}, "a fake ssh, for tests"},
-	"internal/engine":                {[]string{"internal/state", "internal/diag", "internal/clusterlock", "internal/runlog", "internal/specdiff", "internal/swarmobjects"}, "the only door to the Docker client"},
+	"internal/engine":                {[]string{"internal/state", "internal/database", "internal/diag", "internal/clusterlock", "internal/runlog", "internal/specdiff", "internal/swarmobjects"}, "the only door to the Docker client"},
 	"internal/raftdir":               {[]string{"internal/state", "internal/diag", "internal/swarmobjects", "internal/words"}, "the only door to swarmkit"},
 	"internal/swarmobjects":          {[]string{"internal/state"}, "what a swarm was asked for, in the types of Docker's API: it contacts nothing"},
 	"internal/clusterlock":           {[]string{"internal/state", "internal/process"}, "one run at a time by a record that a swarm keeps; it reaches no swarm itself"},

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -41,9 +40,8 @@ func (c *Cluster) AnonymousDatabaseOf(service string) *AnonymousDatabase {
 			continue
 		}
 		for _, server := range h.Storage.Databases {
-			isCache := database.Named(server.Kind).IsCache && !server.AppendOnly
 			runsServer := func(task state.LocalContainer) bool { return task.ID == server.Container && task.Service == service }
-			if isCache || !slices.ContainsFunc(h.Storage.Containers, runsServer) {
+			if server.IsCache() || !slices.ContainsFunc(h.Storage.Containers, runsServer) {
 				continue
 			}
 			for _, path := range server.Paths {

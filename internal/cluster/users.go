@@ -36,7 +36,9 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 			databases = append(databases, s.Databases...)
 		}
 	}
-	for _, db := range c.lastCopy(d.ID(), d.Node).Databases { // only a backup finds SQLite files
+	last := c.lastCopy(d.ID(), d.Node)
+	databases = lists.Map(databases, func(db state.Database) state.Database { return db.Expected(last) })
+	for _, db := range last.Databases { // only a backup finds SQLite files
 		if db.Kind == state.SQLite {
 			databases = append(databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
 		}
@@ -45,6 +47,17 @@ func (c *Cluster) declaredUsers(d schema.Data) (u Users) {
 	slices.Sort(u.Services)
 	slices.Sort(u.Containers)
 	return u
+}
+
+// WritersOf returns the running containers of a node that mount a volume, or else a path, and may write to it.
+func (c *Cluster) WritersOf(node, volume, path string) []state.LocalContainer {
+	isWritten := func(m state.DataMount) bool { return !m.ReadOnly && m.Source == cmp.Or(volume, path) }
+	for _, h := range c.Observed.Hosts {
+		if h.Name == node && h.Storage != nil {
+			return lists.Filter(h.Storage.Containers, func(o state.LocalContainer) bool { return o.Running && slices.ContainsFunc(o.Mounts, isWritten) })
+		}
+	}
+	return nil
 }
 
 // lastCopy returns a source as the newest backups list it. It is empty where they do not.

@@ -4,6 +4,7 @@
 #   drill                    starts a server in the working directory and asks it something; see start_copy
 #   copy DIRECTORY SCRATCH   with a Tool: writes a tar archive, and at last requeen-whole to standard error
 #   snapshot ARGUMENT…       with a Snapshot: has the server write its data
+#   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, and "link PATH<tab>TARGET" for links
 #   dump, restore            with HasDump: writes a dump of the running server, or feeds it with one
 #
 # shellcheck disable=SC2034 # the kinds read the variables
@@ -44,7 +45,7 @@ serves() { # CHECK SERVER…: starts the server, and waits until it passes the c
 		sleep 0.3 2>/dev/null || sleep 1
 	done
 }
-does_not_start() { fail "$(grep -E 'FATAL|PANIC|ERROR|"s":"[EF]"' drill.log | head -n 3 | grep . || tail -n 3 drill.log)"; }
+does_not_start() { fail "$(grep -E 'FATAL|PANIC|ERROR|"s":"[EF]"|^[0-9]+:M .* # .*([Ee]rror|[Ff]atal|[Cc]an.t|[Uu]nknown|Bad )' drill.log | head -n 3 | grep . || tail -n 3 drill.log)"; }
 is_among() { # DATABASES, one a line
 	printf '%s\n' "$1" | grep -qxFe "$database" || fail "it has no database $database, only: $(printf %s "$1" | tr '\n' ' ')"
 }

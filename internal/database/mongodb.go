@@ -1,6 +1,9 @@
 package database
 
-import _ "embed" // the script
+import (
+	_ "embed" // the script
+	"regexp"
+)
 
 // MongoDB is paused for its copy: its journal makes the files of one moment consistent.
 const MongoDB = "mongodb"
@@ -16,6 +19,7 @@ var mongoDB = Kind{
 		Entries:   []string{"WiredTiger", "journal"},
 		Matches:   func(d Directory) bool { return d["WiredTiger"].IsFile },
 		IsSpread:  func(d Directory) bool { return d["journal"].IsLink },
+		DataFiles: regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
 		Signs:     []string{"WiredTiger"},
 	},
 	DumpMarks: Marks{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},

@@ -1,6 +1,9 @@
 package database
 
-import _ "embed" // the script
+import (
+	_ "embed" // the script
+	"regexp"
+)
 
 // MySQL and its fork, with their methods.
 const (
@@ -39,6 +42,7 @@ func innoDBServer(hasAria bool) Server {
 			hasLog := d["ib_logfile0"].IsFile || d["#innodb_redo"].IsDirectory
 			return !d["ibdata1"].IsFile || !hasLog
 		},
-		Signs: []string{"ibdata1"},
+		DataFiles: regexp.MustCompile(`\.(ibd|ibu|frm|sdi|MYD|MAD)$|(^|/)(ibdata|ib_logfile|#ib_redo|undo_?\d|aria_log)[^/]*$`),
+		Signs:     []string{"ibdata1"},
 	}
 }

@@ -66,9 +66,12 @@ watched() {
 		[ "$1" = tar ] || [ "$(free_space)" -ge "$reserve" ] || fail "the disk of the container's ${scratch%/*} is nearly full"
 		sleep 0.2 2>/dev/null || sleep 1
 	done
-	wait "$tool" && tool= && return
-	tool=
-	fail "${1##*/} has failed: $({ grep -iE 'error|failed' "$scratch/said" || tail -n 1 "$scratch/said"; } | head -n 2)"
+	wait "$tool" 2>/dev/null
+	status=$? tool=
+	[ $status != 0 ] || return 0
+	[ $status != 137 ] || fail "${1##*/} was killed, probably because the container or the host is out of memory"
+	[ $status -le 128 ] || fail "${1##*/} was ended by signal $((status - 128))"
+	fail "${1##*/} has failed: $({ grep -iE 'error|failed' "$scratch/said" | grep -viE 'warning|\[note\]|io_uring' || tail -n 1 "$scratch/said"; } | head -n 2)"
 }
 
 by_mariadb_backup() {

@@ -1,6 +1,9 @@
 package database
 
-import _ "embed" // the script
+import (
+	_ "embed" // the script
+	"regexp"
+)
 
 // PostgreSQL and its method, by which the server sends its files with the log that makes them consistent.
 const (
@@ -15,13 +18,18 @@ var postgreSQL = Kind{
 	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript,
 	Server: Server{
 		Processes: []string{"postgres", "postmaster"},
-		Entries:   []string{"PG_VERSION", "pg_wal", "pg_tblspc"},
+		Entries:   []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
 		Matches:   func(d Directory) bool { return d["PG_VERSION"].IsFile },
-		IsSpread:  func(d Directory) bool { return d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
+		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
+		DataFiles: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
 		Signs:     []string{"PG_VERSION"},
 	},
 	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest",
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
+	Omissions: []Omission{
+		{Word: "unlogged", Words: "the rows of its unlogged tables"}, // a server empties them whenever it starts from its log
+		{Word: "slot", Words: "its replication slots", IsOfTool: true},
+	},
 	HasDump:   true,
 	DumpMarks: Marks{Begin: "-- PostgreSQL database ", End: " dump complete\n"},
 }

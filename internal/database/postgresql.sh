@@ -20,10 +20,43 @@ postgres_admits() { # USER PASSWORD
 	return 1
 }
 
-copy() { # DIRECTORY
-	{ read -r pid && read -r _ && read -r _ && read -r PGPORT && read -r PGHOST; } <"$1/postmaster.pid" || fail "the server is still starting"
+# postgres_address exports where the server of a data directory listens, and puts its programs into the PATH.
+postgres_address() { # DIRECTORY
+	{ read -r pid && read -r _ && read -r _ && read -r port && read -r sockets; } 2>/dev/null <"$1/postmaster.pid" || return
 	program=$(readlink "/proc/$pid/exe")
-	export PATH="${program%/*}:$PATH" PGPORT PGHOST="${PGHOST:-localhost}"
+	export PATH="${program:+${program%/*}:}$PATH" PGPORT="$port" PGHOST="${sockets:-localhost}"
+}
+
+links() { # DIRECTORY
+	for file in "$1"/* "$1"/.[!.]*; do
+		if [ -L "$file" ]; then
+			printf 'link %s\t%s\n' "$file" "$(readlink "$file")"
+		elif [ -d "$file" ] && [ "$file" != ./base ]; then
+			links "$file"
+		fi
+	done
+}
+
+unlogged_tables() {
+	postgres_address . && postgres_login true || return
+	psql -XAtwc 'select datname from pg_database where datallowconn order by 1' | while IFS= read -r PGDATABASE; do
+		psql -XAtwc "select 'unlogged ' || current_database() || '.' || oid::regclass from pg_class where relpersistence = 'u' and relkind = 'r' order by 1"
+	done
+}
+
+# The files show what there is. Only the names of tables take a login.
+survey() { # DIRECTORY
+	cd "$1" || exit
+	links .
+	for slot in pg_replslot/*; do
+		case ${slot#*/} in '*' | requeen_*) ;; *) echo "slot ${slot#*/}" ;; esac
+	done
+	set -- base/*/*_init
+	! [ -e "$1" ] || (unlogged_tables) 2>/dev/null || echo unlogged
+}
+
+copy() { # DIRECTORY
+	postgres_address "$1" || fail "the server is still starting"
 	command -v pg_basebackup >/dev/null || fail "the image has no pg_basebackup"
 	postgres_login 'rolsuper or rolreplication'
 
@@ -42,6 +75,7 @@ wait'
 
 # A dump is fed with psql, and stops at the first error but for roles that exist. Each database is dropped and made anew.
 dump() {
+	[ -n "$PGHOST$PGPORT" ] || postgres_address "$PGDATA"
 	postgres_login rolsuper
 	names=$(psql -XAtwc "select datname from pg_database where datallowconn and datname <> 'template1' order by 1") || exit
 	printf '%s\n' '\set ON_ERROR_STOP off'
@@ -56,6 +90,7 @@ dump() {
 }
 
 restore() {
+	[ -n "$PGHOST$PGPORT" ] || postgres_address "$PGDATA"
 	postgres_login rolsuper
 	# The usual images fill a new data directory by a server that takes no connections from outside, and then end that.
 	[ -n "$(psql -XAtwc 'show listen_addresses')" ] || fail "the server is still starting"

@@ -25,8 +25,9 @@ type Server struct {
 	Matches func(Directory) bool
 	// IsSpread reports whether some of the server's files lie elsewhere. With nil none do.
 	IsSpread func(Directory) bool
-	// IgnoresMounts reports that a mount below the data directory holds none of the data.
-	IgnoresMounts bool
+	// DataFiles matches the paths of the server's own files, relative to the data directory. A mount below that
+	// directory holds some of its data only if it has such a file. With nil none does.
+	DataFiles *regexp.Regexp
 
 	// Signs are patterns of files that only such a server makes. They show its data while it does not run.
 	Signs []string
@@ -72,8 +73,11 @@ func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 	return Kind{}, false
 }
 
-// IsSpread reports whether a server with that data directory keeps some of its files elsewhere.
-func (k Kind) IsSpread(d Directory) bool { return k.Server.IsSpread != nil && k.Server.IsSpread(d) }
+// IsSpread reports whether a server with that data directory keeps some of its files elsewhere. mounted are files
+// of other mounts below it.
+func (k Kind) IsSpread(d Directory, mounted []string) bool {
+	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
+}
 
 // ServerFiles returns the patterns of all kinds' Signs.
 func ServerFiles() []string { return slices.Clone(serverFiles) }

@@ -23,7 +23,7 @@ var redis, valkey = redisKind(Redis, "Redis"), redisKind(Valkey, "Valkey")
 func redisKind(name, title string) Kind {
 	return Kind{
 		Name: name, Title: title, Script: redisScript, IsCache: true,
-		Server: Server{Processes: []string{name + "-server"}, Log: "*.aof", NeedsAddress: true, IgnoresMounts: true, Signs: []string{"*.aof"},
+		Server: Server{Processes: []string{name + "-server"}, Log: "*.aof", NeedsAddress: true, Signs: []string{"*.aof"},
 			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: Snapshot{
 			Login: redisLogin,

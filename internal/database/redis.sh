@@ -43,10 +43,18 @@ snapshot() { # ADDRESS…
 }
 
 redis_answers() { case $("$tool" -s "$PWD/drill.sock" dbsize) in '' | *[!0-9]*) return 1 ;; esac; }
+redis_starts() { # OPTION…
+	# Debian's is a link to another program, which goes by the name that it is called with.
+	serves redis_answers "$(command -v "$kind-server" || echo "$program")" --dir . --port 0 --unixsocket "$PWD/drill.sock" --appendonly "$log" "$@"
+}
 drill() {
 	needs redis-cli valkey-cli
 	log=no
 	! [ -e appendonlydir ] && ! [ -e appendonly.aof ] || log=yes
-	# Debian's is a link to another program, which goes by the name that it is called with.
-	serves redis_answers "$(command -v "$kind-server" || echo "$program")" --dir . --port 0 --unixsocket "$PWD/drill.sock" --appendonly $log || does_not_start
+	# The entrypoint of the official image loads these. Keys of their types can't be read without.
+	set --
+	for module in /usr/local/lib/redis/modules/*.so; do
+		! [ -s "$module" ] || set -- "$@" --loadmodule "$module"
+	done
+	redis_starts "$@" || { [ $# != 0 ] && grep -q 'server aborting' drill.log && redis_starts; } || does_not_start
 }

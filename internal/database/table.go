@@ -22,6 +22,8 @@ type Kind struct {
 	// A kind has a Tool, a Snapshot or neither. With neither it is paused while its files are copied.
 	Tool     Tool
 	Snapshot Snapshot
+	// Omissions are what its copies may lack. With any, Script defines survey.
+	Omissions []Omission
 
 	// HasDump reports that Script defines dump and restore, so that a database block may name the kind.
 	HasDump bool

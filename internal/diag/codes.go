@@ -91,6 +91,8 @@ const (
 	DataLeftOut           = "RQ163"
 	ServicesAtRest        = "RQ164"
 	ContainersPaused      = "RQ165"
+	DatabaseLacks         = "RQ168"
+	StoreUnsupported      = "RQ169"
 	ScheduleStray         = "RQ170"
 	BackupUnread          = "RQ171"
 	FirstUseOnRoot        = "RQ172"
@@ -254,6 +256,8 @@ var codes = []Code{
 	{DataUnprotected, Notice, "Application data are in no backup", "Services or containers use volumes, files or images that no backup block takes, or that are new since the last backup. If their host is lost, they are lost with it.", "To back up all of them, add this line to the backup block: applications {}"},
 	{DataShrunk, Hazard, "Data have lost most of their size", "A volume or directory has less than half of what its last good copy has. It may have been deleted, or its service may have started on an empty one. The smaller copy is suspect: it pushes out no good copy, and -restore=latest with -only passes it over.", "If the data are lost, restore them: requeen plan -restore=latest -only=volume.NAME. If they shrank on purpose: requeen apply -backup -approve=RQ106"},
 	{DatabasePaused, Hazard, "A database is paused for its copy", "Its container is paused while its files are copied on its host, for a few seconds a gigabyte. Connections stay open, and requests are answered afterwards.", "Run the backup at a quiet time."},
+	{DatabaseLacks, Hazard, "A database comes back without some of its parts", "No copy of a running PostgreSQL has the rows of its unlogged tables, and pg_basebackup leaves out its replication slots.", "Fill those tables again, and set up the slots' consumers anew. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, or add a database block."},
+	{StoreUnsupported, Hazard, "A store may not come back from its files", "Its image is that of a store whose manual does not allow such a copy. The files are stored all the same.", "Back it up by its own means too, as the hazard says."},
 	{DatabaseHomeless, Hazard, "A database keeps its files in its container", "They are in no volume, or in the anonymous volumes of a service with several tasks. No backup can take them, and they are lost with the container, as at the next deployment. The image of PostgreSQL 18 needs its volume at /var/lib/postgresql, not at /var/lib/postgresql/data.", "Dump the database, mount a named volume at its data directory, and load the dump. If it is to start empty, give its service the label io.requeen.backup=false."},
 	{ServiceWontRun, Hazard, "A service can't run", "It lacks its image, a path that it mounts, its data, or a node that fulfils its placement constraints.", "Fix what the message names. To see the swarm's own reason, on a manager: docker service ps --no-trunc NAME"},
 	{ServiceAdapted, Hazard, "A service is changed so that it can run", "A placement constraint named a host that was replaced, the digest of an image did not survive the restore, or restored data need a named volume in place of an anonymous one. requeen changes the service in the swarm. It can't change the file or the panel that deploys it.", "Make the same change where the service is deployed from, or the next deployment undoes it."},

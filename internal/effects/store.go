@@ -66,7 +66,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	manifest := w.manifest(req, report, key)
 	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
-	manifest.Excluded = req.Excluded
+	manifest.Excluded, manifest.Homeless = req.Excluded, req.Homeless
 	if !req.Emptied {
 		req.Data = markShrunk(req.Data, req.Run.Backup, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	}

@@ -75,6 +75,7 @@ type serverProcess struct {
 	entries             database.Directory
 	mounts              []mountEntry
 	sockets             []string // that it has open, as socket:[INODE]
+	mounted             []string // some files of each mount below its directory, relative to that
 	listeners           []listener
 }
 
@@ -105,7 +106,7 @@ func parseDatabases(text string) (found Databases, err error) {
 	}
 	for _, p := range processes {
 		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
-			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries), p.addresses()
+			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries, p.mounted), p.addresses()
 			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
 		}
 	}
@@ -122,6 +123,8 @@ func (p *serverProcess) addFact(word, value string) {
 		p.Program = value
 	case "title":
 		p.Title = value
+	case "mounted":
+		p.mounted = append(p.mounted, strings.TrimPrefix(value, "./"))
 	case "open":
 		p.sockets = append(p.sockets, value)
 	case "listener":
@@ -147,11 +150,6 @@ func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase
 			s.Paths = append(s.Paths, path.Join(m.point, strings.TrimPrefix(inside, m.root)))
 		}
 	}
-	// A single file of settings may be mounted into it.
-	isPart := func(m mountEntry) bool {
-		return m.point != s.Directory && state.Within(m.point, s.Directory) && path.Ext(m.point) == ""
-	}
-	s.Spread = s.Spread || !database.Named(s.Kind).Server.IgnoresMounts && slices.ContainsFunc(own, isPart)
 	return s
 }
 

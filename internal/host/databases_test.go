@@ -26,9 +26,10 @@ func TestServersAreLocatedOnTheHost(t *testing.T) {
 			t.Errorf("in %s it lies at %q, want %q", dir, have, want)
 		}
 	}
-	const log = "mount 11 10 8:17 /docker/volumes/wal/_data /var/lib/postgresql/18/docker/pg_wal rw - ext4 /dev/sdb1 rw\n"
-	if found, _ = parseDatabases(hosts + server + log + "end\n"); !found.Servers[0].Spread {
-		t.Error("a log on another volume would be missing from the copy")
+	for file, isData := range map[string]bool{"pg_wal/000000010000000000000001": true, "base/5/1259": true, "backups/base/1": false, "pg_hba.conf": false, "pg_log/a": false} {
+		if found, _ = parseDatabases(hosts + server + "mounted ./" + file + "\nend\n"); found.Servers[0].Spread != isData {
+			t.Errorf("another mount with %s holds data: %v", file, !isData)
+		}
 	}
 	if found, _ = parseDatabases(hosts + strings.Replace(server, "abc", "", 1) + "end\n"); len(found.Servers) > 0 {
 		t.Error("a server outside of containers is listed")

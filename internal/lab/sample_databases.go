@@ -21,6 +21,10 @@ var (
 	databaseImagesScript string
 	//go:embed sample/databases.yml
 	databasesStack string
+	//go:embed sample/database_images_usual.sh
+	usualImagesScript string
+	//go:embed sample/databases_usual.yml
+	usualStack string
 )
 
 // DatabasesSecret is the name of the secret with the databases' password.
@@ -80,6 +84,44 @@ func (l *Lab) DeployCondaDatabases(ctx context.Context, progress Progress) error
 		}
 	}
 	return st.deployStack(ctx, "data", condaStack)
+}
+
+// DeployUsualDatabases replaces the lab's services by the stack data, with databases as panels and people set them up.
+// Their images have the variables, volumes and entrypoints of the official ones. It needs micromamba, and a lab of one node.
+func (l *Lab) DeployUsualDatabases(ctx context.Context, progress Progress) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	conda, err := condaPrograms(ctx, map[string]string{"valkey": condaPackages["valkey"]})
+	if err != nil {
+		return err
+	}
+	images, err := builtImages(ctx, databaseToolsScript+"conda="+conda+"\n"+usualImagesScript, "tzdata", serial(progress))
+	if err != nil {
+		return err
+	}
+	others, err := debianDatabaseImages(ctx, progress)
+	if err != nil {
+		return err
+	}
+	node := st.samplePlaces().db.Name
+	engine := st.engine(node)
+	if err := errors.Join(
+		engine.importAs(ctx, filepath.Join(images, "valkey.tar"), "localhost/usual/valkey:1",
+			"ENV PATH=/bin", "VOLUME /data", "WORKDIR /data", `ENTRYPOINT ["docker-entrypoint.sh"]`, `CMD ["valkey-server"]`),
+		engine.importAs(ctx, filepath.Join(others, "postgres.tar"), "localhost/usual/postgres:1",
+			"ENV PGDATA=/var/lib/postgresql/15/docker", "VOLUME /var/lib/postgresql", "STOPSIGNAL SIGINT", `CMD ["/start"]`),
+		engine.importAs(ctx, filepath.Join(others, "mariadb.tar"), "localhost/usual/mariadb:1", "VOLUME /var/lib/mysql", `CMD ["/start"]`),
+		engine.importAs(ctx, filepath.Join(others, "sqlite.tar"), "localhost/usual/rabbitmq:1", "VOLUME /var/lib/rabbitmq", "STOPSIGNAL SIGKILL", `CMD ["sleep", "9999999"]`),
+	); err != nil {
+		return err
+	}
+	script := fmt.Sprintf("docker service ls -q | xargs -r docker service rm && printf '%s' | docker secret create %s -", Payload(st.Name, DatabasesSecret), DatabasesSecret)
+	if _, err := st.exec(ctx, node, script); err != nil {
+		return err
+	}
+	return st.deployStack(ctx, "data", usualStack)
 }
 
 // importImages gives a node each image of a directory, as localhost/NAME:1.

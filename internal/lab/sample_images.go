@@ -78,8 +78,8 @@ func condaPrograms(ctx context.Context, packagesByName map[string]string) (strin
 	return conda, nil
 }
 
-// importAs makes an image of a root file system, unless the engine has one of that name.
-func (e *engine) importAs(ctx context.Context, file, reference string) error {
+// importAs makes an image of a root file system, unless the engine has one of that name. settings are lines of a Dockerfile.
+func (e *engine) importAs(ctx context.Context, file, reference string, settings ...string) error {
 	if e.call(ctx, http.MethodGet, "/images/"+reference+"/json", nil, nil) == nil {
 		return nil
 	}
@@ -88,6 +88,6 @@ func (e *engine) importAs(ctx context.Context, file, reference string) error {
 		return err
 	}
 	defer func() { _ = f.Close() }()
-	query := url.Values{"fromSrc": {"-"}, "repo": {reference}}
+	query := url.Values{"fromSrc": {"-"}, "repo": {reference}, "changes": settings}
 	return e.call(ctx, http.MethodPost, "/images/create?"+query.Encode(), f, nil)
 }

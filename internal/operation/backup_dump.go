@@ -65,6 +65,9 @@ func (s *Session) DumpDatabase(ctx context.Context, opts DumpOptions, id, name s
 		has, _ := held.db.Flaw(held.source.ID())
 		fmt.Fprintf(s.Err, "Warning: backup %s has %s.\n", held.backup, has)
 	}
+	if held.db.Lacks != "" {
+		fmt.Fprintf(s.Err, "Warning: backup %s has %s without %s.\n", held.backup, held.db.Words(), held.db.Lacks)
+	}
 	write := func(to io.Writer) error {
 		switch { // one case for each way in which a backup holds a database
 		case held.source.Dump != nil:

@@ -65,7 +65,11 @@ func (r *Reader) toolCopy(ctx context.Context, node string, db foundDatabase, ou
 		}
 		_ = sent.CloseWithError(err)
 	}()
-	return copyArchive(kind.Tool, out, archive, db.paths[0])
+	adder := &linkAdder{EntryWriter: out, dir: db.paths[0], links: slices.Clone(db.survey.Links)}
+	if err := copyArchive(kind.Tool, adder, archive, db.paths[0]); err != nil {
+		return err
+	}
+	return adder.addLinks()
 }
 
 // copyArchive refuses an archive from which no server could start, whatever the tool has said.

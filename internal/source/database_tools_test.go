@@ -3,7 +3,10 @@ package source
 import (
 	"archive/tar"
 	"bytes"
+	"errors"
+	"fmt"
 	"io"
+	"slices"
 	"testing"
 
 	"github.com/requeen/requeen/internal/database"
@@ -23,6 +26,26 @@ func TestAnIncompleteBaseBackupIsRefused(t *testing.T) {
 		if err := copyArchive(database.Named(database.PostgreSQL).Tool, tar.NewWriter(io.Discard), &archive, "."); (err == nil) != (count == len(whole)) {
 			t.Errorf("with %v: %v", whole[:count], err)
 		}
+	}
+}
+
+func TestSkippedLinksAreAddedOnce(t *testing.T) {
+	var archive bytes.Buffer
+	adder := &linkAdder{EntryWriter: tar.NewWriter(&archive), dir: "./db",
+		links: []database.Link{{Path: "./pg_stat_tmp", Target: "/run/stats"}, {Path: "./server.crt", Target: "/etc/crt"}}}
+	if err := errors.Join(adder.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "./db/pg_stat_tmp", Uid: 999}), adder.addLinks()); err != nil {
+		t.Fatal(err)
+	}
+	var entries []string
+	for in := tar.NewReader(&archive); ; {
+		h, err := in.Next()
+		if err != nil {
+			break
+		}
+		entries = append(entries, fmt.Sprintf("%s>%s %d", h.Name, h.Linkname, h.Uid))
+	}
+	if want := []string{"./db/pg_stat_tmp> 999", "./db/server.crt>/etc/crt 999"}; !slices.Equal(entries, want) {
+		t.Errorf("the entries are %q", entries)
 	}
 }
 

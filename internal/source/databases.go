@@ -36,6 +36,7 @@ type foundDatabase struct {
 	state.Database
 	server     state.LocalDatabase // empty for SQLite
 	started    engine.Started
+	survey     database.Survey
 	paths      []string // of its files, relative to the source
 	containers []string // that write to them
 }
@@ -117,6 +118,7 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
 	for _, db := range list {
+		out.Fallbacks = append(out.Fallbacks, db.lackNotes()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
 		if db.IsFlawed() {
 			out.Data.Disturbed = true
@@ -209,6 +211,9 @@ func (r *Reader) readyDatabases(ctx context.Context, node string, list []foundDa
 		db := &list[i]
 		if db.server.Spread && db.Method != state.ByReading {
 			return &copyError{*db, errors.New("some of its files lie outside of its data directory, such as its log or a tablespace")}
+		}
+		if err := r.survey(ctx, node, db); err != nil {
+			return &copyError{*db, err}
 		}
 		if db.Method == state.BySnapshot {
 			method, err := r.snapshot(ctx, node, *db)

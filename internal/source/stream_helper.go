@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -29,6 +30,7 @@ type orderedDatabase struct {
 	Database          state.Database
 	Server            state.LocalDatabase
 	Paths, Containers []string
+	Survey            database.Survey
 }
 
 // streamOutcome is the helper's last line, behind outcomeWord.
@@ -87,7 +89,7 @@ func (o streamOrder) write(ctx context.Context, doors func(*host.Pool) Doors, to
 	}
 	defer func() { _ = pool.Close() }()
 	for _, db := range o.Databases {
-		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers})
+		o.Stream.Databases = append(o.Stream.Databases, foundDatabase{Database: db.Database, server: db.Server, paths: db.Paths, containers: db.Containers, survey: db.Survey})
 	}
 	if o.Stream.Request.Source.Dump == nil {
 		to = &restic.SwapWriter{To: to}
@@ -100,7 +102,7 @@ func (s stream) order(socket string) ([]byte, error) {
 	s.Request = ports.DataRequest{Source: s.Request.Source, Host: state.Host{MachineID: s.Request.Host.MachineID}, Incremental: true}
 	o := streamOrder{Stream: s, Socket: socket}
 	for _, db := range s.Databases {
-		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers})
+		o.Databases = append(o.Databases, orderedDatabase{db.Database, db.server, db.paths, db.containers, database.Survey{Links: db.survey.Links}})
 	}
 	return json.Marshal(o)
 }

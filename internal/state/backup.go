@@ -110,6 +110,8 @@ type Backup struct {
 	Containers []BackupContainer `json:"containers,omitempty"`
 	// Excluded are the bind mounts that it leaves out on purpose.
 	Excluded []ExcludedPath `json:"excluded,omitempty"`
+	// Homeless are the databases that it lacks, because their files were in no volume and no bind mount.
+	Homeless []Database `json:"homeless,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Omitted is what applications used and no backup held; absent where nothing of that was known.

@@ -61,6 +61,8 @@ type Database struct {
 	// Name is that of its service, or of its container outside the swarm.
 	Name   string `json:"name"`
 	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, nothing (of a cache that stores no data), pause or none
+	// Lacks is what a backup's copy does not have, in words, such as "its replication slots". That is no flaw.
+	Lacks string `json:"lacks,omitempty"`
 
 	// Of a server in a backup, for a drill to start it.
 
@@ -101,6 +103,9 @@ func (d LocalDatabase) Method() string {
 	return UsualMethod(d.Kind)
 }
 
+// IsCache reports whether the server is probably meant to start empty.
+func (d LocalDatabase) IsCache() bool { return database.Named(d.Kind).IsCache && !d.AppendOnly }
+
 // UsualMethod returns the method that is tried first for most databases of a kind.
 func UsualMethod(kind string) string { return database.Named(kind).Method() }
 
@@ -108,7 +113,24 @@ func UsualMethod(kind string) string { return database.Named(kind).Method() }
 func (d Database) Words() string { return database.Named(d.Kind).Title + " of " + d.Name }
 
 // MethodWords returns how the database is copied, as the end of a sentence.
-func (d Database) MethodWords() string { return database.MethodWords(d.Method) }
+func (d Database) MethodWords() string {
+	if d.Lacks != "" {
+		return database.MethodWords(d.Method) + ", without " + d.Lacks
+	}
+	return database.MethodWords(d.Method)
+}
+
+// Expected returns the database with the method that its next copy will probably have. A tool that has failed in
+// the last copy of its source is tried again, and mostly fails again.
+func (d Database) Expected(last BackupData) Database {
+	for _, held := range last.Databases {
+		hasFallenBack := d.IsByTool() && held.Method == ByPause || d.Method == BySnapshot && held.Method == ByNothing
+		if held.Kind == d.Kind && held.Name == d.Name && hasFallenBack {
+			d.Method = held.Method
+		}
+	}
+	return d
+}
 
 // IsByTool reports whether the database's own tool makes a new data directory for the copy.
 func (d Database) IsByTool() bool {

@@ -170,6 +170,9 @@ func notHeld(b state.Backup) (list []string) {
 	if len(b.Data) == 0 && len(b.Stored) > 0 {
 		list = append(list, "any volume, file or image: this is a backup of the swarm alone")
 	}
+	for _, db := range b.Homeless {
+		list = append(list, db.Words()+", whose files were in no volume")
+	}
 	lacking := slices.DeleteFunc(slices.Clone(b.Data), func(d state.BackupData) bool { return !d.Found || !d.Missing })
 	for _, group := range words.Alike(lacking, func(d state.BackupData) string { return d.Node }) {
 		list = append(list, fmt.Sprintf("%s on %s, which could not be read", words.Few(missing(state.Backup{Data: group}), mostRows), group[0].Node))

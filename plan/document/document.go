@@ -132,6 +132,8 @@ type Step struct {
 	StoredContainers []state.BackupContainer `json:"stored_containers,omitempty"`
 	// Excluded are the bind mounts that a verify step notes in its backup, or that a make-mounts step makes.
 	Excluded []state.ExcludedPath `json:"excluded,omitempty"`
+	// Homeless are the databases that a verify step notes in its backup, because their files lie in no source.
+	Homeless []state.Database `json:"homeless,omitempty"`
 	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.

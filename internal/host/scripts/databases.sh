@@ -32,7 +32,14 @@ address() { # prints the title of $proc, its sockets, and those that listen in i
 	printf 'title %s\n' "$(tr '\0\n' '  ' <"$proc/cmdline")"
 	find "$proc/fd" -lname 'socket:*' -printf 'open %l\n'
 	grep -hE ':0000 0A | 00010000 0001 01 ' "$proc/net/unix" "$proc/net/tcp" "$proc/net/tcp6" |
-		while IFS= read -r line; do printf 'listener %s\n' "$line"; done
+		while IFS= read -r socket; do printf 'listener %s\n' "$socket"; done
+}
+
+mounted() { # prints some files of each mount of $proc below $dir
+	while read -r _ _ _ _ point _; do
+		case $point in *\\*) point=$(printf %b "$point") ;; esac
+		case $point in "$dir"/?*) (cd "$proc/root$dir" && find ".${point#"$dir"}" -maxdepth 3 -type f -printf 'mounted %p\n' | head -n 200) ;; esac
+	done <"$proc/mountinfo"
 }
 
 process() { # ITS DIRECTORY IN /proc
@@ -63,6 +70,7 @@ process() { # ITS DIRECTORY IN /proc
 	shift 3
 	for name; do entry "$proc/root$dir" "$name"; done
 	mounts "$proc/mountinfo"
+	mounted
 }
 
 found_file() { # PATH

@@ -325,6 +325,7 @@ func (p *Planner) QuiesceHazards(s document.Step) {
 func (p *Planner) ArchiveHazards(s document.Step) {
 	var live []string
 	p.pauseHazard(s)
+	p.unsupportedHazards(s)
 	p.filesPauseHazard(s)
 	p.leftOutHazards(s)
 	for _, d := range s.Data.Sources {

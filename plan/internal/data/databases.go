@@ -1,10 +1,13 @@
 package data
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -55,12 +58,56 @@ func (p *Planner) pauseHazard(s document.Step) {
 	p.hazard(diag.DatabasePaused, s.ID, "", "Clients of %s wait for up to %s, while the files are copied on the host", databaseNames(paused), words.Span(limit))
 }
 
-// homelessHazard names the databases that no backup can take.
-func (p *Planner) homelessHazard() {
-	isDumped := func(db state.Database) bool {
-		return slices.ContainsFunc(p.cluster.Sources, func(d *cluster.Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
+// lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
+// would need an approval of its own, so it is of no step.
+func (p *Planner) lackHazards(held state.BackupData) {
+	for _, db := range held.Databases {
+		if db.Lacks != "" {
+			p.hazard(diag.DatabaseLacks, 0, "", "%s comes back without %s", db.Words(), db.Lacks)
+		}
 	}
-	if list := slices.DeleteFunc(slices.Clone(p.cluster.Inventory().Homeless), isDumped); len(list) > 0 {
+}
+
+// unsupportedHazards names the stores whose files are read while they run, though their manuals forbid that.
+func (p *Planner) unsupportedHazards(s document.Step) {
+	for _, d := range s.Data.Sources {
+		isKeptAtRest := slices.ContainsFunc(p.cluster.Sources, func(o *cluster.Source) bool {
+			return o.ID() == d.ID() && (len(o.Quiesce) > 0 || o.Before != nil)
+		})
+		if d.LeftOut != "" || d.File {
+			continue
+		}
+		for _, c := range p.cluster.WritersOf(d.Node, d.Volume, d.Path) {
+			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
+			applies := store.NeedsHostname && c.ChangingHostname || !store.NeedsHostname && !isKeptAtRest
+			if found && applies {
+				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.StoreUnsupported, Step: s.ID, Node: d.Node, Remedy: store.Remedy,
+					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name), d.ID(), store.Reason)})
+				break
+			}
+		}
+	}
+}
+
+// Homeless returns the databases that no backup can take.
+func (p *Planner) Homeless() []state.Database {
+	return lists.Filter(p.cluster.Inventory().Homeless, func(db state.Database) bool {
+		return !slices.ContainsFunc(p.cluster.Sources, func(d *cluster.Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
+	})
+}
+
+// homelessHazard names them.
+func (p *Planner) homelessHazard() {
+	if list := p.Homeless(); len(list) > 0 {
 		p.hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", databaseNames(list))
+	}
+}
+
+// LostDatabasesHazard names the databases that a recovery can't bring back, since their files were in no source.
+func (p *Planner) LostDatabasesHazard(b *state.Backup) {
+	if len(b.Homeless) > 0 {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
+			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(b.Homeless)),
+			Remedy: "If an old container still exists, copy the files out of it before the recovery. Afterwards mount a named volume at the data directory."})
 	}
 }

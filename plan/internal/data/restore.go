@@ -201,6 +201,7 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.plan.Steps[id-1].Repository = r.From.Repository
 	p.disturbed(id, r.From, d.Held)
+	p.lackHazards(d.Held)
 	p.readElsewhere(r.From, d.Held)
 	if !r.Recovers && !back {
 		p.findsNot(id, d)
