@@ -17,7 +17,9 @@ import (
 var (
 	transientDirectories = append(state.LogAndCacheNames(),
 		"pg_wal", "pg_xlog", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_replslot", "pgsql_tmp",
-		"#innodb_redo", "#innodb_temp", "#clone", "diagnostic.data", "wal", "translog")
+		"#innodb_redo", "#innodb_temp", "#clone", "diagnostic.data", "wal", "translog",
+		"performance_schema", // most of a small MySQL's files, which a clone and its restore lack
+	)
 
 	transientFiles = newNamePatterns(
 		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid",

@@ -21,7 +21,7 @@ func TestLogsAndCachesAreRecognised(t *testing.T) {
 		0: `app.log app.log.1 app.log.2.gz app.log-20260101.gz 20260101.log access_log error_log.1 a/Logs/x a/.cache/b/c tmp/x 000003.log
 			pg_wal/000000010000000000000001 binlog.000002 mysql-bin.000013 db-relay-bin.000001 #innodb_redo/#ib_redo9 ib_logfile0 undo_001
 			aria_log.00000001 journal/WiredTigerLog.0000000001 main.db-wal main.db-journal appendonlydir/appendonly.aof.1.incr.aof
-			requeen-copy/data/ibdata1 spool/mail a/upload.part`,
+			performance_schema/users_153.sdi requeen-copy/data/ibdata1 spool/mail a/upload.part`,
 		1: `catalog/a blog/a blog catalog.1 logo.png change.log.md log cache journal/2026.md my-journal backup.202601 a/spool/mail dump.rdb main.db
 			topic-0/00000000000000000000.log logs/topic-0/00000000000000000042.log logs/events.ibd base/5/16384 aria_log_control`,
 	} {
