@@ -149,7 +149,8 @@ func (a *app) adoptNode(ctx context.Context, cfg *schema.Config, n state.SwarmNo
 	}
 	h := st.Host(fromNode)
 	if p := cmp.Or(h.Problem, h.SwarmDir.Problem, h.Engine.Problem); p != nil {
-		return refuse(p.Code, login.SSH.String()+": "+p.Text, words.Sentence(p.Remedy))
+		where := login.SSH.String() + ": "
+		return refuse(p.Code, "At "+where+strings.TrimPrefix(p.Text, where), words.Sentence(p.Remedy))
 	}
 	if adopt.NodeID(h) != n.ID {
 		return refuse("", login.SSH.String()+" is another machine than node "+n.ID, "")

@@ -20,13 +20,15 @@ func TestScheduleAndNewNode(t *testing.T) {
 	must(t, err)
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	identity := filepath.Join(t.TempDir(), "identity")
-	initWith := func(flags ...string) {
-		s.does(append([]string{"init", "-from", "ssh://root@" + m1.Address, "-name", s.lab.Name()}, flags...)...)
+	initWith := func(flags ...string) result {
+		return s.does(append([]string{"init", "-from", "ssh://root@" + m1.Address, "-name", s.lab.Name()}, flags...)...)
 	}
 	initWith("-repository", "file://"+shared, "-new-identity", identity, "-schedule", "10m")
-	initWith("-repository", "file://"+t.TempDir(), "-identity", identity, "-out", "early", "-schedule", "10m")
+	missing := "sftp://root@" + m1.Address + "/srv/not-yet"
+	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !strings.Contains(r.stdout, "monthly ones (keep)") {
+		t.Error("init writes no keep block for a directory that it has to make")
+	}
 	s.does("apply", "-auto-approve")
-	s.does("node", "add")
 
 	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
 	must(t, err)
