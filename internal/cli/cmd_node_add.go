@@ -118,7 +118,7 @@ func (a *app) chooseNodes(cfg *schema.Config, undeclared []*state.SwarmNode, nam
 		case cfg.Node(name) == nil:
 			detail := "Every node of the swarm is declared."
 			if len(hostnames) > 0 {
-				detail = "It has " + words.List(hostnames) + "."
+				detail = "Its undeclared nodes: " + words.List(hostnames) + "."
 			}
 			return nil, diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("The swarm has no undeclared node %q", name), Detail: detail + " Nothing was changed.",
 				Remedy: "let the host join with docker swarm join, then: requeen node add"}

@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -69,7 +68,10 @@ func (s *Session) AddNodes(ctx context.Context, files []NodeFile) error {
 	if p == nil || len(p.Steps) == 0 {
 		return nil
 	}
-	if err := s.renewSchedules(ctx, p); err != nil {
+	for _, step := range p.Steps {
+		_, _ = fmt.Fprintf(s.Out, "  %d. %s\n", step.ID, terminal.ShownText(step.Reason))
+	}
+	if err := s.runSchedules(ctx, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}
 		return errors.Join(append(terminal.Explain(err), unfinished), err)
@@ -123,16 +125,4 @@ func (s *Session) planForNewNodes(ctx context.Context) (*plan.Plan, error) {
 			Detail: "The installed one may belong to another configuration.", Remedy: "review that first: requeen plan"}
 	}
 	return p, s.scheduleObstacles(p, schedules)
-}
-
-// renewSchedules shows a plan of schedules and runs it.
-func (s *Session) renewSchedules(ctx context.Context, p *plan.Plan) error {
-	_, digest, err := planfile.Encode(p)
-	if err != nil {
-		return err
-	}
-	if err := s.printPlan(p, digest); err != nil {
-		return err
-	}
-	return s.runSchedules(ctx, p)
 }
