@@ -11,7 +11,7 @@ import (
 )
 
 func TestAServiceIsAdaptedOnce(t *testing.T) {
-	l := livingOf(t, database(replicated, `"Placement": {"Constraints": ["node.labels.zone==a", "node.hostname == old"]},`))
+	l := livingOf(t, databaseService(replicated, `"Placement": {"Constraints": ["node.labels.zone==a", "node.hostname == old"]},`))
 	c, successors := l.client(), []state.Succession{{FormerHostname: "old", Hostname: "new"}}
 	for _, want := range [][]string{{"the constraint node.hostname==new", "the image nginx:requeen-00"}, nil} {
 		changes, err := c.AdaptService(t.Context(), "web", Adaptation{Successors: successors, FormerImage: "nginx:1@sha256:00", Image: "nginx:requeen-00"})
@@ -26,7 +26,7 @@ func TestAServiceIsAdaptedOnce(t *testing.T) {
 }
 
 func TestAnImageThatWasDeployedSinceStays(t *testing.T) {
-	l := livingOf(t, database(replicated, ""))
+	l := livingOf(t, databaseService(replicated, ""))
 	changes, err := l.client().AdaptService(t.Context(), "web", Adaptation{FormerImage: "nginx:0@sha256:ff", Image: "nginx:requeen-ff"})
 	if err != nil || len(changes)+len(l.sent("POST /services/s1/update")) > 0 {
 		t.Errorf("changes %q: %v", changes, err)
@@ -35,7 +35,7 @@ func TestAnImageThatWasDeployedSinceStays(t *testing.T) {
 
 func TestNoTieContradictsOrRepeatsAConstraint(t *testing.T) {
 	for own, isTied := range map[string]bool{"node.id!=m3": false, "node.id==m3": false, "node.id!=m1": true} {
-		l := livingOf(t, database(replicated, `"Placement": {"Constraints": ["`+own+`"]},`))
+		l := livingOf(t, databaseService(replicated, `"Placement": {"Constraints": ["`+own+`"]},`))
 		l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: allNodes}
 		c := l.client()
 		if err := c.WithholdService(t.Context(), "web", `{"id":"r1"}`, ""); err != nil {
@@ -53,7 +53,7 @@ func TestNoTieContradictsOrRepeatsAConstraint(t *testing.T) {
 }
 
 func TestAServiceGetsANamedVolumeAndLosesAConstraint(t *testing.T) {
-	l := livingOf(t, database(replicated, `"Placement": {"Constraints": ["node.role==worker", "node.labels.zone==a"]},`))
+	l := livingOf(t, databaseService(replicated, `"Placement": {"Constraints": ["node.role==worker", "node.labels.zone==a"]},`))
 	v := state.ServiceVolume{Service: "web", Target: "/uploads"}
 	for _, want := range [][]string{{"no constraint node.role==worker", "the volume " + v.Named() + " at /uploads"}, nil} {
 		changes, err := l.client().AdaptService(t.Context(), "web", Adaptation{Dropped: []string{"node.role==worker"}, Volumes: []state.ServiceVolume{v}})

@@ -47,7 +47,7 @@ func TestAServiceComesBackToItsDataThoughTheOtherNodeWasAway(t *testing.T) {
 		"it is drained": `{"ID": "m3", "Spec": {"Availability": "drain"}, "Status": {"State": "ready"}}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
+			l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
 			l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: `[` + m2 + `, ` + m3 + `]`}
 			c := l.client()
 			if _, err := c.QuiesceService(t.Context(), "web", ""); err != nil {
@@ -68,7 +68,7 @@ func TestAServiceComesBackToItsDataThoughTheOtherNodeWasAway(t *testing.T) {
 // TestNoServiceIsTakenFromAPausedNode: m2 is paused, and keeps the tasks that it has. One of them has a
 // directory of m2 mounted, and could not start there again.
 func TestNoServiceIsTakenFromAPausedNode(t *testing.T) {
-	l := livingOf(t, strings.Replace(database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`),
+	l := livingOf(t, strings.Replace(databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`),
 		`{"Type": "volume", "Source": "pgdata",`, `{"Type": "bind", "Source": "/srv/pg",`, 1))
 	l.answers["GET /tasks"] = answer{body: onM2}
 	l.answers["GET /nodes"] = answer{body: `[{"ID": "m1"}, {"ID": "m2", "Spec": {"Availability": "pause"}, "Status": {"State": "ready"}}, {"ID": "m3"}]`}
@@ -86,7 +86,7 @@ func TestAServiceFindsItsNodeThatHasJoinedAnew(t *testing.T) {
 		return `{"ID": "` + id + `", "Description": {"Hostname": "` + hostname + `"}, "Spec": {"Availability": "active"}, "Status": {"State": "` + status + `", "Addr": "10.0.0.` + id[1:2] + `"}}`
 	}
 	others := node("m1", "m1", "ready") + `, ` + node("m3", "m3", "ready")
-	l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
+	l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
 	l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: `[` + others + `, ` + node("m2", "m2", "ready") + `]`}
 	c := l.client()
 	if _, err := c.QuiesceService(t.Context(), "web", ""); err != nil {

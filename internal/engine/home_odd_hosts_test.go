@@ -16,7 +16,7 @@ func listed(id, hostname, availability, status string) string {
 // m2 at rest, and leaves m2's node certificate empty. m2 joins as a new node, and its old entry is
 // removed. The database waits for m2 by its hostname.
 func TestAServiceFindsItsNodeOnceItsOldEntryIsRemoved(t *testing.T) {
-	l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
+	l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
 	others := listed("m1", "m1", "active", "ready") + `, ` + listed("m3", "m3", "active", "ready")
 	l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: `[` + others + `, ` + listed("m2", "m2", "active", "ready") + `]`}
 	c := l.client()
@@ -39,7 +39,7 @@ func TestAServiceFindsItsNodeOnceItsOldEntryIsRemoved(t *testing.T) {
 // debian. The one with the database restarts while its backup is made. The other one has no volume for
 // it.
 func TestAServiceGoesToNoCloneOfItsNode(t *testing.T) {
-	l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
+	l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
 	m1 := listed("m1", "debian", "active", "ready")
 	l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: `[` + m1 + `, ` + listed("m2", "debian", "active", "ready") + `]`}
 	c := l.client()
@@ -64,7 +64,7 @@ func TestAPausedNodeKeepsNoBackupFromBeingMade(t *testing.T) {
 	onBoth := strings.TrimSuffix(onM2, "]") + `, {"ID": "t0", "NodeID": "m1", "DesiredState": "running", "Status": {"State": "running"}}]`
 	for name, c := range map[string]struct{ service, tasks string }{
 		"no mount, for one platform": {strings.Replace(servicesAt(33, "", `"Replicated": {"Replicas": 1}`, "").body, `"node.labels.zone==a"`, `"node.platform.arch==x86_64"`, 1), onM2},
-		"two tasks with the host's time zone": {strings.Replace(database(`"Replicated": {"Replicas": 2}`, `"Placement": {},`),
+		"two tasks with the host's time zone": {strings.Replace(databaseService(`"Replicated": {"Replicas": 2}`, `"Placement": {},`),
 			`{"Type": "volume", "Source": "pgdata", "Target": "/data"}`, `{"Type": "bind", "Source": "/etc/localtime", "Target": "/etc/localtime", "ReadOnly": true}`, 1), onBoth},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestAPausedNodeKeepsNoBackupFromBeingMade(t *testing.T) {
 // that has one of them, and rests for the data of others, was tied to the old ID before that.
 func TestAServiceFindsTheManagerThatJoinedAnew(t *testing.T) {
 	tied := strings.Join(state.WithHomeAt(nil, "m2old", "m2"), `", "`)
-	service := strings.Replace(database(`"Replicated": {"Replicas": 0}`, `"Placement": {"Constraints": ["`+tied+`"]},`), `"Labels": {`, `"Labels": {"`+state.ScaleLabel+`": "1", `, 1)
+	service := strings.Replace(databaseService(`"Replicated": {"Replicas": 0}`, `"Placement": {"Constraints": ["`+tied+`"]},`), `"Labels": {`, `"Labels": {"`+state.ScaleLabel+`": "1", `, 1)
 	for hostname, want := range map[string]state.Home{"m2": state.HomeNamed("m2"), "rented-7": ""} {
 		l := livingOf(t, service)
 		l.answers["GET /nodes"] = answer{body: `[` + listed("m1", "m1", "active", "ready") + `, ` + listed("m2new", hostname, "active", "ready") + `]`}

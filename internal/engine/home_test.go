@@ -20,8 +20,8 @@ const (
 	mark     = "node.id!=io.requeen.home.m2" // true of each node: it says which other constraint is requeen's
 )
 
-// database is a service of one task with a volume of its own, as the engine tells it.
-func database(mode, placement string) string {
+// databaseService is a service of one task with a volume of its own, as the engine tells it.
+func databaseService(mode, placement string) string {
 	return strings.NewReplacer(`"Image": "nginx:1@sha256:00",`, `"Image": "nginx:1@sha256:00", "Mounts": [{"Type": "volume", "Source": "pgdata", "Target": "/data"}],`,
 		`"Placement": {"Constraints": ["node.labels.zone==a"]},`, placement).Replace(servicesAt(33, "", mode, "").body)
 }
@@ -29,7 +29,7 @@ func database(mode, placement string) string {
 // atRest is a service on m2 that was brought to rest, with the scale that it is to have again.
 func atRest(t *testing.T, mode, placement string) (l *living, c *Client, scale string) {
 	t.Helper()
-	return broughtToRest(t, database(mode, placement))
+	return broughtToRest(t, databaseService(mode, placement))
 }
 
 func broughtToRest(t *testing.T, service string) (l *living, c *Client, scale string) {
@@ -85,7 +85,7 @@ func TestAServiceComesBackToItsData(t *testing.T) {
 
 // TestAServiceIsKeptOnNoNodeThatIsGone: the swarm has come out of a backup that was made meanwhile, and its nodes are others.
 func TestAServiceIsKeptOnNoNodeThatIsGone(t *testing.T) {
-	l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
+	l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`))
 	l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: `[{"ID": "new"}]`}
 	c := l.client()
 	if _, err := c.QuiesceService(t.Context(), "web", ""); err != nil {
@@ -105,7 +105,7 @@ func TestAServiceIsKeptOnNoNodeThatIsGone(t *testing.T) {
 func TestARestoredServiceStartsWhereItsDataAre(t *testing.T) {
 	want := []string{"node.id!=io.requeen.home.m3", "node.id==m3"}
 	for _, replicas := range []string{"1", "2"} { // all of its tasks were on m2
-		l := livingOf(t, database(`"Replicated": {"Replicas": `+replicas+`}`, `"Placement": {},`))
+		l := livingOf(t, databaseService(`"Replicated": {"Replicas": `+replicas+`}`, `"Placement": {},`))
 		l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: allNodes}
 		c := l.client()
 		if err := c.WithholdService(t.Context(), "web", `{"id":"r1"}`, ""); err != nil {
@@ -139,7 +139,7 @@ func TestNoSpecLosesItsPlacement(t *testing.T) {
 	}
 	t.Run("a service that is brought back", func(t *testing.T) {
 		var now []swarm.Service
-		if err := json.Unmarshal([]byte(database(`"Replicated": {"Replicas": 2}`, `"Placement": {"Constraints": ["node.role==worker"]},`)), &now); err != nil {
+		if err := json.Unmarshal([]byte(databaseService(`"Replicated": {"Replicas": 2}`, `"Placement": {"Constraints": ["node.role==worker"]},`)), &now); err != nil {
 			t.Fatal(err)
 		}
 		was := now[1]
@@ -158,7 +158,7 @@ func TestNoSpecLosesItsPlacement(t *testing.T) {
 // scale web=1, then docker service update --label-rm io.requeen.scale web. The constraint to m2 stays, and so they
 // do where an older release goes on with the run. No later plan finds them, and once m2 is replaced web never starts.
 func TestNoServiceIsKeptOnItsNodeForGood(t *testing.T) {
-	l := livingOf(t, database(`"Replicated": {"Replicas": 1}`, `"Placement": {"Constraints": ["`+mark+`", "`+pinned+`"]},`))
+	l := livingOf(t, databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {"Constraints": ["`+mark+`", "`+pinned+`"]},`))
 	l.answers["GET /tasks"], l.answers["GET /nodes"] = answer{body: onM2}, answer{body: allNodes}
 	c := l.client()
 	if s, err := c.ServiceScale(t.Context(), "web"); err != nil || !s.ScaledBack && !s.FormerAtRest {
@@ -238,7 +238,7 @@ func TestAServiceThatFailsAtItsStartStaysWithItsData(t *testing.T) {
 // mounted, as in a backup's directory block, and was never tied to m1: it never had to leave it. The first nightly backup scales
 // it to 0 and back, and the swarm starts it where the fewest tasks are: without /srv/pg, or in another one.
 func TestADatabaseInADirectoryComesBackToIt(t *testing.T) {
-	l, c, _ := broughtToRest(t, strings.Replace(database(`"Replicated": {"Replicas": 1}`, `"Placement": {},`),
+	l, c, _ := broughtToRest(t, strings.Replace(databaseService(`"Replicated": {"Replicas": 1}`, `"Placement": {},`),
 		`{"Type": "volume", "Source": "pgdata",`, `{"Type": "bind", "Source": "/srv/pg",`, 1))
 	before := len(l.specs)
 	if err := c.ResumeService(t.Context(), "web", ""); err != nil {
