@@ -13,8 +13,8 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -53,8 +53,8 @@ func storeCopy(ctx context.Context, t *task) error {
 		t.note(t.step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), row.Remedy)
 	}
 	for _, d := range backup.Data {
-		if d.ShrunkFrom > 0 {
-			t.note(t.step, "%s has shrunk from %s to %s, so this copy is suspect (%s), and the last good one stays", d.ID(), words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes), diag.DataShrunk)
+		if d.IsSuspect() {
+			t.note(t.step, "the copy of %s is suspect (%s): %s. The last good one stays", d.ID(), diag.DataShrunk, d.Doubt())
 		}
 	}
 	if backup.Checked != nil && backup.Checked.Drill != nil {
@@ -184,6 +184,7 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		DataRoots: dataRoots(t.seen), Data: t.DataOf(t.sequence), Emptied: slices.Contains(t.req.Approval.Codes, diag.SuspectBackup), Drill: t.step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen), Omitted: omissions(t.plan), Containers: t.step.StoredContainers, Excluded: t.step.Excluded,
 		Homeless: t.step.Homeless}
+	req.Accepted = lists.Filter(lists.Map(req.Data, func(d StoredData) string { return d.Data.ID() }), t.req.Approval.Accepts)
 	h := t.seen.Host(t.step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
 		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)

@@ -338,6 +338,9 @@ func (r *runner) failedSources() error {
 			}
 		}
 	}
+	if r.req.Unprotected != nil {
+		texts = append(texts, r.req.Unprotected(r.result)...)
+	}
 	if len(texts) == 0 {
 		return nil
 	}

@@ -352,6 +352,9 @@ type Request struct {
 	NoLock bool
 	// PollEvery bounds how often a wait looks; 0 is DefaultPollEvery.
 	PollEvery time.Duration
+	// Unprotected is asked when all steps are done. It returns a sentence for each application that the run was to
+	// back up and could not plan for; the run fails then. It may be nil.
+	Unprotected func(Result) []string
 
 	fault journal.Fault // tests only: called around each journal write
 }

@@ -48,7 +48,7 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 			}
 			s.Excluded = p.cluster.ExcludedOf(n.Block)
 			if n.Block.Applications != nil {
-				s.Homeless = p.data.Homeless()
+				s.Homeless = p.cluster.Homeless()
 			}
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {

@@ -71,6 +71,8 @@ type planner struct {
 
 	selector lineage.Selector
 	choice   lineage.Choice // the last answer to "latest"
+	// askedDatabases are the services whose databases -only names, by the sources that hold them.
+	askedDatabases map[string][]string
 
 	data    data.Planner
 	refill  refill
@@ -109,7 +111,8 @@ func Build(in Input) (*Plan, error) {
 		Steps: make([]Step, 0, 16), Unmet: []Unmet{}, Hazards: []Hazard{},
 	}}
 	p.selector = c.Selector(c.PlacesFirst(), in.Now)
-	p.in.Only, p.in.Exclude = p.withDatabaseSources(in.Only), p.withDatabaseSources(in.Exclude)
+	p.in.Only, p.askedDatabases = p.withDatabaseSources(in.Only)
+	p.in.Exclude, _ = p.withDatabaseSources(in.Exclude)
 	p.data = data.NewPlanner(p.in.request(), c, p.plan, dataBuilder{p})
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch

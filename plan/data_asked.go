@@ -169,7 +169,9 @@ func (p *planner) dataSummary() string {
 
 // withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
 // in the backup that is asked for. For latest, that is the newest one that has such a database.
-func (p *planner) withDatabaseSources(parts []string) (list []string) {
+// services are those whose databases are named, by source.
+func (p *planner) withDatabaseSources(parts []string) (list []string, services map[string][]string) {
+	services = map[string][]string{}
 	for _, part := range parts {
 		var held []state.BackupData
 		if strings.HasPrefix(part, state.DatabasePart+".") {
@@ -180,13 +182,22 @@ func (p *planner) withDatabaseSources(parts []string) (list []string) {
 		}
 		for _, d := range held {
 			list = append(list, d.ID())
+			for _, db := range d.Databases {
+				if NamedBy([]string{part}, state.DatabasePart+"."+db.Name) {
+					services[d.ID()] = append(services[d.ID()], db.Name)
+				}
+			}
 		}
 	}
-	return list
+	return list, services
 }
 
 func (p *planner) heldDatabases(part string) []state.BackupData {
-	c := p.newestUsable(func(b *state.Backup) bool { return len(databasesNamed(b, part)) > 0 })
+	c := p.newestUsable(func(b *state.Backup) bool {
+		held := databasesNamed(b, part)
+		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
+		return len(held) > 0 && !hasOtherSource
+	})
 	if p.in.Restore != "latest" && p.in.Restore != "" {
 		c, _ = p.backupByID(p.in.Restore)
 	}

@@ -10,13 +10,14 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
-// down, comes from the newest earlier backup of its branch in the same repository that holds it.
+// down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that a
+// service has started anew, unless the backup is named by its ID.
 func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
-	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing }
+	isLatest := p.in.Restore == "latest" || p.in.Restore == ""
+	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || isLatest && d.Replaces == d.ID() }
 	repository := p.cluster.Observed.Repository(c.Repository)
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
@@ -37,12 +38,17 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if !isLacking(d) {
 			continue
 		}
-		earlier := p.newestBefore(&b, func(o *state.Backup) bool { return o.Holds(d.ID()) && p.copyIn(repository, o) != nil })
+		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
+			return o.Holds(d.ID()) && o.Source(d.ID()).Replaces != d.ID() && p.copyIn(repository, o) != nil
+		})
 		if earlier == nil {
 			continue
 		}
 		b.Data[i] = *earlier.Backup.Source(d.ID())
 		b.Data[i].Earlier, b.Data[i].TakenAt = earlier.Backup.ID, earlier.Backup.TakenAt
+		if !d.Missing { // the data go where the service is
+			b.Data[i].Node, b.Data[i].NodeID, b.Data[i].Machine, b.Data[i].PassedOver = d.Node, d.NodeID, d.Machine, d.Doubt()
+		}
 		for _, object := range earlier.Backup.Stored {
 			if object.Name == b.Data[i].Object {
 				b.Stored = append(b.Stored, object)
@@ -105,8 +111,9 @@ func (p *planner) latestData() []string {
 // of them where one does; nil where none holds any.
 func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	// Each source is to be as good as any backup has it: one that was always empty lowers no other's bar.
-	bars := lineage.Grades
+	bars := slices.Clone(lineage.Grades)
 	const whole, some = 0, 1
+	bars[whole] = p.holdsGood
 	bar := map[string]int{}
 	for _, id := range sources {
 		bar[id] = slices.IndexFunc(bars, func(holds func(*state.Backup, string) bool) bool {
@@ -130,7 +137,7 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	switch {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
 	case len(lacks) == 0:
-		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || newest.Backup.HoldsWhole(id) })
+		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || p.holdsGood(newest.Backup, id) })
 		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: %s. To use that all the same: -restore=%[3]s",
 			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), newest.Backup.ID, words.List(disturbed), doubtOf(newest.Backup, disturbed))
 	default:
@@ -140,12 +147,20 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	return p.firstCopy(best), ""
 }
 
+// holdsGood reports whether a backup has a good copy of a source, or of the databases in it that are asked for.
+func (p *planner) holdsGood(b *state.Backup, id string) bool {
+	if len(p.askedDatabases[id]) == 0 {
+		return b.HoldsWhole(id)
+	}
+	return !slices.ContainsFunc(p.askedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
+}
+
 // doubtOf says why the first of a backup's sources is doubtful.
 func doubtOf(b *state.Backup, sources []string) string {
 	if len(sources) == 0 {
-		return data.Doubt(&state.BackupData{})
+		return (&state.BackupData{}).Doubt()
 	}
-	return data.Doubt(b.Source(sources[0]))
+	return b.Source(sources[0]).Doubt()
 }
 
 // heldApart says where sources are that no backup holds together.

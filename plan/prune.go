@@ -317,6 +317,9 @@ func (p *planner) retired(n *cluster.Need, r *state.Repository) (ids []string) {
 			if b.Backup == n.Block.Name {
 				isRecent := d.Kind != state.DataImage && p.in.Now.Sub(b.TakenAt) < foundRetention
 				stays[d.ID()] = stays[d.ID()] || !d.Found || isRecent
+				if d.Replaces != "" && isRecent { // nobody has accepted the new database yet
+					stays[d.Replaces] = true
+				}
 			}
 		}
 	}

@@ -66,6 +66,8 @@ type StoreRequest struct {
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it
 	// holds far less than before makes the backup not suspect then.
 	Emptied bool
+	// Accepted are the sources whose last suspect copies somebody has accepted.
+	Accepted []string
 	// Drill is the node on whose host the backup is booted before it is stored, "" for none.
 	Drill string
 	// DrillCommands judge its data there.

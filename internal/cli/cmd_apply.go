@@ -83,7 +83,7 @@ something is due but can't be done.`,
 	a.compactFlag(cmd)
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "without FILE: don't ask (does not approve destructive steps)")
 	cmd.Flags().StringVar(&opts.Digest, "digest", "", "run only the plan with this `DIGEST`, and approve all of its steps")
-	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ106 confirms that you emptied the swarm on purpose")
+	cmd.Flags().StringSliceVar(&opts.Approve, "approve", nil, "approve destructive steps by their `CODES`, separated by commas; RQ191:SOURCE accepts a suspect copy, and RQ106 a swarm that you emptied")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs FILE or -auto-approve")
 	a.questionsFlag(cmd)
 	a.completeNodes(cmd)
@@ -103,8 +103,12 @@ var numbered = regexp.MustCompile(`(?i)^(rq)?\d+$`)
 func approvedOf(typed []string) []string {
 	var list []string
 	for _, code := range typed {
-		if code = strings.TrimSpace(code); numbered.MatchString(code) {
+		code, source, hasSource := strings.Cut(strings.TrimSpace(code), ":")
+		if numbered.MatchString(code) {
 			code = codeOf(code)
+		}
+		if hasSource {
+			code += ":" + source
 		}
 		list = append(list, code)
 	}

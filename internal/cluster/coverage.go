@@ -70,6 +70,24 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 	return list
 }
 
+// NewestWith returns the newest sound backup of a block that has something, or nil.
+func (c *Cluster) NewestWith(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
+	m := c.Measure(n.Block.Name, now)
+	if best := c.Selector(n.Places, now).Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
+		return best.Backup
+	}
+	return nil
+}
+
+// IsNew reports whether a found source has appeared since a backup, and the next one can take it.
+func (c *Cluster) IsNew(d *Source, newest *state.Backup) bool {
+	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
+		return false
+	}
+	wasOverlooked := newest.Omitted != nil && slices.Contains(newest.Omitted.NotChecked, d.Node)
+	return !wasOverlooked && c.DataObstacle(d).Code == ""
+}
+
 // WorksElsewhere says where a volume's services run, if that is not on its node: a swarm moves tasks
 // from a node that is drained or gone, and none of their data. Each node has a volume of its own by
 // that name, and the one that is backed up changes no more.

@@ -90,6 +90,29 @@ func (c *Cluster) applicationsOf(d *Source) (names []string) {
 	return names
 }
 
+// ApplicationsOf returns the applications that use a source of the inventory.
+func (c *Cluster) ApplicationsOf(s applications.Source) []string {
+	d := foundAt(s.Kind, s.Name, s.Subject, s.Node)
+	d.Services, d.Containers = s.Services, s.Containers
+	return c.applicationsOf(d)
+}
+
+// ApplicationOf returns the application of a service, or of a container outside the swarm.
+func (c *Cluster) ApplicationOf(user string) string {
+	isService := c.Observed.Swarm != nil && c.Observed.Swarm.Application(user) != nil
+	if container := c.containerNamed(user, ""); container != nil && !isService {
+		return container.Application()
+	}
+	return cmp.Or(c.stackOf(user), user)
+}
+
+// Homeless returns the databases whose files lie in no source, and of which no block makes a dump.
+func (c *Cluster) Homeless() []state.Database {
+	return lists.Filter(c.Inventory().Homeless, func(db state.Database) bool {
+		return !slices.ContainsFunc(c.Sources, func(d *Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
+	})
+}
+
 func (c *Cluster) stackOf(service string) string {
 	if c.Observed.Swarm == nil {
 		return ""

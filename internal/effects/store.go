@@ -15,6 +15,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
@@ -67,9 +68,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless = req.Excluded, req.Homeless
-	if !req.Emptied {
-		req.Data = markShrunk(req.Data, req.Run.Backup, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
-	}
+	req.Data = markSuspect(req, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}
@@ -81,11 +80,12 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	return stored, err
 }
 
-// markShrunk returns the data with those marked that have lost most of their size.
-func markShrunk(list []ports.StoredData, block string, earlier []state.Backup) []ports.StoredData {
-	list = slices.Clone(list)
-	for i := range list {
-		list[i].Data.ShrunkFrom = state.ShrunkFrom(list[i].Data, block, earlier)
+// markSuspect returns a request's data with those marked that do not continue their last good copies.
+func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredData {
+	list := slices.Clone(req.Data)
+	copies := lists.Map(list, func(d ports.StoredData) state.BackupData { return d.Data })
+	for i, d := range state.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
+		list[i].Data = d
 	}
 	return list
 }

@@ -52,6 +52,19 @@ func (l *Lab) DeployDatabases(ctx context.Context, progress Progress) (node stri
 	return at.db.Name, st.deployStack(ctx, "data", databasesStack)
 }
 
+// ImportDatabaseImages gives a node the images of DeployDatabases, so that their tasks can move there.
+func (l *Lab) ImportDatabaseImages(ctx context.Context, node string) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	images, err := debianDatabaseImages(ctx, func(string) {})
+	if err != nil {
+		return err
+	}
+	return st.importImages(ctx, images, node)
+}
+
 func debianDatabaseImages(ctx context.Context, progress Progress) (string, error) {
 	return builtImages(ctx, databaseToolsScript+databaseImagesScript, "postgresql-15 tzdata mariadb-server mariadb-backup redis-server sqlite3", serial(progress))
 }

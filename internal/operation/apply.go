@@ -129,6 +129,7 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 		s.unmadeHooks(p, s.Now(), nil)
 		return planStatus(p, false)
 	}
+	s.showAccepted(opts)
 	typed, err := s.ask(opts, p)
 	if err != nil {
 		return err

@@ -48,10 +48,9 @@ type hookEvent struct {
 	Remedy  string          `json:"remedy,omitempty"`
 
 	// The rest is for messages.
-	made    *state.Backup   // the good backup that the run made
-	unread  []apply.LeftOut // of Missing, what could not be read
-	where   string          // the node on which it failed
-	drilled string          // the backup that failed a drill by hand
+	where   string         // the node on which it failed
+	drilled string         // the backup that failed a drill by hand
+	others  []state.Backup // in its repository
 }
 
 const (
@@ -62,7 +61,7 @@ const (
 // hooks tells the hooks of a plan's backups how its run ended. An interrupt is nobody's
 // failure, and a run that met another made none.
 func (s *Session) hooks(p *plan.Plan, result apply.Result, began time.Time, err error) {
-	s.plannedHealthy = p.Condition.Name == plan.Healthy
+	s.plannedHealthy, s.made, s.leftOut = p.Condition.Name == plan.Healthy, result.Backups, result.LeftOut
 	told, lacks := map[string]bool{}, uncopied(p, result, err)
 	for i := range result.Backups {
 		if b := &result.Backups[i]; b.Kind == state.KindRegular && !told[b.Backup] && !lacks[b.Backup] && b.TakenAt.After(began.Add(-time.Hour)) {
@@ -150,7 +149,6 @@ func (s *Session) successHook(b *state.Backup, left []apply.LeftOut, began time.
 		d := b.Checked.Drill.Public()
 		e.Drill = &d
 	}
-	e.made, e.unread = b, left
 	s.remember(e)
 	s.runHook("on_success", block.OnSuccess, e)
 }

@@ -12,10 +12,12 @@ import (
 
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/notify"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
@@ -41,34 +43,44 @@ func (s *Session) notifyRun(backup string, began time.Time, err error) {
 	case err == nil && last.Event != eventSucceeded: // there is a fresh one
 		s.remember(s.hookEvent(eventSucceeded, backup, began))
 	case err != nil && last.Event != eventFailed && !s.isOwnInterrupt(err):
-		e := s.failureEvent(backup, began, err)
-		e.made = last.made
-		s.remember(e)
+		s.remember(s.failureEvent(backup, began, err))
 	}
 	s.notify()
 }
 
 // notify sends the messages and heartbeats for the events so far. What goes wrong is a warning.
 func (s *Session) notify() {
-	events := s.events
+	var list []notice
+	for name, e := range s.events {
+		if n := s.cfg.Backup(name).Notify; n != nil {
+			list = append(list, notice{n, s.runReport(e), e.Event == eventSucceeded})
+		}
+	}
 	s.events = nil
+	s.send(list)
+}
+
+// notice is the end of a block's run, with the notify block that is to hear of it.
+type notice struct {
+	to           *schema.Notify
+	night        verdict.Night
+	hasSucceeded bool
+}
+
+// send delivers what is new since the last runs, and notes that for the next ones.
+func (s *Session) send(list []notice) {
 	var all []delivery
-	histories := map[string]notifyHistory{}
-	for name, e := range events {
-		n := s.cfg.Backup(name).Notify
-		if n == nil {
-			continue
-		}
-		r := s.runReport(e, s.readHistory(name))
-		if r.isNews() || n.OnSuccess() {
-			all = append(all, messages(name, n, r.message(s.Now()))...)
+	news := lists.Map(list, func(n notice) verdict.News { return n.night.News(s.readHistory(n.night)) })
+	for i, n := range list {
+		if news[i].IsDue || n.to.OnSuccess() {
+			title, lines := news[i].Message()
+			all = append(all, messages(n.night.Block, n.to, notify.Message{Title: title, Lines: lines})...)
 		} else {
-			all = append(all, withoutValue(name, n)...)
+			all = append(all, withoutValue(n.night.Block, n.to)...)
 		}
-		if e.Event == eventSucceeded && len(e.unread) == 0 && n.Heartbeat.Set() {
-			all = append(all, heartbeat(name, n))
+		if n.hasSucceeded && n.night.IsWhole() && n.to.Heartbeat.Set() {
+			all = append(all, heartbeat(n.night.Block, n.to))
 		}
-		histories[name] = r.history()
 	}
 	deliver(all)
 	for _, d := range all {
@@ -76,11 +88,11 @@ func (s *Session) notify() {
 			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
 		}
 	}
-	for name, h := range histories {
-		if h.Trouble == "" && noneArrived(all, name) { // the next good run says so
-			h.Trouble = s.readHistory(name).Trouble
+	for _, n := range news {
+		if n.IsDue && noneArrived(all, n.Block) {
+			n.After = n.Undelivered(s.readHistory(n.Night))
 		}
-		s.writeHistory(name, h)
+		s.writeHistory(n.Night, n.After)
 	}
 }
 
@@ -187,36 +199,26 @@ func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostic
 	return ds
 }
 
-// notifyHistory is what the runs of a block on this machine leave for the next one, beside the journals.
-type notifyHistory struct {
-	Trouble  string    `json:"trouble,omitempty"`  // of the last run: troubleFailed, troubleAttention or none
-	LastGood time.Time `json:"last_good,omitzero"` // for a run that can't read the repository
-}
-
-const (
-	troubleFailed    = "failed"
-	troubleAttention = "attention"
-)
-
-func (s *Session) historyFile(backup string) string {
-	return filepath.Join(s.journal, "notified:"+s.cfg.Cluster.Name+":"+backup+".json") // no label has a colon
+// historyFile is beside the journals.
+func (s *Session) historyFile(n verdict.Night) string {
+	return filepath.Join(s.journal, "notified:"+n.Cluster+":"+n.Block+".json") // no label has a colon
 }
 
 // readHistory returns an empty history where none can be read.
-func (s *Session) readHistory(backup string) (h notifyHistory) {
-	if text, err := os.ReadFile(s.historyFile(backup)); err == nil {
+func (s *Session) readHistory(n verdict.Night) (h verdict.History) {
+	if text, err := os.ReadFile(s.historyFile(n)); err == nil {
 		_ = json.Unmarshal(text, &h)
 	}
 	return h
 }
 
-func (s *Session) writeHistory(backup string, h notifyHistory) {
+func (s *Session) writeHistory(n verdict.Night, h verdict.History) {
 	text, err := json.Marshal(h)
 	if err = errors.Join(err, os.MkdirAll(s.journal, 0o700)); err == nil {
-		err = atomicfile.Write(s.historyFile(backup), append(text, '\n'))
+		err = atomicfile.Write(s.historyFile(n), append(text, '\n'))
 	}
 	if err != nil {
-		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + backup + " could not be noted for the next message",
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + n.Block + " could not be noted for the next message",
 			Detail: words.Sentence(err.Error()), Remedy: "make that directory writable, or name another with -journal"}})
 	}
 }
@@ -229,7 +231,7 @@ func (s *Session) notifyDrill(ctx context.Context, repo *repository.Repository, 
 	e := s.failureEvent(b.Backup, d.At, drillFailed(s.cfg, b, d.Public()))
 	e.where, e.drilled = d.Node, b.ID
 	others, _ := repo.List(ctx) // without them the message knows no good backup
-	e.made = newestGood(others, b.Backup, b.ID)
+	e.others = slices.DeleteFunc(others, func(o state.Backup) bool { return o.ID == b.ID })
 	s.remember(e)
 	s.notify()
 }

@@ -29,6 +29,7 @@ func newNotified(t *testing.T) notified {
 	n := notified{Session: s, t: t, receiver: notifytest.HTTP(t), said: said}
 	n.block = &schema.Notify{URLs: []schema.Secret{n.url("topic")}, Heartbeat: schema.NewSecret("http://" + n.receiver.Address + "/beat")}
 	s.cfg.Backups[0].Notify, s.journal = n.block, t.TempDir()
+	s.cfg.Backups[0].MaxAge = time.Hour
 	return n
 }
 
@@ -37,7 +38,8 @@ func (n notified) url(topic string) schema.Secret {
 }
 
 func (n notified) backup() state.Backup {
-	return state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Backup: "state", Verified: "objects", TakenAt: n.Now().Add(-20 * time.Second)}
+	return state.Backup{ID: "20260301T031012Z-abcdef", Kind: state.KindRegular, Cluster: "prod", Backup: "state", Verified: "objects", TakenAt: n.Now().Add(-20 * time.Second),
+		Data: []state.BackupData{{Kind: state.DataVolume, Name: "shop_db", Node: "w1", Found: true, Application: "shop"}}}
 }
 
 // run ends a run that has made these backups.
@@ -69,13 +71,14 @@ func TestNotifyFailureAndItsEnd(t *testing.T) {
 	n.run(nil, n.backup())
 	n.expect("", true)
 	n.run(diag.Diagnostic{Severity: diag.Error, Node: "w1", Summary: "The disk is full", Remedy: "make room, then: requeen apply"})
-	n.expect("prod: backup state failed\nOn w1: The disk is full.\nLast good backup: 20 s ago.\nNext: make room, then: requeen apply", false)
+	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then: requeen apply\nCluster prod, backup state.", false)
+	n.seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
 	n.notifyRun("state", n.Now(), nil) // it finds a fresh one
-	n.expect("prod: backup state works again", true)
+	n.expect("shop is protected again\nOver now: shop is not backed up: on w1: The disk is full.", true)
 	n.run(nil, n.backup())
 	n.expect("", true)
 	n.run(errors.New("old backups could not be deleted"), n.backup())
-	n.expect("prod: backup state was made, but its run failed", false)
+	n.expect("The backup was made, but its run failed: ", false)
 	if n.said.Len() > 0 {
 		t.Error(n.said)
 	}
@@ -87,7 +90,7 @@ func TestNotifyOnSuccessIncludesFailures(t *testing.T) {
 	n.run(nil, n.backup())
 	n.expect("prod: backup state is good", true)
 	n.run(errors.New("broken"))
-	n.expect("prod: backup state failed", false)
+	n.expect("shop is not backed up: ", false)
 }
 
 func TestNotifyInterrupt(t *testing.T) {
@@ -96,22 +99,24 @@ func TestNotifyInterrupt(t *testing.T) {
 	n.expect("", false)
 	n.scheduledOn = "m1"
 	n.run(apply.ErrInterrupted)
-	n.expect("prod: backup state failed", false)
+	n.expect("The swarm is not backed up: ", false)
 }
 
 func TestNotifySuspects(t *testing.T) {
 	n := newNotified(t)
 	b := n.backup()
-	b.Data = []state.BackupData{{Kind: "volume", Name: "shop_db", Node: "w1", ShrunkFrom: 1 << 30, Bytes: 1 << 10}}
+	b.Data[0].ShrunkFrom, b.Data[0].Bytes = 1<<30, 1<<10
 	n.run(nil, b)
-	n.expect("prod: backup state needs attention\nData have lost most of their size (RQ191): volume.shop_db on w1", true)
+	n.expect("shop is at risk: volume.shop_db has shrunk from 1.0 GiB to 1.0 KiB\nNo backup is known", false)
+	n.run(nil, b)
+	n.expect("", false)
 	n.run(nil, n.backup())
-	n.expect("prod: backup state needs no more attention", true)
+	n.expect("shop is protected again", true)
 	b = n.backup()
 	b.Suspect = []string{(&state.Drill{Node: "w1", Problem: "a secret is missing"}).Doubt()}
 	n.hooks(backupPlan(), apply.Result{Backups: []state.Backup{b}}, n.Now(), nil)
 	n.notify()
-	n.expect("prod: backup state failed\n"+diag.SuspectBackup+" Backup "+b.ID+" was made, but is suspect. in a drill on w1", false)
+	n.expect("shop is not backed up: Backup "+b.ID+" was made, but is suspect\nin a drill on w1", false)
 }
 
 func TestNotifyMargin(t *testing.T) {
@@ -129,9 +134,6 @@ func TestNotifyMargin(t *testing.T) {
 			n.seen.Swarm.Nodes = append(n.seen.Swarm.Nodes, node)
 		}
 		n.run(nil, n.backup())
-		if c.want != "" {
-			c.want = "prod: backup state needs attention\n" + c.want
-		}
 		n.expect(c.want, true)
 
 		n.journal = t.TempDir()
@@ -158,7 +160,7 @@ func TestNotifyWarnsAndRepeatsTheGoodNews(t *testing.T) {
 	}
 	n.block.URLs = []schema.Secret{n.url("topic")}
 	n.run(nil, n.backup())
-	n.expect("prod: backup state works again", true)
+	n.expect("shop is protected again", true)
 }
 
 func TestNotifyDrillByHand(t *testing.T) {
@@ -170,5 +172,5 @@ func TestNotifyDrillByHand(t *testing.T) {
 	n.notifyDrill(t.Context(), nas.repo, b, state.Drill{At: n.Now(), Node: "w1"})
 	n.expect("", false)
 	n.notifyDrill(t.Context(), nas.repo, b, state.Drill{At: n.Now(), Node: "w1", Problem: "a secret is missing"})
-	n.expect("prod: backup state failed its drill\nOn w1: Backup "+b.ID+" failed the test restore. a secret is missing.\nLast good backup: none is known.", false)
+	n.expect("The drill on w1 has failed: Backup "+b.ID+" failed the test restore\na secret is missing.", false)
 }

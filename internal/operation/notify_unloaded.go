@@ -7,14 +7,14 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/notify"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/schema"
 )
 
 // notifyUnloaded reports a run whose configuration can't be loaded to the URLs that
-// can still be read from it. Nothing is stored for that. The message names the mistake and its place, and quotes no line.
+// can still be read from it. The message names the mistake and its place, and quotes no line.
 func (s *Session) notifyUnloaded(opts BackupRunOptions, cause error) {
 	inputs, environ, _ := opts.values()
 	cluster, block := schema.SalvageNotify(".", schema.Options{Inputs: slices.Concat(s.Inputs, inputs), Environ: append(os.Environ(), environ...)}, opts.Name)
@@ -29,17 +29,10 @@ func (s *Session) notifyUnloaded(opts BackupRunOptions, cause error) {
 	}
 	machine, _ := os.Hostname()
 	dir, _ := os.Getwd()
-	next := "Next: correct it. To see the details: " + view.Typed(dir, "validate")
+	remedy := "Correct it. To see the details: " + view.Typed(dir, "validate")
 	if opts.Given != "" {
-		next = "Next: install the schedule again: requeen apply"
+		remedy = "Install the schedule again: requeen apply"
 	}
-	all := messages(opts.Name, block, notify.Message{
-		Title: fmt.Sprintf("%s is not backed up: its configuration can't be used", cmp.Or(cluster, "The swarm")),
-		Lines: []string{fmt.Sprintf("Backup %s did not start on %s: %s.", opts.Name, cmp.Or(opts.On, machine), mistake), next}})
-	deliver(all)
-	for _, d := range all {
-		if d.err != nil {
-			terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{d.diagnostic(diag.Warning)})
-		}
-	}
+	s.journal = s.journalRoot()
+	s.send([]notice{{block, verdict.Unloaded(cluster, opts.Name, fmt.Sprintf("its configuration can't be used. On %s: %s", cmp.Or(opts.On, machine), mistake), remedy, s.Now()), false}})
 }

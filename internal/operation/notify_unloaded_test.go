@@ -79,7 +79,7 @@ backup "state" {
 				t.Fatal("the run has succeeded")
 			}
 			got := receiver.Take()
-			if len(got) != 1 || !strings.HasSuffix(got[0].Target, "/hunter2") || !strings.HasPrefix(got[0].Body, "shop is not backed up") || strings.Contains(got[0].Body, "hunter2") {
+			if len(got) != 1 || !strings.HasSuffix(got[0].Target, "/hunter2") || !strings.HasPrefix(got[0].Body, "The swarm is not backed up: its configuration can't be used") || strings.Contains(got[0].Body, "hunter2") {
 				t.Errorf("received: %+v", got)
 			}
 		})

@@ -43,6 +43,9 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 	}
 	if st != nil {
 		s.seen, st.FirstLookedAt = st, s.firstLook
+		if o.Storage {
+			s.inventoried = st
+		}
 		for _, h := range st.Hosts {
 			if h.Engine.DataRoot != "" {
 				if s.roots == nil {

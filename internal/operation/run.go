@@ -41,9 +41,16 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	interrupt, stop := s.interrupts(p)
 	defer stop()
 	began := s.Now()
-	result, err := apply.Start(ctx, s.ports(p), s.request(opts, p, digest, raw, typed, interrupt))
+	request := s.request(opts, p, digest, raw, typed, interrupt)
+	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
+	if backupOnly(p) != nil {
+		s.inventoried = nil
+	}
+	result, err := apply.Start(ctx, s.ports(p), request)
+	if !errors.Is(err, apply.ErrInterrupted) {
+		s.showVerdict(ctx, p, result)
+	}
 	s.hooks(p, result, began, err)
-	s.made = result.Backups
 	return result, err
 }
 

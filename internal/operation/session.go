@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
@@ -74,6 +75,10 @@ type Session struct {
 	seen  *state.State   // by the last look
 	slow  sync.Map       // the names of the hosts that are said to be slow
 	deaf  sync.Map       // and of those whose engines were waited for in vain
+
+	leftOut map[string][]apply.LeftOut // of made
+	// inventoried is the last observation with the applications' data. It is nil once a run has changed more than backups.
+	inventoried *state.State
 
 	manifests repository.Manifests
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 func TestSourceNamesAreReversibleAndDistinct(t *testing.T) {
@@ -69,28 +68,6 @@ func TestLocalTags(t *testing.T) {
 	} {
 		if got := LocalTag(reference); got != want || IsPinned(got) || LocalTag(got) != got {
 			t.Errorf("%s gets the tag %s, want %s", reference, got, want)
-		}
-	}
-}
-
-func TestShrunkFrom(t *testing.T) {
-	const mib = 1 << 20
-	copyOf := func(day, bytes, from int64) Backup {
-		return Backup{Backup: "state", TakenAt: time.Unix(day*86400, 0), Data: []BackupData{{Kind: DataVolume, Name: "db", Bytes: bytes, ShrunkFrom: from}}}
-	}
-	for name, c := range map[string]struct {
-		earlier     []Backup
-		bytes, want int64
-	}{
-		"the first":               {nil, 1, 0},
-		"half is left":            {[]Backup{copyOf(1, 10*mib, 0)}, 5 * mib, 0},
-		"less than half":          {[]Backup{copyOf(1, 10*mib, 0)}, 4 * mib, 10 * mib},
-		"a small one":             {[]Backup{copyOf(1, 1000, 0)}, 1, 0},
-		"the newest counts":       {[]Backup{copyOf(2, 6*mib, 0), copyOf(1, 10*mib, 0)}, 4 * mib, 0},
-		"the second night as bad": {[]Backup{copyOf(2, mib, 10*mib)}, mib, 10 * mib},
-	} {
-		if got := ShrunkFrom(BackupData{Kind: DataVolume, Name: "db", Bytes: c.bytes}, "state", c.earlier); got != c.want {
-			t.Errorf("%s: %d, want %d", name, got, c.want)
 		}
 	}
 }

@@ -76,6 +76,10 @@ type BackupData struct {
 	// ShrunkFrom is the size of the last good copy, where this one has lost most of that. It is
 	// suspect then.
 	ShrunkFrom int64 `json:"shrunk_from,omitempty"`
+	// Suspect says how it does not continue the last good copy, as the predicate of a sentence about the source.
+	Suspect string `json:"suspect,omitempty"`
+	// Replaces is the source whose database or data a service has left for this one. It may be this source's own name.
+	Replaces string `json:"replaces,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.
 	Lasting *Lasting `json:"lasting,omitempty"`
 	// MayShrink reports that the whole source is a log or a cache, by the rule, a pattern or a label.
@@ -111,6 +115,8 @@ type BackupData struct {
 	Databases []Database `json:"databases,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
 	Earlier string `json:"-"`
+	// PassedOver is the doubt about the later copy, where that is the reason for Earlier.
+	PassedOver string `json:"-"`
 
 	// What follows is in DataFile only, and in no manifest (Public).
 

@@ -5,13 +5,11 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/schema"
 )
 
 // mostNamed is how many sources, nodes or services a finding names.
@@ -76,39 +74,14 @@ func (j *judge) pending(list []plan.UnprotectedSource) {
 	}
 }
 
-// notChecked names the nodes whose data nobody has seen. Where a block is to take all data, one that runs
-// tasks needs attention.
+// notChecked names the nodes whose data nobody has seen, unless the verdict does.
 func (j *judge) notChecked(nodes []string) {
-	takesAll := slices.ContainsFunc(j.in.Config.Backups, func(b schema.Backup) bool { return b.Applications != nil })
-	busy := j.nodesWithTasks()
-	for _, group := range words.Alike(nodes, func(node string) string { return fmt.Sprint(takesAll && busy[node]) }) {
-		severity, so := Note, "so it is not known whether a backup holds them"
-		if takesAll && busy[group[0]] {
-			severity, so = NeedsHand, "and services run there. Backups are made without those data"
-		}
-		j.find(severity, diag.NodeNotChecked, "", fmt.Sprintf("The volumes, files and images of %s were not checked, %s.", words.Few(group, mostNamed), so), diag.Remedy(diag.NodeNotChecked))
+	nodes = lists.Filter(nodes, func(node string) bool {
+		return !slices.ContainsFunc(j.flaws, func(f verdict.Flaw) bool { return f.Node == node })
+	})
+	if len(nodes) > 0 {
+		j.find(Note, diag.NodeNotChecked, "", fmt.Sprintf("The volumes, files and images of %s were not checked, so it is not known whether a backup holds them.", words.Few(nodes, mostNamed)), diag.Remedy(diag.NodeNotChecked))
 	}
-}
-
-// nodesWithTasks returns the names of the nodes that have tasks of a service that is to be backed up.
-func (j *judge) nodesWithTasks() map[string]bool {
-	ids := map[string]bool{}
-	for _, a := range j.in.State.Swarm.Applications {
-		for _, t := range a.Tasks {
-			ids[t.NodeID] = ids[t.NodeID] || !a.Excluded
-		}
-	}
-	names := map[string]bool{}
-	for id, has := range ids {
-		switch entry, n := j.cluster.EntryOf(id), j.cluster.DeclaredAs(id); {
-		case !has || entry == nil:
-		case n != nil:
-			names[n.Declared.Name] = true
-		default:
-			names[j.cluster.Called(entry, nil)] = true
-		}
-	}
-	return names
 }
 
 // unused names what one backup holds and no application uses.
@@ -120,13 +93,4 @@ func (j *judge) unused(list []UnusedSource) {
 	id := list[0].BackupID
 	j.find(Note, "", "", fmt.Sprintf("Backup %s holds %s, which no application uses any more.", id, words.Few(names, mostNamed)),
 		fmt.Sprintf("If a stack or a volume was removed by mistake: requeen plan -restore=%s -only=missing", id))
-}
-
-// isNew reports whether a found source has appeared since a backup, and the next one can take it.
-func (j *judge) isNew(d *cluster.Source, newest *state.Backup) bool {
-	if !d.Found || newest == nil || newest.Source(d.ID()) != nil {
-		return false
-	}
-	wasOverlooked := newest.Omitted != nil && slices.Contains(newest.Omitted.NotChecked, d.Node)
-	return !wasOverlooked && j.cluster.DataObstacle(d).Code == ""
 }

@@ -25,6 +25,7 @@ func shop(in *status.Input) {
 }
 
 func protect(in *status.Input) {
+	in.Config.Backups[0].Keep = &schema.Keep{Last: 7}
 	in.Config.Backups[0].Applications = &schema.Applications{Images: schema.ImagesLocal, Timeout: time.Hour}
 }
 
@@ -64,13 +65,13 @@ func TestApplications(t *testing.T) {
 		"the backup was made without it": {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].Missing = true }}, status.Attention, diag.DataNotFresh, "made without volume.db on w1"},
 		"the backup did not see its node": {changes{protect, func(in *status.Input) { newest(in).Omitted = &state.BackupOmissions{NotChecked: []string{"w1"}} }},
 			status.Attention, diag.DataNotFresh, "made without volume.db and image.db:1"},
-		"a node with tasks is not checked":    {changes{protect, backUp, unchecked("w1")}, status.Attention, diag.NodeNotChecked, "of w1 were not checked"},
+		"a node with tasks is not checked":    {changes{protect, backUp, unchecked("w1")}, status.Attention, diag.NodeNotChecked, "db is at risk: the volumes and files of w1"},
 		"the same without applications":       {changes{unchecked("w1")}, status.Fine, diag.NodeNotChecked, "of w1 were not checked"},
 		"a node without tasks is not checked": {changes{protect, backUp, unchecked("m2")}, status.Fine, diag.NodeNotChecked, "of m2 were not checked"},
 		"a node with tasks is not declared": {changes{protect, backUp, func(in *status.Input) {
 			in.Config.Nodes = slices.DeleteFunc(in.Config.Nodes, func(n schema.Node) bool { return n.Name == "w1" })
-		}}, status.Attention, diag.NodeNotChecked, "services run there"},
-		"shrunk":            {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db (from 7.0 GiB to 700.0 MiB)"},
+		}}, status.Attention, diag.NodeNotChecked, "db is not backed up: w1 is in the swarm, but not in the configuration"},
+		"shrunk":            {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db has shrunk from 7.0 GiB to 700.0 MiB"},
 		"a removed stack":   {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
 		"excluded since":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
 		"no image":          {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},

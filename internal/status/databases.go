@@ -1,11 +1,9 @@
 package status
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
-	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -21,57 +19,15 @@ type Database struct {
 	Untried string `json:"untried,omitempty"`
 }
 
-// databases says of each database in a block's newest backup when a drill last started it. It names those
-// that did not start in their last drill, and those without a consistent copy.
+// databases says of each database in a block's newest backup when a drill last started it.
 func (j *judge) databases(f plan.Freshness, b *Backup) {
 	if f.Newest == nil {
 		return
 	}
 	for _, d := range f.Newest.Data {
 		for _, db := range d.Databases {
-			started, failed, untried := j.drilledAt(b.Name, db)
+			started, _, untried := verdict.DrillsOf(j.in.State, b.Name, db)
 			b.Databases = append(b.Databases, Database{Kind: db.Kind, Name: db.Name, Source: d.ID(), Method: db.Method, StartedAt: started, Untried: untried})
-			if db.IsFlawed() {
-				has, remedy := db.Flaw(d.ID())
-				j.find(NeedsHand, "", "", fmt.Sprintf("The newest %q backup has %s.", b.Name, has), "The output of that run says why. "+remedy)
-			} else if failed.After(started) {
-				j.find(NeedsHand, "", "", fmt.Sprintf("%s %s in a drill %s.", db.Words(), failureWords(db), ago(j.in.Now, failed)),
-					"To see what it says: requeen backup drill -on "+d.Node)
-			}
 		}
 	}
-}
-
-func failureWords(db state.Database) string {
-	if db.Kind == state.SQLite {
-		return "failed the check of its files"
-	}
-	return "did not start from its backup"
-}
-
-// drilledAt returns when a database last started in a drill, when it last failed to, and why its last drill did
-// not try it.
-func (j *judge) drilledAt(block string, db state.Database) (started, failed time.Time, untried string) {
-	var last time.Time
-	is := func(o state.DrillDatabase) bool { return o.Kind == db.Kind && o.Name == db.Name }
-	for _, r := range j.in.State.Repositories {
-		for _, b := range r.Backups {
-			if b.Backup != block || b.Checked == nil || b.Checked.Drill == nil {
-				continue
-			}
-			drill, all := b.Checked.Drill, b.Checked.Drill.Databases()
-			at := slices.IndexFunc(all, is)
-			if at >= 0 && drill.At.After(last) {
-				last, untried = drill.At, all[at].Untried
-			}
-			switch {
-			case at < 0 || all[at].Untried != "":
-			case all[at].Started && drill.At.After(started):
-				started = drill.At
-			case !all[at].Started && drill.At.After(failed):
-				failed = drill.At
-			}
-		}
-	}
-	return started, failed, untried
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
@@ -44,6 +45,7 @@ func Judge(in Input) (*Report, error) {
 		!slices.ContainsFunc(j.r.Nodes, func(n Node) bool { return n.Role == schema.RoleManager && n.Looked })
 	j.repositories()
 	j.backups()
+	j.protection()
 	j.applications()
 	j.schedules()
 	j.keys()
@@ -63,6 +65,7 @@ type judge struct {
 	// cluster has the found sources among its backups' data, and needs are its backup blocks.
 	cluster *cluster.Cluster
 	needs   []*cluster.Need
+	flaws   []verdict.Flaw
 	// unseen says of the nodes that can't be judged why.
 	unseen map[string]cluster.Cause
 }

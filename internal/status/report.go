@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -91,6 +92,8 @@ type Report struct {
 	Lock *state.Lock `json:"lock,omitempty"`
 	// Applications is absent where the swarm does not answer.
 	Applications *Applications `json:"applications,omitempty"`
+	// Protection is the verdict on each application, by name.
+	Protection []verdict.Application `json:"protection,omitempty"`
 	// Schedules are those that hosts have of this cluster.
 	Schedules []Schedule `json:"schedules,omitempty"`
 	// Asides are the directories that recoveries and others set aside, judged.

@@ -20,9 +20,9 @@ func TestDataThatBackupsAreMadeWithout(t *testing.T) {
 		late                 bool
 	}{
 		"data-fresh":    {newest, "", "", false},
-		"data-left-out": {"", "No backup contains volume.pgdata", "requeen apply -backup -target=backup.state", true},
+		"data-left-out": {"", "made without volume.pgdata on w1", "requeen apply -backup", true},
 		"data-away":     {old, "w1 can't be reached", "requeen plan -restore=latest -only=volume.pgdata", true},
-		"data-back":     {old, "It can be read now", "requeen apply", true},
+		"data-back":     {old, "made without volume.pgdata on w1", "To make a backup now", true},
 	} {
 		r := judged(t, name, nil)
 		sources := r.Backups[0].Sources
@@ -39,7 +39,7 @@ func TestDataThatBackupsAreMadeWithout(t *testing.T) {
 		if c.says == "" && len(said) == 0 {
 			continue
 		}
-		if len(said) != 1 || said[0].Severity != status.NeedsHand || !strings.Contains(said[0].Text, "does not contain volume.pgdata") || !strings.Contains(said[0].Text, c.says) || !strings.Contains(said[0].Remedy, c.remedy) {
+		if len(said) != 1 || said[0].Severity != status.NeedsHand || !strings.Contains(said[0].Text, "volume.pgdata is not backed up") || !strings.Contains(said[0].Text, c.says) || !strings.Contains(said[0].Remedy, c.remedy) {
 			t.Errorf("%s: want %q, have %+v", name, c.says, said)
 		}
 	}
@@ -93,18 +93,6 @@ func TestNothingIsLateThatCantBeJudged(t *testing.T) {
 		}
 	}
 	if slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataNotFresh }) {
-		t.Errorf("%+v", r.Findings)
-	}
-}
-
-// While something else comes first nobody is told that late data can be read now.
-func TestLateDataBehindAnotherRun(t *testing.T) {
-	r := judged(t, "data-back", func(in *status.Input) {
-		h := &in.State.Hosts[0]
-		h.Runs = append(h.Runs, state.HostRun{ID: "20250310T020000Z-ffffff", Cluster: in.Config.Cluster.Name, Backup: "state", Phase: state.PhasePrepared, UnitActive: true})
-	})
-	late := slices.IndexFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataNotFresh })
-	if late < 0 || strings.Contains(r.Findings[late].Text, "can be read now") || r.Findings[late].Remedy != "To see what has to happen first: requeen plan" {
 		t.Errorf("%+v", r.Findings)
 	}
 }

@@ -44,7 +44,7 @@ func mayFinish(s *swarm.Service) bool {
 }
 
 func application(s *swarm.Service) state.Application {
-	a := state.Application{Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated, Excluded: state.OptsOut(s.Spec.Labels)}
+	a := state.Application{Name: s.Spec.Name, Stack: s.Spec.Labels[state.StackLabel], Mode: state.ModeReplicated, Excluded: state.OptsOut(s.Spec.Labels), CreatedAt: s.CreatedAt}
 	switch m := s.Spec.Mode; {
 	case m.Global != nil:
 		a.Mode = state.ModeGlobal

@@ -40,7 +40,7 @@ func dataWords(d state.BackupData) string {
 	if d.Changed {
 		words += "; files changed or disappeared in that time"
 	}
-	if d.ShrunkFrom > 0 {
+	if d.IsSuspect() {
 		words += "; " + shrunkWords(d)
 	}
 	return words
@@ -55,10 +55,10 @@ func disturbed(b state.Backup) []string {
 	return lists.Map(lists.Filter(b.Data, func(d state.BackupData) bool { return d.Disturbed }), state.BackupData.ID)
 }
 
-// shrunk returns the sources that have lost most of their size.
+// shrunk returns the sources whose copies are suspect.
 func shrunk(b state.Backup) (list []string) {
 	for _, d := range b.Data {
-		if d.ShrunkFrom > 0 {
+		if d.IsSuspect() {
 			list = append(list, d.ID())
 		}
 	}
@@ -66,7 +66,7 @@ func shrunk(b state.Backup) (list []string) {
 }
 
 func shrunkWords(d state.BackupData) string {
-	return fmt.Sprintf("SUSPECT: it had %s before [%s]", words.Size(d.ShrunkFrom), diag.DataShrunk)
+	return fmt.Sprintf("SUSPECT: %s [%s]", d.Doubt(), diag.DataShrunk)
 }
 
 // dataCell counts the volumes and directories that a backup holds, and its images.
@@ -106,7 +106,7 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		most = len(list)
 	}
 	shown, rest := largestBy(list, most, func(d state.BackupData) int64 {
-		if d.ShrunkFrom > 0 {
+		if d.IsSuspect() {
 			return math.MaxInt64
 		}
 		return d.Bytes
@@ -138,7 +138,7 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 // foundNote says what else there is to know of a found source, "" for nothing.
 func foundNote(d state.BackupData) string {
 	var notes []string
-	if d.ShrunkFrom > 0 {
+	if d.IsSuspect() {
 		notes = append(notes, shrunkWords(d))
 	}
 	for _, db := range d.Databases {

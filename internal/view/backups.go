@@ -75,7 +75,7 @@ func backupState(b state.Backup) string {
 		words += ", without " + someOf(list)
 	}
 	if list := shrunk(b); len(list) > 0 {
-		words += ", shrunk: " + someOf(list)
+		words += ", suspect: " + someOf(list)
 	}
 	if list := disturbed(b); len(list) > 0 {
 		words += ", not of one moment: " + someOf(list)

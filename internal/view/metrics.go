@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -37,6 +38,7 @@ func MetricsOf(r *status.Report, series func(backup string) bool) string {
 	m.one("requeen_quorum_spare", "How many more managers may fail before the quorum is lost; below 0 it is lost.", float64(r.Quorum.Spare))
 	m.backups(r.Backups)
 	m.applications(r.Applications)
+	m.verdicts(r.Protection)
 	m.schedules(r.Schedules)
 	return m.b.String()
 }
@@ -95,8 +97,8 @@ func (m *metrics) sources(list []status.Backup) {
 	}
 	each("requeen_source_timestamp_seconds", "When the newest verified backup with this source was taken: the swarm, a volume or a directory.", func(s status.Source) (float64, bool) { return seconds(s.TakenAt), !s.TakenAt.IsZero() })
 	each("requeen_source_late", "1 if no backup younger than max_age contains the source.", func(s status.Source) (float64, bool) { return truth(s.Late), true })
-	each("requeen_source_suspect", "1 if the newest copy of the source has lost most of its size.", func(s status.Source) (float64, bool) {
-		return truth(s.ShrunkFrom > 0), s.BackupID != "" && s.Name != plan.PartSwarm
+	each("requeen_source_suspect", "1 if the newest copy of the source has lost most of its data, or holds another database.", func(s status.Source) (float64, bool) {
+		return truth(s.Suspect != ""), s.BackupID != "" && s.Name != plan.PartSwarm
 	})
 }
 
@@ -111,6 +113,21 @@ func (m *metrics) applications(a *status.Applications) {
 	m.one("requeen_unused_sources", "Sources of the newest backups that no application uses any more.", float64(len(a.Unused)))
 	m.one("requeen_nodes_not_checked", "Nodes whose volumes, files and images could not be checked.", float64(len(a.NotChecked)))
 	m.one("requeen_services_blocked", "Services that can't run for lack of their image, a mounted path or a node.", float64(len(a.Blocked)))
+}
+
+func (m *metrics) verdicts(list []verdict.Application) {
+	m.family("requeen_application_verdict", "1 for the verdict on the application: protected, at-risk, not-protected or left-out.")
+	for _, a := range list {
+		for _, state := range verdict.States {
+			m.sample(truth(state == a.State), "application", a.Name, "verdict", string(state))
+		}
+	}
+	m.family("requeen_application_protected_timestamp_seconds", "As of when all parts of the application have good copies.")
+	for _, a := range list {
+		if !a.AsOf.IsZero() {
+			m.sample(seconds(a.AsOf), "application", a.Name)
+		}
+	}
 }
 
 func (m *metrics) schedules(list []status.Schedule) {

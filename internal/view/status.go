@@ -24,6 +24,7 @@ func (s Screen) Status(r *status.Report, all bool) {
 	s.statusHead(r)
 	s.statusNodes(r, all)
 	s.statusBackups(r, all)
+	s.statusVerdict(r.ObservedAt, r.Protection, all)
 	s.statusApplications(r.Applications, all)
 	s.findings(r)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
@@ -174,7 +175,7 @@ func (s Screen) statusBackups(r *status.Report, all bool) {
 		switch {
 		case !b.Looked:
 			mark = "?"
-		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing || source.ShrunkFrom > 0 }):
+		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing || source.Suspect != "" }):
 			mark = "!"
 		}
 		newest, kept := dash(b.NewestID), fmt.Sprint(b.Stored)

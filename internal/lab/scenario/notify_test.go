@@ -59,10 +59,10 @@ func TestNotifications(t *testing.T) {
 
 	s.on("m1", "ln -sfn /not-mounted "+shared)
 	s.scheduledRun()
-	s.arrives(0, "backup state failed")
+	s.arrives(0, " not backed up: ")
 	s.on("m1", "ln -sfn /var/lib/docker/repository "+shared)
 	s.scheduledRun()
-	s.arrives(1, "works again")
+	s.arrives(1, "Over now: ")
 
 	s.outdated("m1")
 	s.on("m1", fmt.Sprintf(`systemctl start --no-block %[1]s
@@ -73,7 +73,7 @@ func TestNotifications(t *testing.T) {
 		return s.on("m1", "systemctl list-units --no-legend --state=active 'requeen-after-*'") == "", nil
 	})
 	s.scheduledRun()
-	s.arrives(1, "works again")
+	s.arrives(1, "Over now: ")
 	s.allBack()
 
 	s.on("m3", "systemctl stop docker.socket docker")

@@ -89,16 +89,9 @@ func (p *Planner) unsupportedHazards(s document.Step) {
 	}
 }
 
-// Homeless returns the databases that no backup can take.
-func (p *Planner) Homeless() []state.Database {
-	return lists.Filter(p.cluster.Inventory().Homeless, func(db state.Database) bool {
-		return !slices.ContainsFunc(p.cluster.Sources, func(d *cluster.Source) bool { return d.Dump != nil && d.Dump.Service == db.Name })
-	})
-}
-
-// homelessHazard names them.
+// homelessHazard names the databases that no backup can take.
 func (p *Planner) homelessHazard() {
-	if list := p.Homeless(); len(list) > 0 {
+	if list := p.cluster.Homeless(); len(list) > 0 {
 		p.hazard(diag.DatabaseHomeless, 0, "", "The files of %s are in no named volume and no bind mount", databaseNames(list))
 	}
 }

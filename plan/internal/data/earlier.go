@@ -22,12 +22,17 @@ func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
 // earlierHazard names the data of a restore that are older than its backup.
 func (p *Planner) earlierHazard(r Restore) {
 	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return d.Held.Earlier == "" })
-	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
+	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier + d.Held.PassedOver }) {
 		var ids []string
 		for _, d := range group {
 			ids = append(ids, d.Held.ID())
 		}
 		held := group[0].Held
+		if held.PassedOver != "" {
+			p.hazard(diag.OlderHoldsData, 0, "", "In backup %s, %s is suspect: %s. Uses backup %s (%s old) for it. To use the suspect copy: -restore=%[1]s",
+				r.From.Backup.ID, words.Few(ids, 8), held.PassedOver, held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)))
+			continue
+		}
 		p.hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
 			held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
 	}

@@ -138,26 +138,12 @@ func (p *Planner) disturbed(step int, from *lineage.Candidate, held state.Backup
 	if c := p.builder.NewestUsable(func(b *state.Backup) bool { return b.HoldsWhole(held.ID()) && !b.Source(held.ID()).Busy }); c != nil {
 		better = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", c.Backup.ID, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), held.ID())
 	}
-	if held.ShrunkFrom > 0 {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Step: step, Remedy: "If it should not have shrunk, restore the better copy afterwards, or name that backup with -restore.",
-			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), from.Backup.ID, Doubt(&held), better))})
+	if held.IsSuspect() {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Step: step, Remedy: "If that was not meant, restore the better copy afterwards, or name that backup with -restore.",
+			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), from.Backup.ID, held.Doubt(), better))})
 		return
 	}
-	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), from.Backup.ID, Doubt(&held), better)
-}
-
-// Doubt says in a clause why a copy is doubtful.
-func Doubt(d *state.BackupData) string {
-	if d.ShrunkFrom > 0 {
-		return fmt.Sprintf("it has shrunk from %s to %s", words.DecimalSize(d.ShrunkFrom), words.DecimalSize(d.Bytes))
-	}
-	if d.Busy {
-		return "it has changed while it was read"
-	}
-	if len(d.Databases) > 0 {
-		return "the files of a database were read while it ran"
-	}
-	return "a service may have run before it was read to its end"
+	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), from.Backup.ID, held.Doubt(), better)
 }
 
 func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {

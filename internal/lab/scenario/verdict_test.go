@@ -1,0 +1,115 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/notify/notifytest"
+)
+
+// watchedServer has PostgreSQL and a blog, the configuration that init writes, and a receiver of its messages.
+type watchedServer struct {
+	databases
+	phone notifiedSwarm
+}
+
+// TestVerdicts goes through the events of a year on real engines: each gives its message in that night, or none.
+func TestVerdicts(t *testing.T) {
+	s := newWatchedServer(t)
+	s.night(0, 1)
+	s.prints(s.does("status"), "Protected as of", "blog and data")
+
+	s.on("m1", ": >/srv/blog/access.log")
+	s.night(0, 1)
+
+	s.approvesOneSource()
+	s.meetsAnUndeclaredWorker()
+	s.losesItsDatabase()
+
+	must(t, s.lab.Break(s.ctx, "m1", lab.Crash, lab.BreakOptions{}))
+	s.night(1, 0, "blog, data and wiki are not backed up: m1 can't be reached (")
+}
+
+func newWatchedServer(t *testing.T) watchedServer {
+	s := watchedServer{databases: databases{&shop{swarm: newSwarm(t, lab.Options{Name: "verdict", Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}}
+	s.phone = notifiedSwarm{swarm: s.swarm, receiver: notifytest.HTTP(t)}
+	_, err := s.lab.DeployDatabases(s.ctx, func(line string) { t.Log(line) })
+	must(t, err)
+	s.on("m1", `docker service rm data_mariadb data_redis data_queue data_sqlite
+		mkdir -p /srv/blog /srv/spool /srv/uploads && echo page >/srv/blog/index.html
+		head -c 8000000 /dev/urandom >/srv/blog/access.log && head -c 8000000 /dev/urandom >/srv/spool/trace.out
+		for i in $(seq 502); do echo $i >/srv/uploads/$i.jpg; done
+		docker service create -d --name blog --constraint node.role==manager --stop-signal SIGKILL --mount type=bind,src=/srv/blog,dst=/blog \
+			--mount type=bind,src=/srv/spool,dst=/spool --mount type=bind,src=/srv/uploads,dst=/uploads localhost/postgres:1 sleep 9999999`)
+	s.succeeds("m1", s.in("postgres", `/sql "insert into a(t) values ('order')"`))
+	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
+	s.adopts("written/cluster.rq.hcl")
+	address := s.phone.receiver.Address
+	s.edit("\n  applications {}", "\n  applications { images = \"none\" }\n  notify {\n urls = [\"ntfy://"+address+"/topic?scheme=http\"]\n heartbeat = \"http://"+address+"/beat\"\n }")
+	return s
+}
+
+// night makes a backup as a schedule does, and expects an exit status, heartbeats and messages.
+func (s watchedServer) night(status, heartbeats int, messages ...string) result {
+	s.t.Helper()
+	r := s.run("backup", "run", "state")
+	if r.status != status {
+		s.t.Fatalf("exit %d, want %d:\n%s", r.status, status, r.both())
+	}
+	s.phone.arrives(heartbeats, messages...)
+	return r
+}
+
+// approvesOneSource deletes uploads between the alarm on another source and its approval.
+func (s watchedServer) approvesOneSource() {
+	s.on("m1", ": >/srv/spool/trace.out")
+	s.night(0, 0, "blog is at risk: directory./srv/spool has shrunk")
+	s.on("m1", "cd /srv/uploads && rm $(seq -f %g.jpg 481)")
+	s.prints(s.does("apply", "-auto-approve", "-backup", "-approve=RQ191:directory./srv/spool"), "Accepted (RQ191): directory./srv/spool")
+	s.phone.arrives(0, "blog is at risk: directory./srv/uploads has shrunk from 502 files to 21")
+	s.applies(0, "-restore=latest", "-only=directory./srv/uploads")
+	if count := s.on("m1", "ls /srv/uploads | wc -l"); count != "502" {
+		s.t.Errorf("%s uploads are back", count)
+	}
+	s.night(0, 1, "blog is protected again")
+}
+
+func (s watchedServer) meetsAnUndeclaredWorker() {
+	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
+	must(s.t, err)
+	must(s.t, s.lab.ImportDatabaseImages(s.ctx, worker.Name))
+	s.on("m1", "docker service create -d --name wiki --constraint node.role==worker --stop-signal SIGKILL --mount src=wiki,dst=/wiki localhost/postgres:1 sleep 9999999")
+	s.succeeds(worker.Name, "echo page >/var/lib/docker/volumes/wiki/_data/page")
+	s.night(1, 0, "wiki is not backed up: "+worker.Name+" is in the swarm, but not in the configuration")
+	s.does("node", "add")
+	s.night(0, 1, "wiki is protected again")
+	s.worker = worker.Name
+}
+
+// losesItsDatabase moves PostgreSQL onto an empty volume, and then replaces that volume after a night in which it is down.
+func (s watchedServer) losesItsDatabase() {
+	rowsAre := func(want string) { s.succeeds(s.worker, `[ "$(`+s.in("postgres", "/check")+`)" = "`+want+` 0" ]`) }
+	s.on("m1", "docker service update -d --constraint-rm node.role==manager --constraint-add node.role==worker data_postgres")
+	rowsAre("0")
+	s.night(0, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL of data_postgres, not the one that was backed up on m1")
+	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "at risk") {
+		s.t.Errorf("status ends with %d:\n%s", r.status, r.both())
+	}
+	s.applies(0, "-restore=latest")
+	rowsAre("1")
+	s.phone.arrives(1, "data is protected again")
+
+	s.on("m1", "docker service scale -d data_postgres=0")
+	s.succeeds(s.worker, "[ -z \"$(docker ps -q --filter name=data_postgres)\" ]")
+	s.night(0, 1)
+	s.succeeds(s.worker, "docker container prune -f && docker volume rm data_postgres")
+	s.on("m1", "docker service scale -d data_postgres=1")
+	rowsAre("0")
+	s.night(0, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL")
+	s.applies(0, "-restore=latest", "-only=database.data_postgres")
+	rowsAre("1")
+	s.night(0, 1, "data is protected again")
+}

@@ -1,0 +1,226 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// A copy has to lose so much to be suspect: small sources halve all the time.
+const (
+	leastBytesLost = 1 << 20
+	leastFilesLost = 50
+)
+
+// IsSuspect reports whether a copy does not continue the last good one: it has lost most of its data, or holds
+// another database. It stays suspect until the data are back or a person accepts it.
+func (d *BackupData) IsSuspect() bool { return d.Suspect != "" || d.ShrunkFrom > 0 }
+
+// SuspectWords returns Suspect, also for a backup that has only ShrunkFrom.
+func (d *BackupData) SuspectWords() string {
+	return cmp.Or(d.Suspect, shrunkWords(d.ShrunkFrom, d.Bytes))
+}
+
+// IsDoubtful reports whether a copy may not be what its application needs: it is suspect, or a service ran while it
+// was read. Such a copy pushes out no good one.
+func (d *BackupData) IsDoubtful() bool { return d.Disturbed && !d.Busy || d.IsSuspect() }
+
+// Doubt says in a clause why a copy is doubtful or busy. The source is "it".
+func (d *BackupData) Doubt() string {
+	flawed := slices.IndexFunc(d.Databases, Database.IsFlawed)
+	switch {
+	case d.IsSuspect():
+		return "it " + d.SuspectWords()
+	case d.Busy:
+		return "it has changed while it was read"
+	case flawed >= 0:
+		has, _ := d.Databases[flawed].Flaw(d.ID())
+		return "it has " + has
+	}
+	return "a service may have run before it was read to its end"
+}
+
+// HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of
+// another database in that source does not count.
+func (b *Backup) HoldsGoodDatabase(id, service string) bool {
+	if !b.HoldsAny(id) || b.Source(id).IsSuspect() {
+		return false
+	}
+	own := lists.Filter(b.Source(id).Databases, func(db Database) bool { return db.Name == service })
+	return b.HoldsWhole(id) || len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
+}
+
+// MarkSuspect returns the copies of a new backup, with those marked that do not continue their last good copies in
+// the block's earlier backups. For an accepted source, the copy that was reported last counts as good. So an
+// approval covers no later loss.
+func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted func(source string) bool) []BackupData {
+	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
+	for i := range marked {
+		d := &marked[i]
+		d.Suspect, d.Replaces, d.ShrunkFrom = "", "", 0
+		if d.Missing || d.Kind == DataImage {
+			continue
+		}
+		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
+			continue
+		}
+		last := h.last(d.ID(), func(*BackupData) bool { return true })
+		if last == nil || d.MayShrink {
+			continue
+		}
+		was, now := sizesOf(last, d)
+		if d.Suspect = lossWords(was, now); d.Suspect != "" {
+			d.ShrunkFrom = max(last.Bytes, 1)
+		}
+		if hasMoved(last, d) && now.Bytes < was.Bytes/10*9 {
+			d.Suspect = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node)
+			d.Replaces = d.ID()
+		}
+	}
+	return marked
+}
+
+// history holds the good copies in a block's backups, by source, the newest backup first.
+type history []map[string]*BackupData
+
+func historyOf(block string, earlier []Backup, accepted func(source string) bool) (h history) {
+	list := lists.Filter(earlier, func(b Backup) bool { return b.Backup == block && b.Problem == nil && len(b.Suspect) == 0 })
+	slices.SortStableFunc(list, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	hasNewer := map[string]bool{}
+	for _, b := range list {
+		good := map[string]*BackupData{}
+		for i := range b.Data {
+			d := &b.Data[i]
+			if d.Missing {
+				continue
+			}
+			if id := d.ID(); !d.IsSuspect() || !hasNewer[id] && accepted(id) {
+				good[id] = d
+			}
+			hasNewer[d.ID()] = true
+		}
+		h = append(h, good)
+	}
+	return h
+}
+
+// last returns the newest good copy of a source that fits, or nil.
+func (h history) last(id string, fits func(*BackupData) bool) *BackupData {
+	for _, good := range h {
+		if d := good[id]; d != nil && fits(d) {
+			return d
+		}
+	}
+	return nil
+}
+
+// otherDatabase says that a copy holds another database than before, and returns the source of the earlier one. Both
+// are empty where it does not. all are the copies of the new backup.
+func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces string) {
+	for _, now := range d.Instances {
+		last := h.last(d.ID(), func(o *BackupData) bool { return o.instanceAt(now.Kind, now.Directory) != nil })
+		if last != nil && last.instanceAt(now.Kind, now.Directory).Mark == now.Mark {
+			continue
+		}
+		server := lists.Pointer(d.Databases, func(db *Database) bool { return db.Kind == now.Kind && db.Directory == now.Directory })
+		name := database.Named(now.Kind).Title
+		if server != nil {
+			name = server.Words()
+		}
+		if last == nil && server != nil {
+			last = h.leftBy(*server, now.Mark, all)
+		}
+		if last == nil {
+			continue
+		}
+		text = "holds a new " + name + ", not the one that was backed up"
+		if last.ID() != d.ID() {
+			text += " in " + last.ID()
+		}
+		if last.Node != d.Node {
+			text += " on " + last.Node
+		}
+		return text, last.ID()
+	}
+	return "", ""
+}
+
+// leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
+// replica leaves none.
+func (h history) leftBy(server Database, mark string, all []BackupData) (left *BackupData) {
+	for _, good := range h {
+		hasRun := false
+		for _, d := range good {
+			marks := d.marksOf(server)
+			if slices.Contains(marks, mark) {
+				return nil
+			}
+			for _, m := range marks {
+				hasRun = true
+				stillRuns := slices.ContainsFunc(all, func(o BackupData) bool {
+					return slices.Contains(o.marksOf(server), m) || o.Missing && o.ID() == d.ID()
+				})
+				if !stillRuns && (left == nil || d.ID() < left.ID()) {
+					left = d
+				}
+			}
+		}
+		if hasRun {
+			break
+		}
+	}
+	return left
+}
+
+func (d *BackupData) instanceAt(kind, directory string) *Instance {
+	return lists.Pointer(d.Instances, func(o *Instance) bool { return o.Kind == kind && o.Directory == directory })
+}
+
+// marksOf returns the marks of the instances on which a service's servers of one kind ran.
+func (d *BackupData) marksOf(server Database) (marks []string) {
+	for _, db := range d.Databases {
+		if at := d.instanceAt(db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
+			marks = append(marks, at.Mark)
+		}
+	}
+	return marks
+}
+
+// hasMoved reports whether a source was read on another node than before, and nothing shows that its data came along.
+func hasMoved(last, d *BackupData) bool {
+	isOfNode := d.Found && !d.Shared && d.Dump == nil
+	hasSameDatabase := slices.ContainsFunc(d.Instances, func(o Instance) bool { return slices.Contains(last.Instances, o) })
+	return isOfNode && d.Node != last.Node && !d.SamePlace(last) && !hasSameDatabase
+}
+
+// sizesOf returns the sizes of two copies in one measure: without logs and caches where both were measured so.
+// Both are zero where they have no common measure.
+func sizesOf(last, d *BackupData) (was, now Lasting) {
+	switch {
+	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
+		return *last.Lasting, *d.Lasting
+	case d.isByTool() && !last.isByTool(): // it lacks the old log, which may be most of the files
+		return was, now
+	}
+	return Lasting{Bytes: last.Bytes}, Lasting{Bytes: d.Bytes}
+}
+
+// lossWords says that a source has lost more than half of its bytes or files, and is empty where it has not.
+func lossWords(was, now Lasting) string {
+	hasLost := func(was, now, least int64) bool { return now*2 < was && was-now >= least }
+	switch {
+	case hasLost(was.Bytes, now.Bytes, leastBytesLost):
+		return shrunkWords(was.Bytes, now.Bytes)
+	case hasLost(was.Files, now.Files, leastFilesLost):
+		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
+	}
+	return ""
+}
+
+func shrunkWords(was, now int64) string {
+	return "has shrunk from " + words.Size(was) + " to " + words.Size(now)
+}

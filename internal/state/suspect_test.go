@@ -1,0 +1,69 @@
+package state
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMarkSuspect(t *testing.T) {
+	const mib = 1 << 20
+	type change = func(*BackupData)
+	copyWith := func(bytes int64, changes ...change) BackupData {
+		d := BackupData{Kind: DataVolume, Name: "db", Node: "m1", Found: true, Bytes: bytes}
+		for _, c := range changes {
+			c(&d)
+		}
+		return d
+	}
+	lasting := func(files, bytes int64, rule string) change {
+		return func(d *BackupData) { d.Lasting = &Lasting{Files: files, Bytes: bytes, Rule: rule} }
+	}
+	instance := func(directory, mark string) change {
+		return func(d *BackupData) {
+			d.Instances = append(d.Instances, Instance{Kind: PostgreSQL, Directory: directory, Mark: mark})
+		}
+	}
+	server := func(directory string) change {
+		return func(d *BackupData) {
+			d.Databases = []Database{{Kind: PostgreSQL, Name: "db", Method: ByBaseBackup, Directory: directory}}
+		}
+	}
+	released := func(d *BackupData) { d.ShrunkFrom = 10 * mib }
+	onW1 := func(d *BackupData) { d.Node = "w1" }
+	type copies = []BackupData
+	for name, c := range map[string]struct {
+		earlier copies // of one night each, the oldest first
+		now     BackupData
+		want    string
+	}{
+		"the first":                    {nil, copyWith(1), ""},
+		"half is left":                 {copies{copyWith(10 * mib)}, copyWith(5 * mib), ""},
+		"less than half":               {copies{copyWith(10 * mib)}, copyWith(4 * mib), "from 10.0 MiB to 4.0 MiB"},
+		"a small one":                  {copies{copyWith(1000)}, copyWith(1), ""},
+		"the newest counts":            {copies{copyWith(10 * mib), copyWith(6 * mib)}, copyWith(4 * mib), ""},
+		"a release found it suspect":   {copies{copyWith(10 * mib), copyWith(mib, released)}, copyWith(mib), "from 10.0 MiB"},
+		"a rotated log":                {copies{copyWith(10*mib, lasting(5, 900, "a"))}, copyWith(1000, lasting(5, 900, "a")), ""},
+		"a growing log hides no loss":  {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(5, mib, "a")), "from 9.0 MiB"},
+		"small files":                  {copies{copyWith(mib, lasting(502, 9000, "a"))}, copyWith(mib, lasting(21, 400, "a")), "from 502 files to 21"},
+		"the first measure":            {copies{copyWith(10 * mib)}, copyWith(10*mib, lasting(5, 900, "a")), ""},
+		"a new pattern":                {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(1, 900, "b")), ""},
+		"a cache":                      {copies{copyWith(10 * mib)}, copyWith(0, func(d *BackupData) { d.MayShrink = true }), ""},
+		"a larger new database":        {copies{copyWith(mib, instance(".", "a"))}, copyWith(9*mib, instance(".", "b")), "holds a new PostgreSQL"},
+		"after a night without a mark": {copies{copyWith(mib, instance(".", "a")), copyWith(mib)}, copyWith(mib, instance(".", "b")), "holds a new PostgreSQL"},
+		"a new data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))},
+			copyWith(2*mib, instance("./17", "a"), instance("./18", "b"), server("./18")), "holds a new PostgreSQL of db"},
+		"a renamed data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
+		"moved without its data":   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
+		"moved with its data":      {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
+	} {
+		var earlier []Backup
+		for night, d := range c.earlier {
+			earlier = append(earlier, Backup{Backup: "state", TakenAt: time.Unix(int64(night)*86400, 0), Data: copies{d}})
+		}
+		got := MarkSuspect(copies{c.now}, "state", earlier, func(string) bool { return false })[0]
+		if got.IsSuspect() != (c.want != "") || !strings.Contains(got.Suspect, c.want) {
+			t.Errorf("%s: %q, want %q", name, got.Suspect, c.want)
+		}
+	}
+}

@@ -1,0 +1,21 @@
+package status
+
+import (
+	"github.com/requeen/requeen/internal/verdict"
+)
+
+// protection takes over the verdict, with a finding for each flaw.
+func (j *judge) protection() {
+	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
+	j.r.Protection, j.flaws = v.Applications, v.Flaws
+	for _, f := range v.Flaws {
+		severity := NeedsHand
+		if f.IsNotice {
+			severity = Note
+		}
+		// The findings on the backup block and on the sources in no backup say the same, with the plan's remedy or the sizes.
+		if f.Kind != verdict.Overdue && f.Kind != verdict.New && f.Kind != verdict.Untaken {
+			j.add(Finding{Severity: severity, Code: f.Code, Node: f.Node, Text: f.Text() + ".", Remedy: f.Remedy(), because: f.Because})
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// The limits of a message, for a phone. requeen status has the rest.
+const (
+	longestTitle = 200 // bytes
+	longestLine  = 400
+	mostFlaws    = 3
+)
+
+// Message returns the title and the lines of a night's message. The title has the applications and the cause.
+func (n News) Message() (title string, lines []string) {
+	for i, f := range n.Flaws[:min(len(n.Flaws), mostFlaws)] {
+		text := wholeSentences(f.Text(), f)
+		if i == 0 {
+			if title, text = split(text); len(title) > longestTitle {
+				title, text = headline(f), wholeSentences(f.Text(), f)
+			}
+		}
+		lines = append(lines, text, n.lastGood(f), nextStep(f.Remedy()))
+	}
+	if more := len(n.Flaws) - mostFlaws; more > 0 {
+		var names []string
+		for _, f := range n.Flaws[mostFlaws:] {
+			names = lists.AppendNew(names, f.Applications...)
+		}
+		text := "And " + words.Count(more, "more trouble", "more troubles")
+		if len(names) > 0 {
+			text += ", of " + words.Few(names, 2*mostNamed)
+		}
+		lines = append(lines, text+": requeen status")
+	}
+	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
+	for _, text := range ended[:min(len(ended), mostFlaws)] {
+		if first, _ := split(text); len(first) <= longestLine {
+			lines = append(lines, "Over now: "+words.Sentence(first))
+		}
+	}
+	if title == "" {
+		title = n.goodTitle()
+	}
+	lines = append(lines, fmt.Sprintf("Cluster %s, backup %s.", n.Cluster, n.Block))
+	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)
+}
+
+func nextStep(remedy string) string {
+	if strings.HasPrefix(remedy, "requeen ") {
+		return "Next: " + remedy
+	}
+	return words.Capital(remedy)
+}
+
+func (n News) goodTitle() string {
+	if again := n.protectedAgain(); len(again) > 0 {
+		return words.Few(again, mostNamed) + " " + words.Plural(len(again), "is", "are") + " protected again"
+	}
+	if len(n.Ended) > 0 {
+		return fmt.Sprintf("%s: backup %s is good again", n.Cluster, n.Block)
+	}
+	return fmt.Sprintf("%s: backup %s is good", n.Cluster, n.Block)
+}
+
+// lastGood returns the line on the last good backup of a flaw's applications.
+func (n News) lastGood(f Flaw) string {
+	at := n.Report.AsOf(f.Applications)
+	switch {
+	case f.State == "":
+		return ""
+	case len(f.Applications) == 0 || n.Report.unread[n.Block]:
+		at = n.After.LastGood
+	}
+	if at.IsZero() {
+		return "No backup is known that has a good copy of all " + words.Plural(max(len(f.Applications), 1), "its", "their") + " data."
+	}
+	return "Last good backup: " + words.Span(max(n.Now.Sub(at), 0).Round(time.Second)) + " ago."
+}
+
+// headline stands for a flaw whose first sentence is too long.
+func headline(f Flaw) string {
+	if f.State == "" {
+		return "Backup " + f.Block + " needs attention"
+	}
+	return f.Subject()
+}
+
+// split returns the first sentence of a text without its full stop, and the others.
+func split(text string) (first, rest string) {
+	first, rest, _ = strings.Cut(text, ". ")
+	return words.Clause(first), rest
+}
+
+// wholeSentences returns as many sentences of a flaw's text as fit a line.
+func wholeSentences(text string, f Flaw) string {
+	for len(text) > longestLine {
+		at := strings.LastIndex(text, ". ")
+		if at < 0 {
+			return headline(f) + ". The cause is in the output of the run."
+		}
+		text = text[:at]
+	}
+	return words.Clause(text) + "."
+}

@@ -1,0 +1,66 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// A storage is filling up if it has room for fewer backups than this. With keep, old backups make room for new ones,
+// so the larger number counts only on a storage that is nine tenths full.
+const (
+	fewBackups  = 3
+	someBackups = 30
+)
+
+// recentBackups is from how many backups the size of the next one is estimated.
+const recentBackups = 7
+
+// repositories finds a block that deletes no backup, and the storages that are filling up.
+func (j *judge) repositories(n *cluster.Need) {
+	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
+	if n.Block.Keep == nil && n.Newest != nil {
+		j.flaws = append(j.flaws, Flaw{Kind: Retention, Block: n.Block.Name, IsNotice: true,
+			cause:  fmt.Sprintf("backup %q has no keep block, so repository %q grows for ever", n.Block.Name, n.Block.Repository),
+			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
+	}
+	for _, r := range n.Places {
+		size := usualSize(n, r)
+		if r.Room == nil || size == 0 {
+			continue
+		}
+		fits, grows := r.Room.FreeBytes/size, n.Block.Keep == nil || r.Room.FreeBytes < r.Room.TotalBytes/10
+		if fits >= someBackups || fits >= fewBackups && !grows {
+			continue
+		}
+		f := Flaw{Kind: Room, Block: n.Block.Name, Code: diag.NoRoom, Sources: []string{r.Name}, remedy: "Make room there, or lower the numbers in keep. Then: requeen apply",
+			cause: fmt.Sprintf("repository %q is filling up: %s are free, and a backup adds about %s", r.Name, words.Size(r.Room.FreeBytes), words.Size(size))}
+		if n.Block.Keep == nil {
+			f.remedy = "Make room there, or " + fmt.Sprintf(addKeep, n.Block.Name)
+		}
+		j.flaws = append(j.flaws, f)
+	}
+}
+
+// usualSize returns the median of what a block's recent backups have added to a repository, or 0 where that is not
+// known. The first incremental backup says nothing of later ones.
+func usualSize(n *cluster.Need, r *state.Repository) int64 {
+	var sizes []int64
+	for i := range r.Backups {
+		if b := &r.Backups[i]; b.Backup == n.Block.Name && b.Problem == nil && len(sizes) <= recentBackups {
+			sizes = append(sizes, b.Added())
+		}
+	}
+	if n.Block.Incremental && len(sizes) > 0 {
+		sizes = sizes[:len(sizes)-1]
+	}
+	if len(sizes) == 0 {
+		return 0
+	}
+	slices.Sort(sizes)
+	return sizes[(len(sizes)-1)/2]
+}

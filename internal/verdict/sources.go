@@ -1,0 +1,152 @@
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// source is a source of a block with its copies.
+type source struct {
+	id, node     string
+	applications []string
+	live         *cluster.Source // nil where only a backup names it
+	newest, good *state.Backup   // that hold it; nil where none does
+	elsewhere    string          // see cluster.Coverage
+}
+
+// sourcesOf returns the sources of a block. Without a swarm that answers, the found ones are those of its newest backup.
+func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (list []source) {
+	for i, d := range n.Sources {
+		s := source{id: d.ID(), node: d.Node, applications: slices.Clone(d.Applications), live: d}
+		for _, p := range protections {
+			if p.As == s.id && !d.Found {
+				s.applications = lists.AppendNew(s.applications, j.Cluster.ApplicationsOf(p.Source)...)
+			}
+		}
+		if n.Coverage != nil {
+			s.newest, s.elsewhere = n.Coverage[i].Newest, n.Coverage[i].Elsewhere
+		}
+		list = append(list, s)
+	}
+	if n.Newest != nil && !j.Cluster.Usable() {
+		for _, d := range lists.Filter(n.Newest.Data, func(d state.BackupData) bool { return d.Found }) {
+			list = append(list, source{id: d.ID(), node: d.Node, applications: applicationsOf(&d), newest: j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.Holds(d.ID()) })})
+		}
+	}
+	for i := range list {
+		s := &list[i]
+		if len(s.applications) == 0 && s.newest != nil { // as of a stopped service on a node that is off
+			s.applications = applicationsOf(s.newest.Source(s.id))
+		}
+		if len(s.applications) == 0 {
+			s.applications = []string{s.id}
+		}
+		isGood := func(b *state.Backup) bool { return b.Holds(s.id) && !b.Source(s.id).IsDoubtful() }
+		if s.good = s.newest; s.newest != nil && !isGood(s.newest) {
+			s.good = j.Cluster.NewestWith(n, j.Now, isGood)
+		}
+	}
+	return list
+}
+
+func applicationsOf(d *state.BackupData) []string {
+	return slices.DeleteFunc(append([]string{d.Application}, d.OtherApplications...), func(name string) bool { return name == "" })
+}
+
+// source judges one source. Its flaws are those of its own applications alone.
+func (j *judge) source(n *cluster.Need, s source) {
+	isNew := j.isNewSource(n, s)
+	if !isNew || s.good != nil {
+		j.holds(s.applications, s.id, s.good)
+	} else { // the application did not have it at the time of its other copies
+		for _, name := range s.applications {
+			j.application(name).isTaken = true
+		}
+	}
+	if n.Newest == nil || n.Unsure != nil {
+		return
+	}
+	listed := n.Newest.Source(s.id)
+	isLate := s.newest == nil || s.newest != n.Newest && j.Now.Sub(s.newest.TakenAt) >= n.Block.MaxAge
+	if isMissing := listed != nil && listed.Missing || listed == nil && isLate && !isNew; isMissing || s.elsewhere != "" {
+		j.missing(n, s)
+	}
+	if s.newest != nil {
+		j.doubts(n, s, s.newest.Source(s.id))
+	}
+}
+
+// isNewSource reports whether a found source has appeared since the newest backup, and the next one can take it.
+func (j *judge) isNewSource(n *cluster.Need, s source) bool {
+	return s.live != nil && j.Cluster.IsNew(s.live, n.Newest)
+}
+
+// missing is the flaw of a source that the newest backup lacks.
+func (j *judge) missing(n *cluster.Need, s source) {
+	f := Flaw{Kind: Missing, State: NotProtected, Applications: s.applications, Block: n.Block.Name, Code: diag.DataNotFresh, Node: s.node, Sources: []string{s.id},
+		cause: "the newest backup was made without " + sourcesMark + " on " + s.node, remedy: "The output of that run says why. Fix it, then: requeen apply -backup"}
+	reason, node := j.Unread[s.id], j.Cluster.Node(s.node)
+	if s.live != nil {
+		o := j.Cluster.DataObstacle(s.live)
+		reason, f.Because = cmp.Or(o.Text, reason), o.Because
+	}
+	switch {
+	case node != nil && node.Host.Looked != state.Present:
+		f.cause, f.remedy, f.Because = Unreachable(node), reachRemedy(node), cluster.Cause{}
+		if s.live != nil && !s.live.Found {
+			f.remedy += ". If the node is gone for good, declare the data on another one, then: requeen plan -restore=latest -only=" + s.id
+		}
+	case s.elsewhere != "":
+		f.cause, f.remedy = sourcesMark+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
+	case reason != "":
+		f.cause = sourcesMark + " on " + s.node + " can't be read: " + words.Clause(reason)
+		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"
+	case n.Newest.Source(s.id) == nil || n.Newest.Source(s.id).Skipped: // whatever was in the way is gone
+		f.remedy = backUpNow
+	}
+	j.flaws = append(j.flaws, f)
+}
+
+// doubts finds the flaws of a source's newest copy.
+func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
+	add := func(f Flaw) {
+		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
+		j.flaws = append(j.flaws, f)
+	}
+	if d.IsSuspect() {
+		add(Flaw{Kind: Suspect, Applications: s.applications, Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d)})
+	}
+	hasFlawedDatabase := false
+	for _, db := range d.Databases {
+		// The flaw of a database is that of its own application, where that is one of the source's.
+		own := s.applications
+		if name := j.Cluster.ApplicationOf(db.Name); slices.Contains(own, name) {
+			own = []string{name}
+		}
+		started, failed, _ := DrillsOf(j.Cluster.Observed, n.Block.Name, db)
+		switch {
+		case db.IsFlawed():
+			has, remedy := db.Flaw(s.id)
+			hasFlawedDatabase = true
+			add(Flaw{Kind: Torn, Applications: own, Code: diag.SourcesFailed, Sources: []string{db.Words()}, cause: "the newest backup has " + has, remedy: "The output of that run says why. " + remedy})
+		case failed.After(started):
+			add(Flaw{Kind: Drill, Applications: own, Sources: []string{db.Words()}, cause: fmt.Sprintf("%s %s in a drill %s ago", db.Words(), drillFailure(db), words.ShortSpan(j.Now.Sub(failed))),
+				remedy: "To see what it says: requeen backup drill -on " + d.Node})
+		}
+	}
+	if d.Disturbed && !d.Busy && !hasFlawedDatabase {
+		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: "a service may have run before " + sourcesMark + " was read to its end", remedy: backUpNow})
+	}
+}
+
+func suspectRemedy(d *state.BackupData) string {
+	restore := "If data are lost: requeen plan -restore=latest -only=" + words.Argument(cmp.Or(d.Replaces, d.ID()))
+	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
+}

@@ -1,0 +1,175 @@
+package verdict_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/plan"
+)
+
+// shopAndBlog returns a server with a database on w1 and files on m1, after its first night.
+func shopAndBlog(t *testing.T) (s *server, shop, blog *application) {
+	t.Parallel()
+	s = newServer(t)
+	shop, blog = s.deploy("shop", "w1", true, 0, 1<<20), s.deploy("blog", "m1", false, 501, 40<<20)
+	if news := s.night(); news.IsDue || !news.IsWhole() {
+		t.Fatalf("the first night has %+v", news.Flaws)
+	}
+	return s, shop, blog
+}
+
+func (s *server) expect(news verdict.News, begin string) {
+	s.t.Helper()
+	title, lines := news.Message()
+	if text := title + "\n" + strings.Join(lines, "\n"); !news.IsDue || !strings.HasPrefix(text, begin) {
+		s.t.Errorf("due %v:\n%s\nwant:\n%s", news.IsDue, text, begin)
+	}
+}
+
+func (s *server) stateOf(name string) verdict.State {
+	r, _ := s.verdict()
+	return lists.Pointer(r.Applications, func(a *verdict.Application) bool { return a.Name == name }).State
+}
+
+func TestATroubleIsRepeatedLessOftenAndItsEndIsReported(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	s.isOff["w1"] = true
+	s.expect(s.night(), "shop is not backed up: w1 can't be reached (ssh timed out)\nLast good backup: 24 h ago.\n")
+	var repeated []int
+	for night := 1; night < 50; night++ {
+		if s.night().IsDue {
+			repeated = append(repeated, night)
+		}
+	}
+	if want := []int{1, 3, 7, 15, 29, 43}; !slices.Equal(repeated, want) {
+		t.Errorf("it is repeated in the nights %v, want %v", repeated, want)
+	}
+	s.isOff["w1"] = false
+	s.expect(s.night(), "shop is protected again\nOver now: shop is not backed up: w1 can't be reached (ssh timed out).")
+}
+
+func TestAnApprovalCoversNoOtherSourceAndNoLaterLoss(t *testing.T) {
+	s, shop, blog := shopAndBlog(t)
+	blog.data().bytes = 10 << 20
+	s.expect(s.night(), "blog is at risk: volume.blog_data has shrunk from 40.0 MiB to 10.0 MiB\n")
+	shop.volumes["w1"], blog.data().files = s.start(shop), 21
+	s.accepted = []string{blog.source(), shop.source()}
+	s.expect(s.night(), "shop is at risk: volume.shop_data holds a new PostgreSQL of shop_main, not the one that was backed up\n")
+	if s.stateOf("blog") != verdict.AtRisk {
+		t.Error("the approval covers files that were deleted after the alarm")
+	}
+	s.accepted = []string{blog.source()}
+	if s.night(); s.stateOf("blog") != verdict.Protected || s.stateOf("shop") != verdict.AtRisk {
+		t.Errorf("blog is %s, and shop %s", s.stateOf("blog"), s.stateOf("shop"))
+	}
+}
+
+func TestAFailedNightEndsNoTrouble(t *testing.T) {
+	s, _, blog := shopAndBlog(t)
+	blog.data().bytes = 0
+	s.night()
+	s.switchManagers(true)
+	news := s.night()
+	s.expect(news, "blog and shop are not backed up: m1 can't be reached (ssh timed out), m2 ")
+	if len(news.Ended) > 0 {
+		t.Errorf("ended: %+v", news.Ended)
+	}
+}
+
+func TestTheFlawOfADatabaseTaintsNoOther(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	s.night()
+	d := s.backups[0].Source(shop.source())
+	d.Disturbed, d.Databases = true, append(d.Databases, state.Database{Kind: "redis", Name: "shop_cache", Method: state.ByOldSnapshot})
+	if s.stateOf("shop") != verdict.AtRisk || s.stateOf("blog") != verdict.Protected {
+		t.Errorf("blog is %s, and shop %s", s.stateOf("blog"), s.stateOf("shop"))
+	}
+	for part, usesOlder := range map[string]bool{"database.shop_main": false, shop.source(): true} {
+		p := s.plan(plan.Input{Restore: "latest", Only: []string{part}})
+		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return strings.Contains(h.Text, "Uses backup "+s.backups[1].ID) }) != usesOlder {
+			t.Errorf("%s: %+v", part, p.Hazards)
+		}
+	}
+}
+
+func TestTheLastRealDatabaseOutlastsItsVolumesName(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	realOne := s.backups[0].ID
+	s.cfg.Backups[0].Keep.Weekly, s.cfg.Backups[0].Keep.Monthly = 0, 0
+	shop.volume, shop.volumes["w1"] = "shop_typo", s.start(shop)
+	s.expect(s.night(), "shop is at risk: volume.shop_typo holds a new PostgreSQL of shop_main, not the one that was backed up in volume.shop_data\n")
+	for range 45 {
+		s.night()
+	}
+	if s.stateOf("shop") != verdict.AtRisk || !slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == realOne }) {
+		t.Errorf("shop is %s, with %d backups", s.stateOf("shop"), len(s.backups))
+	}
+}
+
+func TestANewApplicationIsNotProtectedYetAndWakesNobody(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	s.deploy("wiki", "m1", false, 5, 5)
+	if r, _ := s.verdict(); s.stateOf("wiki") != verdict.NotProtected || len(r.Alarms("state")) > 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestAnExcludedApplicationIsLeftOut(t *testing.T) {
+	s, _, blog := shopAndBlog(t)
+	s.cfg.Backups[0].Applications.Exclude = []string{blog.source()}
+	if news := s.night(); news.IsDue || s.stateOf("blog") != verdict.LeftOut {
+		t.Errorf("blog is %s: %+v", s.stateOf("blog"), news.Flaws)
+	}
+}
+
+func TestAStorageThatFillsUp(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	size := s.backups[0].Added()
+	for _, c := range []struct {
+		fits, total      int64
+		hasKeep, isNamed bool
+	}{{2, 4, true, true}, {20, 40, true, false}, {20, 400, true, true}, {20, 40, false, true}, {40, 4000, false, false}} {
+		keep := s.cfg.Backups[0].Keep
+		if s.room = (&state.Room{FreeBytes: c.fits * size, TotalBytes: c.total * size}); !c.hasKeep {
+			s.cfg.Backups[0].Keep = nil
+		}
+		r, _ := s.verdict()
+		has := func(kind verdict.Kind) bool {
+			return slices.ContainsFunc(r.Flaws, func(f verdict.Flaw) bool { return f.Kind == kind })
+		}
+		if has(verdict.Room) != c.isNamed || has(verdict.Retention) == c.hasKeep {
+			t.Errorf("%+v: %+v", c, r.Flaws)
+		}
+		s.cfg.Backups[0].Keep = keep
+	}
+}
+
+func TestAMessageEndsWithWholeSentences(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	r, _ := s.verdict()
+	long := strings.Repeat("word ", 50) + "end"
+	for cause, want := range map[string]string{
+		"the disk is full. " + long + ". " + long: "blog and shop are not backed up: the disk is full\n" + long + ".\nLast",
+		long:              "blog and shop are not backed up\nblog and shop are not backed up: " + long + ".\nLast",
+		long + " " + long: "blog and shop are not backed up\nThe cause is in the output of the run.\nLast",
+	} {
+		s.expect(verdict.Night{Block: "state", Report: r, Flaws: []verdict.Flaw{r.Failed("state", cause, "requeen status")}, Now: s.now}.News(verdict.History{}), want)
+	}
+}
+
+func TestAMessageThatReachedNobodyIsSentAgain(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	s.isOff["w1"] = true
+	for range 4 {
+		before := s.history
+		news := s.night()
+		if s.history = news.Undelivered(before); !news.IsDue {
+			t.Fatalf("no message at %s", s.now.Format(time.DateOnly))
+		}
+	}
+}
