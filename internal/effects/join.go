@@ -218,7 +218,7 @@ func (w *World) unsealOnHost(ctx context.Context, h *host.Host, op ports.Operati
 	if !raftdir.KeySealed([]byte(nodeKey)) {
 		return nil
 	}
-	key, err := w.keyThatOpens([]byte(nodeKey), op)
+	key, err := w.keyFromManagers(ctx, []byte(nodeKey), op)
 	if err != nil {
 		return err
 	}

@@ -21,16 +21,28 @@ func (w *World) keyBeforeStop(ctx context.Context, h *host.Host, op ports.Operat
 	if err != nil || len(nodeKey) == 0 {
 		return err
 	}
-	_, err = w.keyThatOpens(nodeKey, op)
-	if err == nil || !op.ReplacesLocked {
-		return err
+	if op.ReplacesLocked {
+		_, err = w.keyFromManagers(ctx, nodeKey, op)
+	} else {
+		_, err = w.keyThatOpens(nodeKey, op)
 	}
-	keys, _ := w.keyCandidates(ctx, op.Node, op.SwarmID)
+	return err
+}
+
+// keyFromManagers is keyThatOpens in a swarm that answers: where no known key fits, its managers are asked.
+func (w *World) keyFromManagers(ctx context.Context, nodeKey []byte, op ports.Operation) ([]byte, error) {
+	key, unknown := w.keyThatOpens(nodeKey, op)
+	if unknown == nil {
+		return key, nil
+	}
+	keys, asked := w.keyCandidates(ctx, op.Node, op.SwarmID)
+	if len(keys) == 0 && asked != nil {
+		return nil, noUnlockKey(op.Node, asked)
+	}
 	w.mu.Lock()
 	w.replaced[op.SwarmID] = append(keys, w.replaced[op.SwarmID]...)
 	w.mu.Unlock()
-	_, err = w.keyThatOpens(nodeKey, op)
-	return err
+	return w.keyThatOpens(nodeKey, op)
 }
 
 // nodeKeyOn is the node key as it lies on the host's disk, empty where there is none.
@@ -64,6 +76,6 @@ func (w *World) keyThatOpens(nodeKey []byte, op ports.Operation) ([]byte, error)
 		return nil, noUnlockKey(op.Node, nil)
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoUnlockKey, Node: op.Node, Summary: "The unlock key does not open " + op.Node,
-		Detail: "cluster.unlock_key is not the key that this manager's key is sealed with.",
+		Detail: "This manager's key is sealed with another unlock key than those at hand.",
 		Remedy: "Set cluster.unlock_key to the key that was valid when this manager ran last, then run requeen apply again: it goes on from here."}
 }

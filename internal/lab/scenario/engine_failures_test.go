@@ -17,6 +17,7 @@ func TestEngineFailures(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "fails", Suite: "sid", Managers: 3, Workers: 1})
 	r.tell("the databases of tasks are damaged", (*swarm).tasksDamaged)
 	r.tell("an auto-locked follower is rolled back", (*swarm).lockedRolledBack)
+	r.tell("the same without an unlock_key", (*swarm).lockedRolledBackWithoutKey)
 	r.tell("the database of networks is damaged", (*swarm).networksDamaged)
 	r.tell("the cause is unknown", (*swarm).unknownCause)
 	r.tell("no certificate is valid yet", (*swarm).notValidYet)
@@ -102,8 +103,17 @@ func (s *swarm) unknownCause() {
 }
 
 // lockedRolledBack has a manager that panics at each unlock, and that systemd starts again, locked.
-func (s *swarm) lockedRolledBack() {
-	key, node := s.locks(), "m3"
+func (s *swarm) lockedRolledBack() { s.rollsLockedFollowerBack(s.locks()) }
+
+// lockedRolledBackWithoutKey leaves the other managers as the only source of the unlock key.
+func (s *swarm) lockedRolledBackWithoutKey() {
+	key := s.locks()
+	s.edit(`unlock_key = file("unlock-key")`, "")
+	s.rollsLockedFollowerBack(key)
+}
+
+func (s *swarm) rollsLockedFollowerBack(key string) {
+	node := "m3"
 	if s.leader() == node {
 		node = "m2"
 	}
