@@ -179,7 +179,7 @@ torture-others:
 	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 	$(TORTURE) -run 'TestEngineFailures$$'
 	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines|TestPanelCapRover'
-	$(TORTURE) -run 'TestRecoveryOfMounts|TestServicesComeBackOnOneHost|TestFirstHourAndWorstDayWithANAS'
+	$(TORTURE) -run 'TestRecoveryOfMounts|TestVolumesOfAManagedPlugin|TestServicesComeBackOnOneHost|TestFirstHourAndWorstDayWithANAS'
 	$(TORTURE) -run 'TestSchedule(AndNewNode|Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestVerdicts|TestArchitectures|TestContainer'
 	$(TORTURE) -run 'TestData$$|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
+	"github.com/docker/docker/api/types/volume"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -93,7 +95,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 }
 
 // heldBy returns where the volume of a holder is mounted.
-func (c *Client) heldBy(ctx context.Context, id, volume string) (HeldVolume, error) {
+func (c *Client) heldBy(ctx context.Context, id, volumeName string) (HeldVolume, error) {
 	found, err := c.api.ContainerInspect(ctx, id)
 	if errdefs.IsNotFound(err) || err == nil && !found.State.Running {
 		return HeldVolume{}, errors.New("the container that is to keep it mounted has ended at once")
@@ -101,15 +103,34 @@ func (c *Client) heldBy(ctx context.Context, id, volume string) (HeldVolume, err
 	if err != nil {
 		return HeldVolume{}, err
 	}
-	// The container's own list has no source for the volume of a plugin.
-	v, err := c.api.VolumeInspect(ctx, volume)
+	directory, err := c.mountPoint(ctx, volumeName)
 	if err != nil {
 		return HeldVolume{}, err
 	}
-	if !path.IsAbs(v.Mountpoint) {
+	if !path.IsAbs(directory) {
 		return HeldVolume{}, errors.New("its driver does not say where it is mounted")
 	}
-	return HeldVolume{Directory: path.Clean(v.Mountpoint), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
+	return HeldVolume{Directory: path.Clean(directory), Witness: fmt.Sprintf("/proc/%d/root%s", found.State.Pid, holderVolume)}, nil
+}
+
+// pluginRoot matches the path that a listing has for a volume whose managed plugin lists none.
+var pluginRoot = regexp.MustCompile(`/plugins/[0-9a-f]{64}/rootfs/?$`)
+
+// mountPoint returns where a mounted volume is on the host. A container's own list has no source for the volume of a plugin.
+// The engine translates a managed plugin's path to the host's in a listing, and not when it inspects the volume.
+func (c *Client) mountPoint(ctx context.Context, name string) (string, error) {
+	listed, err := c.api.VolumeList(ctx, volume.ListOptions{})
+	if err != nil {
+		return "", err
+	}
+	for _, v := range listed.Volumes {
+		hasPath := v != nil && v.Mountpoint != "" && !pluginRoot.MatchString(v.Mountpoint)
+		if hasPath && v.Name == name {
+			return v.Mountpoint, nil
+		}
+	}
+	v, err := c.api.VolumeInspect(ctx, name)
+	return v.Mountpoint, err
 }
 
 func (c *Client) importEmptyImage(ctx context.Context, tag string) error {
