@@ -55,6 +55,8 @@ func storeCopy(ctx context.Context, t *task) error {
 	for _, d := range backup.Data {
 		if d.IsSuspect() {
 			t.note(t.step, "the copy of %s is suspect (%s): %s. The last good one stays", d.ID(), diag.DataShrunk, d.Doubt())
+		} else if was := t.acceptedCopy(backup, d); was != nil {
+			t.note(t.step, "%s is accepted, although %s", d.ID(), was.Doubt())
 		}
 	}
 	if backup.Checked != nil && backup.Checked.Drill != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -39,7 +40,11 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 			continue
 		}
 		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
-			return o.Holds(d.ID()) && o.Source(d.ID()).Replaces != d.ID() && p.copyIn(repository, o) != nil
+			if !o.Holds(d.ID()) || p.copyIn(repository, o) == nil {
+				return false
+			}
+			held := o.Source(d.ID())
+			return !held.IsSuspect() || d.Missing && !isLacking(*held)
 		})
 		if earlier == nil {
 			continue
@@ -49,10 +54,10 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if !d.Missing { // the data go where the service is
 			b.Data[i].Node, b.Data[i].NodeID, b.Data[i].Machine, b.Data[i].PassedOver = d.Node, d.NodeID, d.Machine, d.Doubt()
 		}
-		for _, object := range earlier.Backup.Stored {
-			if object.Name == b.Data[i].Object {
-				b.Stored = append(b.Stored, object)
-			}
+		if object := lists.Pointer(earlier.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == b.Data[i].Object }); object != nil {
+			b.Stored = append(b.Stored, *object)
+			b.Data[i].Object = earlier.Backup.ID + "/" + object.Name // b may have another object of that name
+			b.Stored[len(b.Stored)-1].Name = b.Data[i].Object
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}

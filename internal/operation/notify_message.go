@@ -38,7 +38,7 @@ func (s *Session) runReport(e hookEvent) (r verdict.Night) {
 		r.Flaws, r.Unjudged = []verdict.Flaw{failure}, true
 		return r
 	}
-	r.Flaws = v.Alarms(e.Backup)
+	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.cfg.Backup(e.Backup).Applications != nil && !v.cluster.Usable()
 	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole()
 	if e.Event == eventFailed && !isExplained {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))

@@ -65,6 +65,10 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 		if d.Missing || d.Kind == DataImage {
 			continue
 		}
+		if was := h.unaccepted[d.ID()]; was != nil && len(d.Instances) > 0 && slices.Equal(was.Instances, d.Instances) {
+			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
+			continue
+		}
 		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
 			continue
 		}
@@ -84,13 +88,18 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 	return marked
 }
 
-// history holds the good copies in a block's backups, by source, the newest backup first.
-type history []map[string]*BackupData
+// history holds the copies in a block's backups, by source.
+type history struct {
+	good []map[string]*BackupData // of each backup, the newest first
+	// unaccepted are the newest copies that hold another database, and that nobody has accepted.
+	unaccepted map[string]*BackupData
+}
 
 func historyOf(block string, earlier []Backup, accepted func(source string) bool) (h history) {
 	list := lists.Filter(earlier, func(b Backup) bool { return b.Backup == block && b.Problem == nil && len(b.Suspect) == 0 })
 	slices.SortStableFunc(list, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	hasNewer := map[string]bool{}
+	h.unaccepted = map[string]*BackupData{}
 	for _, b := range list {
 		good := map[string]*BackupData{}
 		for i := range b.Data {
@@ -100,17 +109,19 @@ func historyOf(block string, earlier []Backup, accepted func(source string) bool
 			}
 			if id := d.ID(); !d.IsSuspect() || !hasNewer[id] && accepted(id) {
 				good[id] = d
+			} else if !hasNewer[id] && d.Replaces != "" {
+				h.unaccepted[id] = d
 			}
 			hasNewer[d.ID()] = true
 		}
-		h = append(h, good)
+		h.good = append(h.good, good)
 	}
 	return h
 }
 
 // last returns the newest good copy of a source that fits, or nil.
 func (h history) last(id string, fits func(*BackupData) bool) *BackupData {
-	for _, good := range h {
+	for _, good := range h.good {
 		if d := good[id]; d != nil && fits(d) {
 			return d
 		}
@@ -152,7 +163,7 @@ func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces 
 // leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
 // replica leaves none.
 func (h history) leftBy(server Database, mark string, all []BackupData) (left *BackupData) {
-	for _, good := range h {
+	for _, good := range h.good {
 		hasRun := false
 		for _, d := range good {
 			marks := d.marksOf(server)

@@ -127,6 +127,10 @@ func (j *judge) containers(n *cluster.Need) {
 // homeless finds the databases whose files no backup can take.
 func (j *judge) homeless(n *cluster.Need) {
 	for _, db := range j.Cluster.Homeless() {
+		isContainer := j.Cluster.Observed.Swarm.Application(db.Name) == nil
+		if isContainer && !applications.TakesContainer(n.Block.Applications, db.Name, "") {
+			continue
+		}
 		names := []string{j.Cluster.ApplicationOf(db.Name)}
 		j.holds(names, "", nil)
 		j.flaws = append(j.flaws, Flaw{Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless, Sources: []string{db.Words()},

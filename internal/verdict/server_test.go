@@ -65,7 +65,6 @@ func newServer(t *testing.T) *server {
 	s := &server{t: t, cfg: cfg, base: base, isOff: map[string]bool{}, stored: map[string]volume{}}
 	st := s.parsed()
 	s.now, s.model = st.ObservedAt, st.Repositories[0].Backups[0]
-	s.model.Stored = []state.StoredObject{{Name: "data", Size: 1 << 30}}
 	block := &cfg.Backups[0]
 	block.Applications, block.MaxAge = &schema.Applications{Images: schema.ImagesNone, Timeout: time.Hour}, 26*time.Hour
 	block.Keep = &schema.Keep{Daily: 7, Weekly: 4, Monthly: 6}
@@ -201,6 +200,7 @@ func (s *server) backUp() bool {
 		return false
 	}
 	b.ID, b.TakenAt, b.UploadedAt = s.now.Format(state.IDTime)+"-000000", s.now, s.now
+	b.Stored = []state.StoredObject{{Name: "data", Size: 1 << 30, SHA256: b.ID}}
 	earlier := slices.Clone(s.backups)
 	for _, step := range p.Steps {
 		if step.Kind == plan.ArchiveData {

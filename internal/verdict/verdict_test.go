@@ -103,7 +103,8 @@ func TestTheLastRealDatabaseOutlastsItsVolumesName(t *testing.T) {
 	s.cfg.Backups[0].Keep.Weekly, s.cfg.Backups[0].Keep.Monthly = 0, 0
 	shop.volume, shop.volumes["w1"] = "shop_typo", s.start(shop)
 	s.expect(s.night(), "shop is at risk: volume.shop_typo holds a new PostgreSQL of shop_main, not the one that was backed up in volume.shop_data\n")
-	for range 45 {
+	for night := range 45 {
+		shop.isDown = night == 1
 		s.night()
 	}
 	if s.stateOf("shop") != verdict.AtRisk || !slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == realOne }) {
@@ -170,6 +171,24 @@ func TestAMessageThatReachedNobodyIsSentAgain(t *testing.T) {
 		news := s.night()
 		if s.history = news.Undelivered(before); !news.IsDue {
 			t.Fatalf("no message at %s", s.now.Format(time.DateOnly))
+		}
+	}
+}
+
+func TestARestoreOfEverythingTakesTheLastRealDatabase(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	first := s.backups[0]
+	*shop.data(), shop.isDown = volume{}, true
+	s.night()
+	shop.volumes["w1"], shop.isDown = s.start(shop), false
+	s.night()
+	for restore, want := range map[string]state.Backup{"latest": first, s.backups[0].ID: s.backups[0]} {
+		p := s.plan(plan.Input{Restore: restore, Exclude: []string{plan.PartSwarm}})
+		step := lists.Pointer(p.Steps, func(step *plan.Step) bool {
+			return step.Kind == plan.RestoreVolume && step.DataRestore.Name == shop.volume
+		})
+		if step == nil || step.DataRestore.ObjectSHA256 != want.Stored[0].SHA256 {
+			t.Errorf("%s: %+v %+v", restore, p.Steps, p.Unmet)
 		}
 	}
 }
