@@ -107,7 +107,7 @@ func TestNotifySuspects(t *testing.T) {
 	b := n.backup()
 	b.Data[0].ShrunkFrom, b.Data[0].Bytes = 1<<30, 1<<10
 	n.run(nil, b)
-	n.expect("shop is at risk: volume.shop_db has shrunk from 1.0 GiB to 1.0 KiB\nNo backup is known", false)
+	n.expect("shop is at risk: volume.shop_db has shrunk from 1.0 GiB to 1.0 KiB\nLast good backup: none", false)
 	n.run(nil, b)
 	n.expect("", false)
 	n.run(nil, n.backup())

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -83,7 +84,7 @@ func (s *Session) unplanned(ctx context.Context, p *plan.Plan, result apply.Resu
 	for _, f := range s.verdictAfter(ctx, result).Flaws {
 		hadNoStep := f.Kind == verdict.Undeclared || f.Kind == verdict.Homeless
 		if hadNoStep && f.State == verdict.NotProtected && slices.Contains(blocks, f.Block) {
-			texts = lists.AppendNew(texts, f.Text()+". "+f.Remedy())
+			texts = lists.AppendNew(texts, f.Text()+". "+words.Sentence(f.Remedy()))
 		}
 	}
 	return texts

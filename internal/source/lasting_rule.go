@@ -22,15 +22,18 @@ var (
 	)
 
 	transientFiles = newNamePatterns(
-		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid",
+		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid", "sess_*",
 		"pg_internal.init", "postmaster.opts", "backup_label*", "tablespace_map*",
 		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "*binlog.[0-9]*", "ib_logfile*", "ibtmp*", "*.dblwr", "undo_[0-9][0-9][0-9]", "undo[0-9][0-9][0-9]", "galera.cache",
 		"wiredtigerlog.*", "wiredtigerpreplog.*", "wiredtigertmplog.*", "wiredtigerhs.wt",
 		"*-wal", "*-shm", "*.*-journal", "*.aof", "temp-*.rdb")
 
 	// databaseFiles are data wherever they lie, as the tables of a schema that is called logs, and Kafka's segments.
-	databaseFiles = newNamePatterns("pg_control", "ibdata1", "*.ibd", "*.myd", "collection-*.wt", strings.Repeat("[0-9]", 20)+".log")
+	databaseFiles = newNamePatterns("pg_control", "ibdata1", "*.ibd", "*.myd", "collection-*.wt", "*.sqlite", "*.sqlite3", strings.Repeat("[0-9]", 20)+".log")
 )
+
+// looseGitObject is a file that git gc moves into a pack.
+var looseGitObject = regexp.MustCompile(`(^|/)objects/[0-9a-f]{2}/[0-9a-f]{38,62}$`)
 
 // isTransient reports whether a regular file is a log or a cache by its relative path, unless it is one of databaseFiles.
 func isTransient(file string) bool {
@@ -40,7 +43,7 @@ func isTransient(file string) bool {
 			return true
 		}
 	}
-	return transientFiles.match(name)
+	return transientFiles.match(name) || len(name) >= 38 && looseGitObject.MatchString(file)
 }
 
 // ruleMark returns a digest of the rule with a source's own patterns.

@@ -26,7 +26,7 @@ func ParseMayShrink(value string) (isWhole bool, patterns []string) {
 
 // LogAndCacheNames returns the names of the directories that hold logs and caches, in lower case.
 func LogAndCacheNames() []string {
-	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp", "sessions"}
+	return []string{"log", "logs", "cache", "caches", ".cache", "tmp", "temp"}
 }
 
 // HasLogOrCacheName reports whether a volume or directory is a log or a cache by its name. Only the last word counts:

@@ -73,14 +73,22 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 			continue
 		}
 		last := h.last(d.ID(), func(*BackupData) bool { return true })
-		if last == nil || d.MayShrink {
+		if last == nil {
+			continue
+		}
+		if gone := goneDatabase(last, d, copies); gone != nil {
+			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
+			continue
+		}
+		if d.MayShrink {
 			continue
 		}
 		was, now := sizesOf(last, d)
 		if d.Suspect = lossWords(was, now); d.Suspect != "" {
 			d.ShrunkFrom = max(last.Bytes, 1)
 		}
-		if hasMoved(last, d) && now.Bytes < was.Bytes/10*9 {
+		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
+		if hasMoved(last, d) && isSmaller {
 			d.Suspect = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node)
 			d.Replaces = d.ID()
 		}
@@ -160,6 +168,22 @@ func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces 
 	return "", ""
 }
 
+// goneDatabase returns an instance of the last good copy that no new copy has, and nil if the source still has one
+// of its kind. An application that no longer uses the source may have taken its database along.
+func goneDatabase(last, d *BackupData, all []BackupData) *Instance {
+	hasSameUsers := d.Application == last.Application && len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
+	if d.Lasting == nil || !hasSameUsers {
+		return nil
+	}
+	return lists.Pointer(last.Instances, func(was *Instance) bool {
+		isElsewhere := slices.ContainsFunc(all, func(o BackupData) bool {
+			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i Instance) bool { return i.Mark == was.Mark })
+		})
+		stillRuns := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Kind == was.Kind })
+		return !isElsewhere && !stillRuns && !slices.ContainsFunc(d.Instances, func(i Instance) bool { return i.Kind == was.Kind })
+	})
+}
+
 // leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
 // replica leaves none.
 func (h history) leftBy(server Database, mark string, all []BackupData) (left *BackupData) {
@@ -226,7 +250,7 @@ func lossWords(was, now Lasting) string {
 	switch {
 	case hasLost(was.Bytes, now.Bytes, leastBytesLost):
 		return shrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost):
+	case hasLost(was.Files, now.Files, leastFilesLost) && now.Bytes <= was.Bytes/10*9: // else they were packed
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""

@@ -53,9 +53,13 @@ func TestMarkSuspect(t *testing.T) {
 		"after a night without a mark": {copies{copyWith(mib, instance(".", "a")), copyWith(mib)}, copyWith(mib, instance(".", "b")), "holds a new PostgreSQL"},
 		"a new data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))},
 			copyWith(2*mib, instance("./17", "a"), instance("./18", "b"), server("./18")), "holds a new PostgreSQL of db"},
-		"a renamed data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
-		"moved without its data":   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
-		"moved with its data":      {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
+		"a renamed data directory":                 {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
+		"moved without its data":                   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
+		"a database is gone from many uploads":     {copies{copyWith(9*mib, instance("./db", "a"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), "no longer holds its PostgreSQL"},
+		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"))}, copyWith(0, lasting(0, 0, "a"), func(d *BackupData) { d.MayShrink = true }), "no longer holds"},
+		"packed files":                             {copies{copyWith(mib, lasting(3000, mib, "a"))}, copyWith(mib, lasting(9, mib, "a")), ""},
+		"a queue moves without its log":            {copies{copyWith(9*mib, lasting(2, 88, "a"))}, copyWith(2048, lasting(2, 88, "a"), onW1), "is now on w1"},
+		"moved with its data":                      {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
 	} {
 		var earlier []Backup
 		for night, d := range c.earlier {

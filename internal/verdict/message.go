@@ -80,7 +80,7 @@ func (n News) lastGood(f Flaw) string {
 		at = n.After.LastGood
 	}
 	if at.IsZero() {
-		return "No backup is known that has a good copy of all " + words.Plural(max(len(f.Applications), 1), "its", "their") + " data."
+		return "Last good backup: none with all " + words.Plural(max(len(f.Applications), 1), "its", "their") + " data."
 	}
 	return "Last good backup: " + words.Span(max(n.Now.Sub(at), 0).Round(time.Second)) + " ago."
 }

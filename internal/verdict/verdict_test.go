@@ -57,7 +57,7 @@ func TestAnApprovalCoversNoOtherSourceAndNoLaterLoss(t *testing.T) {
 	s, shop, blog := shopAndBlog(t)
 	blog.data().bytes = 10 << 20
 	s.expect(s.night(), "blog is at risk: volume.blog_data has shrunk from 40.0 MiB to 10.0 MiB\n")
-	shop.volumes["w1"], blog.data().files = s.start(shop), 21
+	shop.volumes["w1"], blog.data().files, blog.data().bytes = s.start(shop), 21, 8<<20
 	s.accepted = []string{blog.source(), shop.source()}
 	s.expect(s.night(), "shop is at risk: volume.shop_data holds a new PostgreSQL of shop_main, not the one that was backed up\n")
 	if s.stateOf("blog") != verdict.AtRisk {

@@ -92,7 +92,8 @@ func (s watchedServer) meetsAnUndeclaredWorker() {
 // losesItsDatabase moves PostgreSQL onto an empty volume, and then replaces that volume after a night in which it is down.
 func (s watchedServer) losesItsDatabase() {
 	rowsAre := func(want string) { s.succeeds(s.worker, `[ "$(`+s.in("postgres", "/check")+`)" = "`+want+` 0" ]`) }
-	s.on("m1", "docker service update -d --constraint-rm node.role==manager --constraint-add node.role==worker data_postgres")
+	s.on("m1", `docker service update -d --constraint-add node.role==worker data_postgres \
+		--constraint-rm "$(docker service inspect -f '{{index .Spec.TaskTemplate.Placement.Constraints 0}}' data_postgres)"`)
 	rowsAre("0")
 	s.night(0, 0, "data is at risk: volume.data_postgres holds a new PostgreSQL of data_postgres, not the one that was backed up on m1")
 	if r := s.run("status"); r.status != 2 || !strings.Contains(r.stdout, "at risk") {
