@@ -52,7 +52,7 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		b.Data[i] = *earlier.Backup.Source(d.ID())
 		b.Data[i].Earlier, b.Data[i].TakenAt = earlier.Backup.ID, earlier.Backup.TakenAt
 		if !d.Missing { // the data go where the service is
-			b.Data[i].Node, b.Data[i].NodeID, b.Data[i].Machine, b.Data[i].PassedOver = d.Node, d.NodeID, d.Machine, d.Doubt()
+			b.Data[i].TakePlaceOf(d)
 		}
 		if object := lists.Pointer(earlier.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == b.Data[i].Object }); object != nil {
 			b.Stored = append(b.Stored, *object)

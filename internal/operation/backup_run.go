@@ -310,6 +310,10 @@ func notMade(p *plan.Plan, name string, asked bool) error {
 			continue
 		}
 		err := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: notReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
+		hasNoLeader := p.Condition.Reason != "" && p.Condition.Name != plan.Healthy && p.Condition.Name != plan.Degraded
+		if u.Code == diag.NotHealthy && hasNoLeader { // the condition names the hosts
+			err.Detail = p.Condition.Reason + " A new backup needs a leader that answers."
+		}
 		if u.Code == diag.RunInProgress {
 			return &waitError{err}
 		}

@@ -44,6 +44,12 @@ func (d *BackupData) Doubt() string {
 	return "a service may have run before it was read to its end"
 }
 
+// TakePlaceOf makes an earlier copy stand for a suspect one: it belongs where that one was read, with that one's users.
+func (d *BackupData) TakePlaceOf(suspect BackupData) {
+	d.Node, d.NodeID, d.Machine, d.Anonymous = suspect.Node, suspect.NodeID, suspect.Machine, suspect.Anonymous
+	d.Layout, d.Shared, d.Containers, d.PassedOver = suspect.Layout, suspect.Shared, suspect.Containers, suspect.Doubt()
+}
+
 // HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of
 // another database in that source does not count.
 func (b *Backup) HoldsGoodDatabase(id, service string) bool {

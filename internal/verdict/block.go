@@ -16,6 +16,17 @@ import (
 
 const backUpNow = "To make a backup now: requeen apply -backup"
 
+// acrossRecoveries returns a block with its newest backup from before a recovery, where it has none since. The data
+// in that backup are as good as they were.
+func (j *judge) acrossRecoveries(n *cluster.Need) *cluster.Need {
+	if n.Newest != nil || n.Repo == nil {
+		return n
+	}
+	across := *n
+	across.Newest = j.Cluster.NewestWith(n, j.Now, func(*state.Backup) bool { return true })
+	return &across
+}
+
 // block judges the sources of a backup block, and its repositories.
 func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	var names []string
@@ -52,6 +63,8 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 		f.cause = "there is no good backup"
 	case j.Now.Sub(n.Newest.TakenAt) >= n.Block.MaxAge:
 		f.cause = "the newest good backup is " + words.Span(j.Now.Sub(n.Newest.TakenAt)) + " old"
+	case j.Cluster.Observed.Swarm != nil && n.Newest.Epoch != j.Cluster.Observed.Swarm.Epoch:
+		f.State, f.cause = AtRisk, "no backup was made since the recovery"
 	default:
 		return
 	}
@@ -132,9 +145,18 @@ func (j *judge) homeless(n *cluster.Need) {
 			continue
 		}
 		names := []string{j.Cluster.ApplicationOf(db.Name)}
-		j.holds(names, "", nil)
+		last := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool {
+			return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+				return !d.IsSuspect() && slices.ContainsFunc(d.Databases, func(o state.Database) bool { return o.Kind == db.Kind && o.Name == db.Name })
+			})
+		})
+		remedy := diag.Remedy(diag.DatabaseHomeless)
+		if last != nil {
+			remedy = "It had a volume before. Mount that again. If that is gone: requeen apply -restore=latest -only=" + words.Argument(state.DatabasePart+"."+db.Name)
+		}
+		j.holds(names, "", last)
 		j.flaws = append(j.flaws, Flaw{Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless, Sources: []string{db.Words()},
-			cause: "no volume holds the files of " + sourcesMark, remedy: diag.Remedy(diag.DatabaseHomeless)})
+			cause: "no volume holds the files of " + sourcesMark, remedy: remedy})
 	}
 }
 

@@ -147,9 +147,9 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 }
 
 func suspectRemedy(d *state.BackupData) string {
-	restore := "If data are lost: requeen plan -restore=latest -only=" + words.Argument(d.ID())
+	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=latest -only=" + words.Argument(d.ID())
 	if d.Replaces != "" && d.Replaces != d.ID() {
-		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: requeen plan -restore=latest -only=" + words.Argument(d.Replaces)
+		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: requeen apply -restore=latest -only=" + words.Argument(d.Replaces)
 	}
 	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
 }

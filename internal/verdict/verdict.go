@@ -73,9 +73,10 @@ type Report struct {
 func Judge(in Input) Report {
 	j := &judge{Input: in, applications: map[string]*Application{}, byBlock: map[string][]string{}}
 	protections := in.Cluster.Protections(in.Needs)
+	j.Needs = lists.Map(in.Needs, j.acrossRecoveries)
 	j.listApplications()
 	j.leftOut(protections)
-	for _, n := range in.Needs {
+	for _, n := range j.Needs {
 		j.block(n, protections)
 	}
 	j.untaken(protections)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
@@ -190,5 +191,16 @@ func TestARestoreOfEverythingTakesTheLastRealDatabase(t *testing.T) {
 		if step == nil || step.DataRestore.ObjectSHA256 != want.Stored[0].SHA256 {
 			t.Errorf("%s: %+v %+v", restore, p.Steps, p.Unmet)
 		}
+	}
+}
+
+func TestBackupsFromBeforeARecoveryStillHoldTheData(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	st := s.observe()
+	st.Swarm.Epoch = s.now.Format(state.IDTime) + "-000001"
+	c := cluster.Join(s.cfg, st)
+	r := verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now})
+	if a := r.Applications[0]; a.State != verdict.AtRisk || !a.AsOf.Equal(s.backups[0].TakenAt) || !strings.Contains(a.Reason, "since the recovery") {
+		t.Errorf("%+v", a)
 	}
 }

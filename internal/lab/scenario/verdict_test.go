@@ -28,9 +28,10 @@ func TestVerdicts(t *testing.T) {
 	s.approvesOneSource()
 	s.meetsAnUndeclaredWorker()
 	s.losesItsDatabase()
+	s.losesAnAnonymousVolume()
 
 	must(t, s.lab.Break(s.ctx, "m1", lab.Crash, lab.BreakOptions{}))
-	s.night(1, 0, "blog, data and wiki are not backed up: m1 can't be reached (")
+	s.night(1, 0, "blog, crm, data and 1 more are not backed up: m1 can't be reached (")
 }
 
 func newWatchedServer(t *testing.T) watchedServer {
@@ -113,4 +114,21 @@ func (s watchedServer) losesItsDatabase() {
 	s.applies(0, "-restore=latest", "-only=database.data_postgres")
 	rowsAre("1")
 	s.night(0, 1, "data is protected again")
+}
+
+// losesAnAnonymousVolume makes a container outside the swarm anew, which gives its database another volume. A
+// recovery has to put the real database into that one.
+func (s watchedServer) losesAnAnonymousVolume() {
+	const create = `mkdir -p /srv/crm && echo secret >/srv/crm/password && docker rm -fv crm
+		docker run -d --name crm --restart always --network none --stop-signal SIGINT -v /var/lib/postgresql -v /srv/crm:/run/secrets:ro \
+			-e POSTGRES_USER=shop -e POSTGRES_PASSWORD_FILE=/run/secrets/password localhost/postgres:1 /start`
+	s.on("m1", create)
+	s.succeeds("m1", `docker exec crm /sql "insert into a(t) values ('customer')"`)
+	s.night(0, 1)
+	s.on("m1", create)
+	s.succeeds("m1", `[ "$(docker exec crm /check)" = "0 0" ]`)
+	s.night(0, 0, "crm is at risk: ")
+	s.applies(0, "-restore=latest")
+	s.succeeds("m1", `[ "$(docker exec crm /check)" = "1 0" ]`)
+	s.phone.arrives(1, "crm is protected again")
 }
