@@ -22,7 +22,7 @@ var (
 	)
 
 	transientFiles = newNamePatterns(
-		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid", "sess_*",
+		"*[._]log", "*[._]log.[0-9]*", "*[._]log-[0-9]*", "*.log.gz", "*.log.xz", "*.log.zst", "*.log.bz2", "*.log.zip", "*.log.old", "*.err", "*.tmp", "*.pid", "sess_*", "sessionid*",
 		"pg_internal.init", "postmaster.opts", "backup_label*", "tablespace_map*",
 		"*bin.[0-9][0-9][0-9][0-9][0-9][0-9]", "*binlog.[0-9]*", "ib_logfile*", "ibtmp*", "*.dblwr", "undo_[0-9][0-9][0-9]", "undo[0-9][0-9][0-9]", "galera.cache",
 		"wiredtigerlog.*", "wiredtigerpreplog.*", "wiredtigertmplog.*", "wiredtigerhs.wt",
@@ -43,7 +43,8 @@ func isTransient(file string) bool {
 			return true
 		}
 	}
-	return transientFiles.match(name) || len(name) >= 38 && looseGitObject.MatchString(file)
+	isLooseObject := len(name) >= 38 && looseGitObject.MatchString(file)
+	return transientFiles.match(name) || isLooseObject || strings.HasSuffix(dir, "framework/sessions/")
 }
 
 // ruleMark returns a digest of the rule with a source's own patterns.

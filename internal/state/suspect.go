@@ -71,7 +71,7 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 		if d.Missing || d.Kind == DataImage {
 			continue
 		}
-		if was := h.unaccepted[d.ID()]; was != nil && len(d.Instances) > 0 && slices.Equal(was.Instances, d.Instances) {
+		if was := h.unaccepted[d.ID()]; was != nil && h.hasSameNewDatabase(d, was) {
 			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
 			continue
 		}
@@ -82,7 +82,7 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 		if last == nil {
 			continue
 		}
-		if gone := goneDatabase(last, d, copies); gone != nil {
+		if gone := h.goneDatabase(last, d, copies); gone != nil {
 			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
 			continue
 		}
@@ -174,9 +174,26 @@ func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces 
 	return "", ""
 }
 
-// goneDatabase returns an instance of the last good copy that no new copy has, and nil if the source still has one
-// of its kind. An application that no longer uses the source may have taken its database along.
-func goneDatabase(last, d *BackupData, all []BackupData) *Instance {
+// hasSameNewDatabase reports whether a copy has the instances of a suspect one, and no server has gone back to a good one.
+func (h history) hasSameNewDatabase(d, suspect *BackupData) bool {
+	isBack := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && h.hasRunOn(d.ID(), i) })
+	isAnyNew := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && !h.hasRunOn(d.ID(), i) })
+	return len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances) && (isAnyNew || !isBack)
+}
+
+// runsOn reports whether a server ran on an instance of the copy.
+func (d *BackupData) runsOn(i Instance) bool {
+	return slices.Contains(d.Instances, i) && slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Directory == i.Directory })
+}
+
+// hasRunOn reports whether a server ran on an instance in a good copy of a source.
+func (h history) hasRunOn(id string, i Instance) bool {
+	return h.last(id, func(o *BackupData) bool { return o.runsOn(i) }) != nil
+}
+
+// goneDatabase returns an instance of the last good copy on which a server ran and that no new copy has, and nil if the
+// source still has one of its kind. An application that no longer uses the source may have taken its database along.
+func (h history) goneDatabase(last, d *BackupData, all []BackupData) *Instance {
 	hasSameUsers := d.Application == last.Application && len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
 	if d.Lasting == nil || !hasSameUsers {
 		return nil
@@ -185,8 +202,9 @@ func goneDatabase(last, d *BackupData, all []BackupData) *Instance {
 		isElsewhere := slices.ContainsFunc(all, func(o BackupData) bool {
 			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i Instance) bool { return i.Mark == was.Mark })
 		})
-		stillRuns := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Kind == was.Kind })
-		return !isElsewhere && !stillRuns && !slices.ContainsFunc(d.Instances, func(i Instance) bool { return i.Kind == was.Kind })
+		stillRuns := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Kind == was.Kind || db.Directory == was.Directory })
+		isLeft := isElsewhere || stillRuns || slices.ContainsFunc(d.Instances, func(i Instance) bool { return i.Kind == was.Kind })
+		return !isLeft && h.hasRunOn(d.ID(), *was)
 	})
 }
 
@@ -256,7 +274,7 @@ func lossWords(was, now Lasting) string {
 	switch {
 	case hasLost(was.Bytes, now.Bytes, leastBytesLost):
 		return shrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost) && now.Bytes <= was.Bytes/10*9: // else they were packed
+	case hasLost(was.Files, now.Files, leastFilesLost) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""

@@ -30,6 +30,7 @@ func TestMarkSuspect(t *testing.T) {
 		}
 	}
 	released := func(d *BackupData) { d.ShrunkFrom = 10 * mib }
+	replaced := func(d *BackupData) { d.Suspect, d.Replaces = "holds a new PostgreSQL", d.ID() }
 	onW1 := func(d *BackupData) { d.Node = "w1" }
 	type copies = []BackupData
 	for name, c := range map[string]struct {
@@ -55,11 +56,15 @@ func TestMarkSuspect(t *testing.T) {
 			copyWith(2*mib, instance("./17", "a"), instance("./18", "b"), server("./18")), "holds a new PostgreSQL of db"},
 		"a renamed data directory":                 {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
 		"moved without its data":                   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
-		"a database is gone from many uploads":     {copies{copyWith(9*mib, instance("./db", "a"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), "no longer holds its PostgreSQL"},
-		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"))}, copyWith(0, lasting(0, 0, "a"), func(d *BackupData) { d.MayShrink = true }), "no longer holds"},
-		"packed files":                             {copies{copyWith(mib, lasting(3000, mib, "a"))}, copyWith(mib, lasting(9, mib, "a")), ""},
-		"a queue moves without its log":            {copies{copyWith(9*mib, lasting(2, 88, "a"))}, copyWith(2048, lasting(2, 88, "a"), onW1), "is now on w1"},
-		"moved with its data":                      {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
+		"a database is gone from many uploads":     {copies{copyWith(9*mib, instance("./db", "a"), server("./db"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), "no longer holds its PostgreSQL"},
+		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"), server("."))}, copyWith(0, lasting(0, 0, "a"), func(d *BackupData) { d.MayShrink = true }), "no longer holds"},
+		"an unused data directory is removed":      {copies{copyWith(9*mib, instance("./old", "a"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), ""},
+		"back on the old data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17")), copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./18"), replaced)},
+			copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./17")), ""},
+		"uploads beside a large file":   {copies{copyWith(mib, lasting(502, 325*mib, "a"))}, copyWith(mib, lasting(21, 301*mib, "a")), "from 502 files"},
+		"packed files":                  {copies{copyWith(mib, lasting(3000, mib, "a"))}, copyWith(mib, lasting(9, mib, "a")), ""},
+		"a queue moves without its log": {copies{copyWith(9*mib, lasting(2, 88, "a"))}, copyWith(2048, lasting(2, 88, "a"), onW1), "is now on w1"},
+		"moved with its data":           {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
 	} {
 		var earlier []Backup
 		for night, d := range c.earlier {
