@@ -134,7 +134,7 @@ func (p *planner) askedBackup() (*lineage.Candidate, string) {
 	return p.backupByID(p.in.Restore)
 }
 
-// wholeID is the ID of the backup that begins as was typed, or why none is meant.
+// wholeID is the ID of the backup that begins or ends as was typed, or why none is meant.
 func (p *planner) wholeID(typed string) (id, why string) {
 	var fit []string
 	for _, r := range p.cluster.PlacesFirst() {
@@ -142,7 +142,7 @@ func (p *planner) wholeID(typed string) (id, why string) {
 			if b.ID == typed {
 				return typed, ""
 			}
-			if strings.HasPrefix(b.ID, typed) && !slices.Contains(fit, b.ID) {
+			if state.NamesBackup(typed, b.ID) && !slices.Contains(fit, b.ID) {
 				fit = append(fit, b.ID)
 			}
 		}

@@ -112,7 +112,7 @@ func split(flags []string) (backup string, parts []string) {
 // ofBackup tells whether all that a plan restores is of the backup that is asked for. Latest may be another one by now.
 func (w Wish) ofBackup(p *plan.Plan) bool {
 	backups, _ := restored(p)
-	return len(backups) > 0 && !slices.ContainsFunc(backups, func(id string) bool { return !strings.HasPrefix(id, w.Restore) })
+	return len(backups) > 0 && !slices.ContainsFunc(backups, func(id string) bool { return !state.NamesBackup(w.Restore, id) })
 }
 
 // ofParts tells whether a plan restores the parts that are asked for. It is for plans that do not say what they were asked.

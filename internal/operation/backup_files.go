@@ -120,6 +120,12 @@ func (p *picks) wants(name string) bool {
 		if n <= len(parts) && !fits {
 			fits, _ = path.Match(pattern, strings.Join(parts[:n], "/"))
 		}
+		if isAtAnyDepth := strings.Contains(pattern, "*") && !strings.Contains(p.typed[i], "/"); isAtAnyDepth && !fits {
+			fits = slices.ContainsFunc(parts, func(part string) bool {
+				fits, _ := path.Match(pattern, part)
+				return fits
+			})
+		}
 		if fits {
 			p.fits[i], wanted = true, true
 		}
@@ -155,7 +161,7 @@ func (p *picks) missed(id, source string) error {
 		return nil
 	}
 	return diag.Diagnostic{Severity: diag.Error, Summary: "No file of " + source + " fits " + words.List(none),
-		Detail: "Backup " + id + " was read to its end.", Remedy: fmt.Sprintf("list what it holds: requeen backup files %s %s", id, source)}
+		Detail: "Backup " + id + " was read to its end.", Remedy: fmt.Sprintf("list what it holds: requeen backup files %s %s. To search all backups: requeen backup find NAME", id, source)}
 }
 
 func (s *Session) listEntry(e archive.Entry) error {

@@ -54,7 +54,7 @@ func (o opened) bestCopy(copies []lineage.Candidate, err error, isGood func(stat
 	return o.repositories[c.Repository], *c.Backup, nil
 }
 
-// find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that,
+// find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
 // or "latest". A backup that is named is found also where another repository can't be listed.
 func (o opened) find(ctx context.Context, id string, checks bool, wants ...lineage.Want) (copies []lineage.Candidate, err error) {
 	if err := checkLatest(id, ""); err != nil {
@@ -80,7 +80,7 @@ func (o opened) find(ctx context.Context, id string, checks bool, wants ...linea
 	ids := map[string]bool{}
 	for _, r := range lists {
 		for i := range r.Backups {
-			if b := &r.Backups[i]; strings.HasPrefix(b.ID, id) {
+			if b := &r.Backups[i]; state.NamesBackup(id, b.ID) {
 				copies, ids[b.ID] = append(copies, lineage.Candidate{Backup: b, Repository: r.Name}), true
 			}
 		}

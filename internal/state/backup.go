@@ -41,6 +41,11 @@ type Lock struct {
 // IDTime is the form of the time with which IDs of backups, recoveries and restores of data begin.
 const IDTime = "20060102T150405Z"
 
+// NamesBackup reports whether a typed text stands for a backup's ID: it is its beginning, or its six last digits.
+func NamesBackup(typed, id string) bool {
+	return strings.HasPrefix(id, typed) || strings.HasSuffix(id, "-"+typed)
+}
+
 // Kinds of backups. Safety copies are taken before a recovery, and imported backups were made
 // by others: both satisfy no max_age, and no keep removes them.
 const (

@@ -48,6 +48,10 @@ func (s *shop) storesOnlyChanges() {
 func (s *shop) readsSnapshots() {
 	s.t.Helper()
 	s.prints(s.does("backup", "files", "latest", "/etc/traefik", "tonight", "-out", "-"), "tonight")
+	found := s.does("backup", "find", "ONIGH")
+	newest := s.backups()[0].ID
+	s.prints(found, "directory./etc/traefik tonight 8 B", "in "+newest)
+	s.prints(s.does("backup", "files", newest[len(newest)-6:], "/etc/traefik", "*onight"), " tonight")
 	s.does("backup", "verify", "latest")
 	if drill := s.does("backup", "drill", "latest", "-on", s.worker); strings.Contains(drill.stdout+drill.stderr, "are on record") {
 		s.t.Error("the drill has taken the estimated size of a tree for that of its archive")

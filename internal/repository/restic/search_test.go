@@ -1,0 +1,43 @@
+package restic
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository/store/file"
+	"github.com/requeen/requeen/internal/repository/store/storetest"
+)
+
+func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
+	ctx, root := t.Context(), t.TempDir()
+	repo := Repository{Store: file.Open(storetest.At(t, "file://"+root+"/repo")), Prefix: "node/", Password: NewPassword()}
+	must(t, repo.Create(ctx))
+	t.Chdir(root)
+	backUp := func(script string) string {
+		shell(t, root, script)
+		added, err := repo.Run(ctx, Access{MayAdd: true}, Command{Args: []string{"backup", "volume-a/_data", "file-b/mueller.conf"}})
+		must(t, err)
+		return added.Snapshots[0]
+	}
+	first := backUp(`mkdir -p file-b volume-a/_data/2026/mueller; echo 1 >file-b/mueller.conf; cd volume-a/_data; echo 1 >'2026/"ü" mueller.pdf'; echo 1 >other`)
+	second := backUp(`cd volume-a/_data; mv 2026 moved; echo 123 >mueller.txt`)
+	search, err := repo.NewSearch(ctx, func(name string) bool { return strings.Contains(name, "mueller") })
+	must(t, err)
+	for _, c := range []struct {
+		snapshot, folder string
+		want             []string
+	}{
+		{first, "volume-a", []string{`2026/"ü" mueller.pdf 2 false`, "2026/mueller 0 true"}},
+		{second, "volume-a", []string{`moved/"ü" mueller.pdf 2 false`, "moved/mueller 0 true", "mueller.txt 4 false"}},
+		{second, "file-b", []string{"mueller.conf 2 false"}},
+	} {
+		matches, err := search.In(ctx, c.snapshot, c.folder)
+		must(t, err)
+		if got := lists.Map(matches, func(m Match) string { return fmt.Sprint(m.Path, " ", m.Size, " ", m.IsDirectory) }); !slices.Equal(got, c.want) {
+			t.Errorf("%s: %q, want %q", c.folder, got, c.want)
+		}
+	}
+}
