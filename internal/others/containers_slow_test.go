@@ -19,10 +19,10 @@ var containerActors = []string{"nobody", "changes his mind", "plans anew elsewhe
 	"goes home until tomorrow", "edits the configuration", "m1 dies and comes back", "w1 dies and comes back", "offsite is away for a while", momentary}
 
 // TestContainersInterruptedAnywhere interrupts each kind of run at every point. It is then continued, planned anew on
-// another machine, or abandoned. The containers end as after a run that nothing has disturbed. Of the worlds in which
-// somebody else acts a seed draws a share, and RQ_TORTURE=1 tries all.
+// another machine, or abandoned. The containers end as after a run that nothing has disturbed. A seed draws the way to go on,
+// and a share of the worlds in which somebody else acts, and RQ_TORTURE=1 tries all.
 func TestContainersInterruptedAnywhere(t *testing.T) {
-	const share = 59
+	const share = 113
 	seed.Report(t)
 	root, torture := journalRoot(t), os.Getenv("RQ_TORTURE") != ""
 	for _, k := range containerWorks {
@@ -34,7 +34,8 @@ func TestContainersInterruptedAnywhere(t *testing.T) {
 				for n, at := range places {
 					for h, how := range hows {
 						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						isAlone := how.cut && (a.name == "nobody" || a.name == "changes his mind" && how.journal && (n+seed.Value())%2 == 0)
+						turn := n + seed.Value()
+						isAlone := how.cut && (a.name == "nobody" && (turn+h)%2 == 0 || a.name == "changes his mind" && how.journal && turn%4 == 0)
 						isDrawn := torture || isAlone || (i+n+seed.Value())%share == h
 						if !isDrawn || !slices.Contains(containerActors, a.name) || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
 							continue

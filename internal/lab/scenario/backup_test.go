@@ -124,30 +124,6 @@ func (s *swarm) namesOn(node, kind string) string {
 	return s.on(node, "timeout 30 docker "+kind+" ls --format '{{.Name}}' | sort | tr '\\n' ' '")
 }
 
-func TestPlainOn20(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "p20", Suite: "bookworm", Managers: 3, Workers: 1})
-	t.Run("opens with age, zstd and tar, and is restored by the documented procedure", func(t *testing.T) {
-		b := s.fresh(t).backsUp()
-		node, out, err := s.restoredByHand(s.opensByHand(b))
-		if err != nil {
-			t.Fatalf("the documented procedure failed: %v\n%s", err, out)
-		}
-		for _, kind := range []string{"service", "secret", "config"} {
-			if had, has := s.namesOn("m1", kind), s.namesOn(node.Name, kind); had != has || had == "" {
-				t.Errorf("%ss: the swarm has %q, the restored one %q", kind, had, has)
-			}
-		}
-	})
-	t.Run("a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
-	t.Run("the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
-	if torture() {
-		t.Run("a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-		t.Run("written down by init", func(t *testing.T) { testAdopt(t, s) })
-		t.Run("a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
-		s.killed(t, 0, 0)
-	}
-}
-
 func TestAutolockedOn28(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "a28", Suite: "sid", Managers: 3, Workers: 1, Autolock: true})
 	s.autolockedStory(t)

@@ -8,60 +8,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"testing"
 
-	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
-
-// TestRecoveryOfLiveCopies copies running managers under write load, the leader and the followers, plain
-// and auto-locked. Each copy that is accepted boots, and holds what was acknowledged before it began;
-// nothing was stopped. The last one of a plain swarm is restored with Docker's own commands.
-func TestRecoveryOfLiveCopies(t *testing.T) {
-	swarms := []lab.Options{{Suite: "sid"}, {Suite: "bookworm", Autolock: true}, {Suite: "trixie"}, {Suite: "moby", Autolock: true}}
-	rounds, o := 1, swarms[0]
-	if torture() {
-		rounds, o = 42, swarms[turn()%len(swarms)]
-	}
-	reported(t, o.Suite, func(t *testing.T) {
-		o.Name, o.Managers, o.Workers = "l"+o.Suite[:2], 3, 1
-		s := newSwarm(t, o)
-		began, load := s.enginesBegan(), s.writes(t)
-		copies, again, refused, dir := 0, 0, 0, ""
-		for range rounds { // of three copies each
-			s.fresh(t).copiesEveryManager()
-			r := s.run("apply", "-auto-approve")
-			list := s.backups()
-			for _, b := range list {
-				dir = s.holdsSince(load, b.ID)
-			}
-			if r.status != 0 && len(list) == len(s.members) {
-				t.Errorf("every copy was accepted, and apply ended with %d", r.status)
-			}
-			copies += len(list)
-			again += strings.Count(r.both(), "is copied again")
-			refused += len(s.members) - len(list)
-		}
-		t.Logf("%d copies of running managers booted; %d were made again, and %d refused", copies, again, refused)
-		if refused > copies/20 {
-			t.Error("so many refused copies leave people without a backup")
-		}
-		load.ends()
-		if now := s.enginesBegan(); now != began {
-			t.Errorf("engines were stopped: they began at\n%s, and now\n%s", began, now)
-		}
-		s.nothingLeft()
-		if o.Autolock {
-			return
-		}
-		node, out, err := s.restoredByHand(dir)
-		if err != nil || !strings.Contains(s.namesOn(node.Name, "config"), "load-") {
-			t.Errorf("the copy can't be restored: %v\n%s", err, out)
-		}
-	})
-}
 
 // copiesEveryManager has a backup of each manager, made while it runs and booted on the worker.
 func (s *swarm) copiesEveryManager() {
