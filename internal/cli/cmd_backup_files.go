@@ -14,8 +14,8 @@ as shop_uploads or /etc/traefik; add @NODE if several nodes have it. latest is t
 that holds it.
 
 PATH picks files by their names in the list. * stands for any part of a name, and a directory
-for all that is in it. A PATH with a * and no slash fits names at any depth; to stay at the top, begin
-it with a slash. Quote a PATH with a *, so that your shell leaves it alone.
+for all that is in it. A PATH between two stars, such as *mueller*, fits names at any depth.
+Quote a PATH with a *, so that your shell leaves it alone.
 
 With -out the files are written into DIR, with their modes and times; they belong to you.
 Nothing is written over, and nothing outside DIR. Links that lead out of DIR, devices and pipes

@@ -120,7 +120,8 @@ func (p *picks) wants(name string) bool {
 		if n <= len(parts) && !fits {
 			fits, _ = path.Match(pattern, strings.Join(parts[:n], "/"))
 		}
-		if isAtAnyDepth := strings.Contains(pattern, "*") && !strings.Contains(p.typed[i], "/"); isAtAnyDepth && !fits {
+		isAtAnyDepth := strings.HasPrefix(pattern, "*") && strings.HasSuffix(pattern, "*") && !strings.Contains(p.typed[i], "/")
+		if isAtAnyDepth && !fits {
 			fits = slices.ContainsFunc(parts, func(part string) bool {
 				fits, _ := path.Match(pattern, part)
 				return fits

@@ -38,8 +38,8 @@ func TestBackupFilesNamesFoundSources(t *testing.T) {
 	}
 }
 
-func TestAPatternWithoutASlashFitsAtAnyDepth(t *testing.T) {
-	for typed, want := range map[string]bool{"*mueller*": true, "/*mueller*": false, "2026/*.pdf": true, "invoice-mueller.pdf": false, "20*": true, "*.txt": false} {
+func TestAPatternBetweenStarsFitsAtAnyDepth(t *testing.T) {
+	for typed, want := range map[string]bool{"*mueller*": true, "/*mueller*": false, "2026/*.pdf": true, "invoice-mueller.pdf": false, "20*": true, "*.pdf": false} {
 		if p, err := pick([]string{typed}); err != nil || p.wants("2026/invoice-mueller.pdf") != want {
 			t.Errorf("%s: want %v (%v)", typed, want, err)
 		}
