@@ -75,7 +75,8 @@ func identityOf(file string) int {
 	name := path.Base(file)
 	return slices.IndexFunc(identities, func(i identity) bool {
 		prefix, suffix, isPattern := strings.Cut(i.file, "*")
-		return name == i.file || isPattern && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
+		fitsPattern := isPattern && strings.HasPrefix(name, prefix) && strings.HasSuffix(name, suffix)
+		return name == i.file || fitsPattern
 	})
 }
 

@@ -76,7 +76,8 @@ func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 // IsSpread reports whether a server with that data directory keeps some of its files elsewhere. mounted are files
 // of other mounts below it.
 func (k Kind) IsSpread(d Directory, mounted []string) bool {
-	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
+	hasDataOnOtherMount := k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
+	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || hasDataOnOtherMount
 }
 
 // ServerFiles returns the patterns of all kinds' Signs.

@@ -97,7 +97,11 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 		return
 	}
 	v := s.verdictAfter(ctx, result)
-	if !s.JSON && p.Recovery == nil {
+	switch {
+	case s.JSON || p.Recovery != nil:
+	case !v.cluster.Usable(): // the backups alone know no undeclared node
+		s.tell("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
+	default:
 		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(v.Flaws, func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }))
 	}
 }

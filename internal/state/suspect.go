@@ -178,7 +178,8 @@ func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces 
 func (h history) hasSameNewDatabase(d, suspect *BackupData) bool {
 	isBack := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && h.hasRunOn(d.ID(), i) })
 	isAnyNew := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && !h.hasRunOn(d.ID(), i) })
-	return len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances) && (isAnyNew || !isBack)
+	hasSameInstances := len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances)
+	return hasSameInstances && (isAnyNew || !isBack)
 }
 
 // runsOn reports whether a server ran on an instance of the copy.

@@ -23,11 +23,11 @@ func (n News) Message() (title string, lines []string) {
 	for i, f := range n.Flaws[:min(len(n.Flaws), mostFlaws)] {
 		text := wholeSentences(f.Text(), f)
 		if i == 0 {
-			if title, text = split(text); len(title) > longestTitle {
+			if title, text = splitSentence(text); len(title) > longestTitle {
 				title, text = headline(f), wholeSentences(f.Text(), f)
 			}
 		}
-		lines = append(lines, text, n.lastGood(f), nextStep(f.Remedy()))
+		lines = append(lines, text, n.lastGood(f), remedyLine(f.Remedy()))
 	}
 	if more := len(n.Flaws) - mostFlaws; more > 0 {
 		var names []string
@@ -42,7 +42,7 @@ func (n News) Message() (title string, lines []string) {
 	}
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended[:min(len(ended), mostFlaws)] {
-		if first, _ := split(text); len(first) <= longestLine {
+		if first, _ := splitSentence(text); len(first) <= longestLine {
 			lines = append(lines, "Over now: "+words.Sentence(first))
 		}
 	}
@@ -53,7 +53,7 @@ func (n News) Message() (title string, lines []string) {
 	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)
 }
 
-func nextStep(remedy string) string {
+func remedyLine(remedy string) string {
 	if strings.HasPrefix(remedy, "requeen ") {
 		return "Next: " + remedy
 	}
@@ -93,8 +93,8 @@ func headline(f Flaw) string {
 	return f.Subject()
 }
 
-// split returns the first sentence of a text without its full stop, and the others.
-func split(text string) (first, rest string) {
+// splitSentence returns the first sentence of a text without its full stop, and the others.
+func splitSentence(text string) (first, rest string) {
 	first, rest, _ = strings.Cut(text, ". ")
 	return words.Clause(first), rest
 }
