@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -33,6 +34,10 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 	held, stored, err := heldData(ctx, repo, d)
 	if err != nil {
 		return err
+	}
+	if isTree(stored) && w.hasCopy(ctx, d) { // it has its room, and the applications of a move are stopped already
+		held.Bytes, held.Allocated, held.Files = 0, 0, 0
+		return w.readyPlace(ctx, d, held)
 	}
 	if d.Dump == nil {
 		if err := w.readyPlace(ctx, d, held); err != nil {
@@ -191,6 +196,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 			}
 			return d.Replacing()
 		}
+		w.adoptCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
 		done, err := h.RestoreData(ctx, r, open)
 		out = ports.DataRestored{Place: place.path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -50,10 +51,12 @@ func (w *World) UnpackTogether(ctx context.Context, list []ports.DataRestore, pr
 	}
 	made, err := w.placeVolumes(ctx, list, held, all)
 	var begun host.Begun
+	var adopted []string
 	if err == nil {
+		adopted = w.adoptCopies(ctx, repo, list, lists.Map(all, func(u host.Unpacking) host.DataRestore { return u.DataRestore }), counter())
 		begun, err = h.BeginTogether(ctx, all)
 	}
-	w.removeUnrecorded(ctx, list, made, begun.IDs())
+	w.removeUnrecorded(ctx, list, made, slices.Concat(adopted, begun.IDs()))
 	if err != nil {
 		return nil, err
 	}

@@ -99,6 +99,8 @@ type World struct {
 	sources *source.Reader
 	cache   repository.Cache
 	layers  imageLayers
+	// withoutCopies has the names of the nodes that were seen to keep no copies for a move.
+	withoutCopies sync.Map
 
 	nonce string // tells this world's lock of the cluster from others'
 }

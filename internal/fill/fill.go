@@ -86,7 +86,7 @@ func (h Host) begin(attempt string, p Place) error {
 			}
 		}
 	}
-	if err := h.record(p).create(p.Meta); err != nil {
+	if err := h.record(p).create(p.Meta, wasEmpty); err != nil {
 		return err
 	}
 	if err := makeParents(filepath.Dir(p.Path)); err != nil || p.Stage != p.ID {
@@ -120,10 +120,18 @@ func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place,
 	if err != nil || len(laid) == 0 {
 		return nil, err
 	}
-	if said, err := exec.Command("sync", append([]string{"-f", "--"}, disks...)...).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("the unpacked data can't be synced: %s: %w", said, err)
+	if err := syncDisks(disks); err != nil {
+		return nil, err
 	}
 	return laid, h.mark(laid, phaseUnpacked, "")
+}
+
+// syncDisks syncs the file systems of some paths.
+func syncDisks(paths []string) error {
+	if said, err := exec.Command("sync", append([]string{"-f", "--"}, paths...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("the unpacked data can't be synced: %s: %w", said, err)
+	}
+	return nil
 }
 
 // topOf returns the directory or file that takes a place. An archive has a directory's content, and a folder of a

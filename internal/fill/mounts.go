@@ -68,6 +68,12 @@ func (m Mounts) of(path string) (point string) {
 
 // areInTheWay reports whether something is mounted on a place or in it, or is to be mounted above it and is not.
 func (m Mounts) areInTheWay(place string) bool {
+	return slices.Contains(m.Mounted, place) || m.areInsideOrMissing(place)
+}
+
+// areInsideOrMissing is areInTheWay for a place that may be a mount point.
+func (m Mounts) areInsideOrMissing(place string) bool {
+	isInside := func(point string) bool { return point != place && within(point, place) }
 	isMissingAbove := func(point string) bool { return within(place, point) && !slices.Contains(m.Mounted, point) }
-	return slices.ContainsFunc(m.Mounted, func(point string) bool { return within(point, place) }) || slices.ContainsFunc(m.Declared, isMissingAbove)
+	return slices.ContainsFunc(m.Mounted, isInside) || slices.ContainsFunc(m.Declared, isMissingAbove)
 }

@@ -12,8 +12,7 @@ import (
 
 // isVacant reports whether a place is missing or an empty directory, and no link or mount is in the way.
 func (h Host) isVacant(p Place) bool {
-	above := nearestDirectory(p.Path)
-	if resolved, err := filepath.EvalSymlinks(above); err != nil || resolved != above || h.Mounts.areInTheWay(p.Path) {
+	if isBehindLink(p.Path) || h.Mounts.areInTheWay(p.Path) {
 		return false
 	}
 	info, err := os.Lstat(p.Path)
@@ -27,6 +26,12 @@ func (h Host) isVacant(p Place) bool {
 	defer func() { _ = dir.Close() }()
 	_, err = dir.Readdirnames(1)
 	return errors.Is(err, io.EOF)
+}
+
+func isBehindLink(place string) bool {
+	above := nearestDirectory(place)
+	resolved, err := filepath.EvalSymlinks(above)
+	return err != nil || resolved != above
 }
 
 // nearestDirectory returns the nearest path above a place that exists.

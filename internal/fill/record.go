@@ -18,6 +18,12 @@ const (
 	phaseRestored = "restored"
 )
 
+// One of these follows phaseBegun, and says how the place was.
+const (
+	wasEmpty  = "empty"
+	wasFilled = "filled"
+)
+
 // nothingAside follows phaseRestored. It saves each observation the search for what was set aside.
 const nothingAside = "alone"
 
@@ -50,13 +56,13 @@ func (r record) canBegin(meta string) bool {
 }
 
 // create makes the record unless it is there. It gets its name only when it is whole.
-func (r record) create(meta string) error {
+func (r record) create(meta, placeWas string) error {
 	if r.describes(meta) {
 		return nil
 	}
 	fresh := record(filepath.Join(filepath.Dir(string(r)), ".new."+filepath.Base(string(r))))
 	err := errors.Join(os.RemoveAll(string(fresh)), os.MkdirAll(string(fresh), 0o700),
-		os.WriteFile(fresh.meta(), []byte(meta+"\n"), 0o600), fresh.note(phaseBegun, "empty"))
+		os.WriteFile(fresh.meta(), []byte(meta+"\n"), 0o600), fresh.note(phaseBegun, placeWas))
 	if err == nil {
 		err = syncAll([]string{fresh.meta(), fresh.status(), string(fresh)})
 	}

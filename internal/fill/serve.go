@@ -4,9 +4,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 )
 
-// Act is one of the three stages.
+// Act is one of the three stages, or an act on the copies of a move.
 type Act string
 
 // The acts, by the methods of Host.
@@ -14,6 +15,12 @@ const (
 	Begin Act = "begin"
 	Lay   Act = "lay"
 	Fill  Act = "fill"
+
+	ListCopies    Act = "list-copies"
+	KeepCopies    Act = "keep-copies"
+	PrepareCopies Act = "prepare-copies"
+	EditCopies    Act = "edit-copies"
+	AdoptCopies   Act = "adopt-copies"
 )
 
 // Request is the standard input of "host-helper fill".
@@ -23,28 +30,40 @@ type Request struct {
 	Attempt string
 	Places  []Place
 	Whole   []string // for Lay
+	Cluster string   // whose Copies these are
+	Copies  []Copy
 }
 
-// Serve carries out one request, and answers with the places that have passed its stage, as one line of JSON.
+// Serve carries out one request, and answers with the places or the copies that have passed its stage, as one line of JSON.
 func Serve(in io.Reader, out io.Writer) (err error) {
 	var q Request
 	if err := json.NewDecoder(in).Decode(&q); err != nil {
 		return err
 	}
 	h := Host{Dir: q.Dir}
-	if q.Act != Lay {
+	if slices.Contains([]Act{Begin, Fill, PrepareCopies, AdoptCopies}, q.Act) {
 		if h.Mounts, err = ReadMounts(); err != nil {
 			return fmt.Errorf("the host's mounts are not known: %w", err)
 		}
 	}
-	var passed []Place
-	switch q.Act {
+	var passed any
+	switch copies := (Copies{Host: h, Cluster: q.Cluster}); q.Act {
 	case Begin:
 		passed, err = h.Begin(q.Attempt, q.Places)
 	case Lay:
 		passed, err = h.Lay(q.Attempt, q.Places, q.Whole)
 	case Fill:
 		passed, err = h.Fill(q.Places)
+	case ListCopies:
+		passed = copies.List()
+	case KeepCopies:
+		passed, err = copies.Keep(q.Copies)
+	case PrepareCopies:
+		passed, err = copies.Prepare(q.Attempt, q.Copies)
+	case EditCopies:
+		passed, err = copies.Edit(q.Attempt, q.Copies)
+	case AdoptCopies:
+		passed, err = copies.Adopt(q.Copies)
 	default:
 		err = fmt.Errorf("%q is no stage of a restore", q.Act)
 	}

@@ -115,12 +115,16 @@ func placeIDs(places []fill.Place) []string {
 }
 
 // fill runs one stage, under the guards of a restore.
-func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) (passed []fill.Place, err error) {
+func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.Place, error) {
+	return askFill[fill.Place](ctx, h, Guard{Cluster: r.Cluster, Token: r.Token, MachineID: r.MachineID}, q)
+}
+
+func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
 	helper, err := h.EnsureHelper(ctx)
 	if err != nil {
 		return nil, err
 	}
-	q.Dir = h.pool.stateDir()
+	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
 	request, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -130,9 +134,10 @@ func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) (passed 
 		locks = "0"
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
-		Args: []string{q.Dir, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, helper, locks}})
+		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, locks}})
 	if err != nil {
 		return nil, h.refused(err)
 	}
-	return passed, json.Unmarshal([]byte(words.LastLine(out)), &passed)
+	err = json.Unmarshal([]byte(words.LastLine(out)), &passed)
+	return passed, err
 }

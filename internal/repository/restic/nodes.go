@@ -99,14 +99,26 @@ func folderNode(name string) node {
 type directory map[string]node
 
 func parseDirectory(text []byte) (directory, error) {
+	nodes, err := splitTree(text)
+	if err != nil {
+		return nil, err
+	}
+	return directoryOfNodes(nodes)
+}
+
+func splitTree(text []byte) ([]json.RawMessage, error) {
 	var tree struct {
 		Nodes []json.RawMessage `json:"nodes"`
 	}
 	if err := json.Unmarshal(text, &tree); err != nil {
 		return nil, fmt.Errorf("restic has stored a tree of an unknown form: %w", err)
 	}
+	return tree.Nodes, nil
+}
+
+func directoryOfNodes(nodes []json.RawMessage) (directory, error) {
 	d := directory{}
-	for _, n := range tree.Nodes {
+	for _, n := range nodes {
 		var f nodeFields
 		err := json.Unmarshal(n, &f)
 		if err == nil {

@@ -2,7 +2,6 @@ package restic
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -54,10 +53,7 @@ func (r Repository) Streams(ctx context.Context, snapshot string, folders []stri
 }
 
 // blobs returns the IDs of a file's content.
-func (n node) blobs() (ids []string) {
-	_ = json.Unmarshal(n.fields().Content, &ids) // a directory has none
-	return ids
-}
+func (n node) blobs() []string { return n.fields().blobs() }
 
 // sealSize is what encryption adds to a blob.
 const sealSize = 32
