@@ -43,12 +43,13 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 	step := func(kind Kind, risk Risk, timeout time.Duration, reason string) {
 		s := Step{Kind: kind, Backup: n.Block.Name, Repository: n.Block.Repository, Risk: risk, TimeoutSeconds: seconds(timeout), Live: live}
 		if kind == Verify {
-			if s.StoredContainers = p.cluster.ContainersOf(n.Block); len(s.StoredContainers) > 0 {
+			s.Only, s.Quick = n.Only(), len(n.Quick) > 0
+			if s.StoredContainers = includedContainers(p.cluster.ContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
 			s.Excluded = p.cluster.ExcludedOf(n.Block)
 			if n.Block.Applications != nil {
-				s.Homeless = p.cluster.Homeless()
+				s.Homeless = p.includedHomeless(s.Only)
 			}
 			var why string
 			if s.Drill, why = p.drillsOn(n); s.Drill != "" {

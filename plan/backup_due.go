@@ -26,7 +26,7 @@ func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
 		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
 	}
 	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
-	if best := selector.Likeliest(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
+	if best := selector.WithPartial().Likeliest(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
 		return best.Backup
 	}
 	return nil

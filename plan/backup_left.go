@@ -86,7 +86,7 @@ func (p *planner) adopt(needs []*cluster.Need) {
 	for _, n := range p.cluster.Nodes {
 		for _, r := range p.cluster.CutRuns(n) {
 			need := findNeed(needs, r)
-			if need == nil || need.Unmet || len(need.Sources) > 0 || !p.serves(n, r, need) {
+			if need == nil || need.Unmet || len(need.Sources)+len(need.Only()) > 0 || !p.serves(n, r, need) {
 				continue
 			}
 			if at := stoppedAt(n, r); need.Adopted == "" || at.After(need.AdoptedAt) {

@@ -29,6 +29,9 @@ type Input struct {
 	// Made are the backup blocks whose backup was asked for and is there already, since an interrupted
 	// run with the same request was finished.
 	Made []string
+	// Quick limits the backups that are asked for to these applications, such as application.shop. Such a backup
+	// counts for nothing in its block.
+	Quick []string
 	// Restore asks for a restore of this backup (an ID, or "latest"), also where
 	// the swarm is well; Onto names the manager, "" leaves it to the configuration.
 	Restore, Onto string
@@ -113,6 +116,7 @@ func Build(in Input) (*Plan, error) {
 	p.selector = c.Selector(c.PlacesFirst(), in.Now)
 	p.in.Only, p.askedDatabases = p.withDatabaseSources(in.Only)
 	p.in.Exclude, _ = p.withDatabaseSources(in.Exclude)
+	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.in.Only) }
 	p.data = data.NewPlanner(p.in.request(), c, p.plan, dataBuilder{p})
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch
@@ -171,7 +175,7 @@ func (p *planner) decide() []*cluster.Need {
 			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil
 		}
 	}
-	if p.recoveryTargeted() {
+	if p.limitToApplications(needs); p.recoveryTargeted() {
 		return needs
 	}
 	for _, n := range p.wanted(needs) {

@@ -196,7 +196,8 @@ func (p *planner) heldDatabases(part string) []state.BackupData {
 	c := p.newestUsable(func(b *state.Backup) bool {
 		held := databasesNamed(b, part)
 		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
-		return len(held) > 0 && !hasOtherSource
+		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
+		return len(held) > 0 && !hasOtherSource && !mayLackOthers
 	})
 	if p.in.Restore != "latest" && p.in.Restore != "" {
 		c, _ = p.backupByID(p.in.Restore)

@@ -69,7 +69,7 @@ func holdsContainer(b *state.Backup, id string) bool {
 
 // newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
 func (p *planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
-	return p.selector.In(b.Epoch, b.ParentEpoch).Likeliest(func(o *state.Backup) bool {
+	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
 		return isEarlier && o.Kind == state.KindRegular && has(o)
 	})
@@ -137,7 +137,8 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	if best == nil {
 		return nil, cmp.Or(why, p.heldApart(sources))
 	}
-	newest := p.newestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup })
+	newest := p.newestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular })
+	newest = cmp.Or(newest, best)
 	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
 	switch {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):

@@ -54,9 +54,11 @@ func (p *planner) newestBackup(withSafety bool) (*lineage.Candidate, string) {
 	return p.firstCopy(best), cmp.Or(refusal, why)
 }
 
-// newestUsable returns the newest regular backup on the swarm's branch that has something, or nil.
+// newestUsable returns the newest backup of a block on the swarm's branch that has something, or nil. It may be partial.
 func (p *planner) newestUsable(has lineage.Want) *lineage.Candidate {
-	return p.selector.Likeliest(func(b *state.Backup) bool { return b.Kind == state.KindRegular && has(b) })
+	return p.selector.WithPartial().Likeliest(func(b *state.Backup) bool {
+		return (b.Kind == state.KindRegular || b.Kind == state.KindQuick) && has(b)
+	})
 }
 
 // noBackup is the refusal where the backup that is asked for was not found, or latest is ambiguous.

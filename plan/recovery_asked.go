@@ -56,6 +56,9 @@ func (p *recovering) restoreAsked() {
 		p.unmet(p.noBackup(goal, why))
 		return
 	}
+	if p.refusesPartial(goal, c.Backup) {
+		return
+	}
 	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)
 	if target == nil {
 		return

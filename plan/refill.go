@@ -24,10 +24,10 @@ type refill struct {
 	unmet      *Unmet         // why the data can't come
 }
 
-// protectsApplications reports whether a backup is of a block that has applications.
+// protectsApplications reports whether a backup is of a block that has applications, and holds all of them.
 func (p *planner) protectsApplications(b *state.Backup) bool {
 	block := p.cluster.Declared.Backup(b.Backup)
-	return block != nil && block.Applications != nil
+	return block != nil && block.Applications != nil && !b.IsPartial()
 }
 
 // planRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,

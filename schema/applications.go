@@ -29,6 +29,8 @@ type Applications struct {
 	Exclude      []string // patterns of sources, such as volume.cache_*
 	ExcludeFiles []string // patterns of files in every found source
 	Images       string   // ImagesLocal, ImagesAll or ImagesNone
+	// Include are patterns of the only applications that it takes, such as application.shop; nil = all.
+	Include []string `json:",omitempty"`
 	// MayShrink are patterns of sources that are logs or caches; nil = none.
 	MayShrink []string `json:",omitempty"`
 	// MayShrinkFiles are patterns of such files in every source; nil = none.
@@ -50,6 +52,8 @@ var applicationsSpec = &blockSpec{
 	name: "applications", count: "at most one",
 	doc: "Backs up what the applications use: volumes, bind-mounted files and directories, images that no registry has, and the containers outside the swarm. requeen finds them anew at each run, on every declared node. A `volume` or `directory` block that names the same data wins. [Application data](application-data.md) has the rules.",
 	attrs: []attrSpec{
+		{name: "include", typ: "list of patterns", def: "all applications", doc: "The only applications to take, as `application.NAME`: stacks, Compose projects, and services or containers on their own. `*` stands for anything. It is for [a second block](partial-backups.md) that runs more often.",
+			misuse: []string{"an empty list", "a pattern that does not begin with `application.`", "no other backup block has `applications` without `include`"}},
 		{name: "exclude", typ: "list of patterns", def: "none", doc: "Sources to leave out, by their names in the plan: `volume.NAME`, `directory./PATH`, `image.NAME:TAG`, `container.NAME`. `*` stands for anything, and `@NODE` at the end limits a pattern to one node. A directory is left out with all that is in it.",
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
@@ -85,7 +89,7 @@ func (l *loader) readApplications(c *content, isIncremental bool) *Applications 
 				`Write the name as the plan lists it, such as "volume.shop_cache", "directory./var/log" or "image.*".`)
 		}
 	}
-	a.Exclude = f.val
+	a.Exclude, a.Include = f.val, l.readInclude(c)
 	a.MayShrink, a.MayShrinkFiles = l.readMayShrink(c), l.readFilePatterns(c, "may_shrink_files")
 	l.readPause(c, a, isIncremental)
 	return a
@@ -146,6 +150,7 @@ func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 		return
 	}
 	in := &sourceWriter{}
+	in.texts("include", a.Include)
 	in.texts("exclude", a.Exclude)
 	in.texts("exclude_files", a.ExcludeFiles)
 	in.texts("may_shrink", a.MayShrink)

@@ -108,6 +108,7 @@ func (l *loader) checkBackup(b Backup, at backupPlaces) {
 		l.reachable(b.Drill.On, at.drill, "Drill")
 	}
 	l.checkData(b, at.data)
+	l.checkIncluded(b, at.repository)
 	if len(b.Copies) == 0 && b.Repository != "" && len(l.repositoryBlocks(b.Repository)) == 0 && !l.broken {
 		l.err(at.repository, "Unknown repository", fmt.Sprintf("No repository %q is declared.", b.Repository),
 			l.suggestOr(b.Repository, l.repositoryLabels(), fmt.Sprintf("Declare it: repository %q { … }.", b.Repository)))

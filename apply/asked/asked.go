@@ -271,7 +271,7 @@ func (w Wish) BackedUpBy(c Cut, has []state.Backup, since time.Time) (blocks []s
 		}
 	}
 	for _, b := range has {
-		if !old[b.Backup] && !b.TakenAt.Before(since) && !slices.Contains(blocks, b.Backup) {
+		if b.Kind != state.KindQuick && !old[b.Backup] && !b.TakenAt.Before(since) && !slices.Contains(blocks, b.Backup) {
 			blocks = append(blocks, b.Backup)
 		}
 	}

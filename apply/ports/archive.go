@@ -61,6 +61,9 @@ type StoreRequest struct {
 	Excluded []state.ExcludedPath
 	// Homeless are the databases whose files lie in no source.
 	Homeless []state.Database
+	// Only are the applications of a partial backup, and Quick reports that it is made out of turn.
+	Only  []string
+	Quick bool
 	// Omitted is what applications use and no backup block takes, nil for nothing.
 	Omitted *state.BackupOmissions
 	// Emptied tells that somebody has said that the swarm was emptied on purpose: that it

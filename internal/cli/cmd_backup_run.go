@@ -19,6 +19,10 @@ destroys anything. An interrupted run is finished first, unless it needs your ap
 If another run is active, this one waits for it. With -fresh, it makes no backup if
 there is already one that is recent enough.
 
+With -only, it makes a quick backup of some applications, as before an update. That one
+stays for 14 days. It does not count as the block's backup, deletes none, and sends no
+message. latest means it only where you ask for those applications or their data.
+
 If the configuration has a mistake, the URLs of the backup's notify block get a message.
 
 Schedules run this command on their hosts; -on, -given, -export, -last, -after and
@@ -26,7 +30,7 @@ Schedules run this command on their hosts; -on, -given, -export, -last, -after a
 
 Exit status: 0 if the backup was made or there is a recent one; 1 if not, if the backup
 is suspect, or if copying it or deleting old ones failed.`,
-		Example: "  requeen backup run state\n  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom",
+		Example: "  requeen backup run state\n  requeen backup run state -only=application.shop\n  requeen backup run state -fresh=3h -textfile=/var/lib/node-exporter/requeen.prom",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Name = args[0]
@@ -41,6 +45,7 @@ is suspect, or if copying it or deleting old ones failed.`,
 	flags := cmd.Flags()
 	durationVar(flags, &opts.Fresh, "fresh", 0, "make none if the newest verified backup is younger than this")
 	durationVar(flags, &opts.Wait, "wait", 0, "wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")
+	flags.StringSliceVar(&opts.Only, "only", nil, "make a quick backup of only these `APPLICATIONS`, as application.NAME")
 	flags.StringVar(&opts.Textfile, "textfile", "", "afterwards, write metrics to `FILE`, like status -textfile")
 	flags.StringVar(&opts.On, "on", "", "for schedules: this machine is `NODE`")
 	flags.StringVar(&opts.Given, "given", "", "for schedules: read values of env() and -var, and signing keys, from `DIR`")

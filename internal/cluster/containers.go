@@ -28,6 +28,7 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 			}
 		}
 	}
+	list = slices.DeleteFunc(list, func(o state.BackupContainer) bool { return !state.Includes(block.Included(), o.Application) })
 	if newest == nil {
 		return list
 	}

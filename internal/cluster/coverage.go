@@ -46,7 +46,7 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 	if len(n.Sources) == 0 {
 		return list
 	}
-	selector := c.Selector(n.Places, now)
+	selector := c.Selector(n.Places, now).WithPartial()
 	newest := func(holds func(*state.Backup, string) bool, id string) (*state.Backup, *state.Repository) {
 		best := selector.Likeliest(func(b *state.Backup) bool { return holds(b, id) && m.Sound(b) })
 		if best == nil {
@@ -73,7 +73,7 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 // NewestWith returns the newest sound backup of a block that has something, or nil.
 func (c *Cluster) NewestWith(n *Need, now time.Time, has func(*state.Backup) bool) *state.Backup {
 	m := c.Measure(n.Block.Name, now)
-	if best := c.Selector(n.Places, now).Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
+	if best := c.Selector(n.Places, now).WithPartial().Likeliest(func(b *state.Backup) bool { return has(b) && m.Sound(b) }); best != nil {
 		return best.Backup
 	}
 	return nil

@@ -31,7 +31,8 @@ type Need struct {
 	Missing  []*state.Repository
 	Due      bool
 	Asked    bool
-	Lacks    bool // it is due for data alone, which the newest that counts does not hold
+	Lacks    bool     // it is due for data alone, which the newest that counts does not hold
+	Quick    []string // the applications of a quick backup that is asked for
 	Sources  []*Source
 	Coverage []Coverage // of each source; nil where Repo is
 	Reason   string     // why it is due, or why it is not

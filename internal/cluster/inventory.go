@@ -65,7 +65,7 @@ func (c *Cluster) Protections(needs []*Need) (list []Protection) {
 	for _, s := range inventory.Sources {
 		p := Protection{Source: s, LeftOut: inventory.IsLeftOut(s, nil)}
 		for _, n := range needs {
-			p.LeftOut = p.LeftOut || n.Block.Applications != nil && inventory.IsLeftOut(s, n.Block.Applications)
+			p.LeftOut = p.LeftOut || n.Block.TakesAllApplications() && inventory.IsLeftOut(s, n.Block.Applications)
 			id := c.takenAs(n, s)
 			if id == "" || p.Newest != nil {
 				continue
@@ -96,6 +96,9 @@ func (c *Cluster) takenAs(n *Need, s applications.Source) string {
 		if d.origin.Holds(s) {
 			return d.ID()
 		}
+	}
+	if len(block.Included()) > 0 && !state.Includes(block.Included(), c.ApplicationsOf(s)...) {
+		return ""
 	}
 	return s.ID()
 }

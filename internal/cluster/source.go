@@ -76,8 +76,8 @@ func (c *Cluster) resolveSources() {
 				if found.IsPruned {
 					found, isListed = found.TakenOver(c.newestBackupOf(b.Name))
 				}
-				if isListed {
-					c.Sources = append(c.Sources, c.foundSource(b, found))
+				if s := c.foundSource(b, found); isListed && state.Includes(b.Included(), s.Applications...) {
+					c.Sources = append(c.Sources, s)
 				}
 			}
 		}

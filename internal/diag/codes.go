@@ -98,6 +98,8 @@ const (
 	FirstUseOnRoot        = "RQ172"
 	NoConditionalWrites   = "RQ173"
 	BackupsRetained       = "RQ174"
+	IncludeUnmatched      = "RQ178"
+	OtherSwarmStores      = "RQ179"
 	ScheduleForeign       = "RQ175"
 	KeptForData           = "RQ185"
 	OlderHoldsData        = "RQ186"
@@ -150,6 +152,7 @@ const (
 	NoSuchService         = "RQ260"
 	DataUnusable          = "RQ261"
 	ResticMissing         = "RQ262"
+	BackupPartial         = "RQ283"
 	DataNotFresh          = "RQ285"
 	RestoreOvertaken      = "RQ293"
 	HostUnreachable       = "RQ301"
@@ -258,6 +261,8 @@ var codes = []Code{
 	{DatabasePaused, Hazard, "A database is paused for its copy", "Its container is paused while its files are copied on its host, for a few seconds a gigabyte. Connections stay open, and requests are answered afterwards.", "Run the backup at a quiet time."},
 	{DatabaseLacks, Hazard, "A database comes back without some of its parts", "No copy of a running PostgreSQL has the rows of its unlogged tables, and pg_basebackup leaves out its replication slots.", "Fill those tables again, and set up the slots' consumers anew. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, or add a database block."},
 	{StoreUnsupported, Hazard, "A store may not come back from its files", "Its image is that of a store whose manual does not allow such a copy. The files are stored all the same.", "Back it up by its own means too, as the hazard says."},
+	{IncludeUnmatched, Hazard, "include names no application", "A pattern in the include of an applications block matches no stack, Compose project, service or container. That block takes nothing for it.", "Correct the name in include, or remove it. To see the applications: requeen status"},
+	{OtherSwarmStores, Hazard, "A recovered copy of this swarm stores backups here", "The swarm was recovered on hosts that are not in this configuration, and has made a backup there since the last one here. After a rehearsal that is expected. Both swarms go on making backups, and neither deletes the other's.", "If the recovered swarm is the real one, use its configuration, and switch these hosts off."},
 	{DatabaseHomeless, Hazard, "A database keeps its files in its container", "They are in no volume, or in the anonymous volumes of a service with several tasks. No backup can take them, and they are lost with the container, as at the next deployment. The image of PostgreSQL 18 needs its volume at /var/lib/postgresql, not at /var/lib/postgresql/data.", "Dump the database, mount a named volume at its data directory, and load the dump. If it is to start empty, give its service the label io.requeen.backup=false."},
 	{ServiceWontRun, Hazard, "A service can't run", "It lacks its image, a path that it mounts, its data, or a node that fulfils its placement constraints.", "Fix what the message names. To see the swarm's own reason, on a manager: docker service ps --no-trunc NAME"},
 	{ServiceAdapted, Hazard, "A service is changed so that it can run", "A placement constraint named a host that was replaced, the digest of an image did not survive the restore, or restored data need a named volume in place of an anonymous one. requeen changes the service in the swarm. It can't change the file or the panel that deploys it.", "Make the same change where the service is deployed from, or the next deployment undoes it."},
@@ -342,6 +347,7 @@ var codes = []Code{
 	{ConstraintDropped, Destructive, "A service loses a placement constraint", "The recovered swarm has fewer hosts than before, and none of them fulfils the constraint. Without it the service runs, on the node that gets its data. The constraint may have kept the service from that node for a reason.", "Approve it, and remove the constraint where the service is deployed from. Or declare a host that fulfils it, and plan again."},
 	{DataReplaced, Destructive, "Older data replaces current data", "A volume, a directory or a database goes back to what it was in the backup, and the services continue without its current content. The message says where that stays: files are moved to a directory beside their place, until you delete them.", "Approve it, or leave the data out with -exclude. To list afterwards what was set aside: requeen status"},
 	{DataKept, Notice, "Existing data is kept", "If a lost swarm is restored, data is restored only where there is none. Existing data may be newer than the backup.", "To replace it anyway, restore it by name: requeen plan -restore=ID -only=volume.NAME"},
+	{BackupPartial, Refusal, "A backup of some applications does not serve", "Such a backup can't restore a whole swarm, and can only be made of applications that its block takes.", "Name the applications: -only=application.NAME. To see them: requeen status"},
 	{DataNotFresh, Refusal, "The newest copy of some data is too old", "The data could not be read lately, so backups are made without it (on_error = \"continue\"). Or its service now runs on another node, with another volume there. The newest backup with this data stays, whatever the keep rules say.", "Fix what the message names, and the next plan reads the data. If its node is gone for good, configure the data on another node and restore it there: requeen plan -restore=latest -only=volume.NAME"},
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},

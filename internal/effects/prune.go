@@ -38,7 +38,7 @@ func (w *World) Remove(ctx context.Context, q ports.Removal) (bool, error) {
 		return false, nil
 	case err != nil:
 		return false, err
-	case q.ID == q.Keeps || b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular:
+	case q.ID == q.Keeps || b.SwarmID != q.SwarmID || b.Backup != q.Backup || b.Kind != state.KindRegular && b.Kind != state.KindQuick:
 		return false, diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + q.ID + " is not the one that was to be removed",
 			Detail: "It is of swarm " + b.SwarmID + ", block " + b.Backup + "; to be removed was one of swarm " + q.SwarmID + ", block " + q.Backup + ". It stays.",
 			Remedy: "find out what changed the repository, then plan again"}

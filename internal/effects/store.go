@@ -67,7 +67,10 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	manifest := w.manifest(req, report, key)
 	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
-	manifest.Excluded, manifest.Homeless = req.Excluded, req.Homeless
+	manifest.Excluded, manifest.Homeless, manifest.Only = req.Excluded, req.Homeless, req.Only
+	if req.Quick {
+		manifest.Kind = state.KindQuick
+	}
 	req.Data = markSuspect(req, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err

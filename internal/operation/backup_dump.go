@@ -154,12 +154,12 @@ func databaseNames(b state.Backup, list []heldDatabase) string {
 // findDatabase returns the one database that a name means. latest is the newest backup that holds it.
 func (o opened) findDatabase(ctx context.Context, id, name string) (heldDatabase, error) {
 	holder := func(name string) (*repository.Repository, state.Backup, error) {
-		return o.findWhole(ctx, id, byGrade(func(b *state.Backup) string {
+		return o.findSource(ctx, id, func(b *state.Backup) string {
 			if found := databasesNamed(*b, name); len(found) > 0 {
 				return found[0].source.ID()
 			}
 			return ""
-		})...)
+		})
 	}
 	repo, b, err := holder(name)
 	var told diag.Diagnostic

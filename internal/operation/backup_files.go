@@ -67,7 +67,7 @@ func (s *Session) GetFiles(ctx context.Context, id, source string, paths []strin
 func (o opened) findHolder(ctx context.Context, id, source string) (*repository.Repository, state.Backup, error) {
 	var none error // of the newest backup that holds any data
 	known := false
-	repo, b, err := o.findWhole(ctx, id, byGrade(func(b *state.Backup) string {
+	repo, b, err := o.findSource(ctx, id, func(b *state.Backup) string {
 		if found := sourcesNamed(b, source); len(found) > 1 { // an older backup that has one of them is not what is meant
 			return found[0].ID()
 		}
@@ -79,7 +79,7 @@ func (o opened) findHolder(ctx context.Context, id, source string) (*repository.
 			return ""
 		}
 		return d.ID()
-	})...)
+	})
 	var told diag.Diagnostic
 	if errors.As(err, &told) && told.Code == "" && none != nil { // no backup holds it
 		return nil, b, none

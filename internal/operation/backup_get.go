@@ -170,7 +170,7 @@ func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error)
 	}
 	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
-	return opened{cfg, map[string]*repository.Repository{opts.URL: repo}, s.Now, s.Err}, err
+	return opened{cfg: cfg, repositories: map[string]*repository.Repository{opts.URL: repo}, now: s.Now, notes: s.Err}, err
 }
 
 func holdsConfig(b state.Backup) bool {

@@ -28,6 +28,7 @@ type BackupRunOptions struct {
 	Fresh    time.Duration // no backup is made if a verified one is younger
 	Wait     time.Duration // for another run; negative for as long as the other backups need
 	Textfile string        // for the metrics
+	Only     []string      // the applications of a quick backup, as application.NAME
 
 	// The rest is set by a schedule, on its host.
 	On     string   // the node that is this machine
@@ -55,8 +56,12 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		return s.rehearse(ctx, opts)
 	}
 	began := s.Now()
+	if err := opts.checkOnly(); err != nil {
+		return err
+	}
 	if err := s.openGiven(opts); err != nil {
 		switch {
+		case len(opts.Only) > 0: // somebody waits for it
 		case opts.After == "exited": // the run itself has notified of the same
 		case s.cfg == nil:
 			s.notifyUnloaded(opts, err)
@@ -86,6 +91,9 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		return s.afterRun(ctx, opts)
 	}
 	err := s.backupRun(ctx, opts, began)
+	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
+		return err
+	}
 	run := endedRun(began, s.Now(), err == nil)
 	if err == nil {
 		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name)
@@ -168,7 +176,7 @@ func (s *Session) backupRun(ctx context.Context, opts BackupRunOptions, began ti
 				continue
 			}
 		}
-		if err != nil && s.untold(opts.Name, err) {
+		if err != nil && len(opts.Only) == 0 && s.untold(opts.Name, err) {
 			s.failureHook(opts.Name, began, err)
 		}
 		return err
@@ -216,6 +224,9 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 		return waits(err)
 	}
 	s.hooked, s.made = nil, nil // what was made and told is the cut run's
+	if len(opts.Only) > 0 {
+		return s.runQuick(ctx, opts)
+	}
 	w := Request{Targets: []string{plan.TargetBackup + opts.Name}, Backup: true}
 	p, err := s.toRun(ctx, w, false)
 	if err == nil {

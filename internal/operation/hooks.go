@@ -77,7 +77,7 @@ func (s *Session) hooks(p *plan.Plan, result apply.Result, began time.Time, err 
 		return
 	}
 	for _, step := range p.Steps {
-		if (step.Kind == plan.Verify || step.Kind == plan.CopyBackup) && !step.OfRecovery() && !told[step.Backup] {
+		if (step.Kind == plan.Verify || step.Kind == plan.CopyBackup) && !step.OfRecovery() && !step.Quick && !told[step.Backup] {
 			told[step.Backup] = true
 			s.failureHook(step.Backup, began, err)
 		}

@@ -25,6 +25,8 @@ type opened struct {
 	repositories map[string]*repository.Repository
 	now          func() time.Time
 	notes        io.Writer // for the backups that "latest" passes over
+
+	readsOneSource bool // latest may then be a backup of some applications
 }
 
 // openRepositories reads the configuration and opens the repositories that it
@@ -34,7 +36,7 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 	if err != nil {
 		return opened{}, err
 	}
-	o := opened{s.cfg, map[string]*repository.Repository{}, s.Now, s.Err}
+	o := opened{cfg: s.cfg, repositories: map[string]*repository.Repository{}, now: s.Now, notes: s.Err}
 	var names []string
 	for _, r := range s.cfg.Repositories {
 		names = append(names, r.Name)

@@ -26,7 +26,8 @@ type Request struct {
 	Only, Exclude []string
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
-	first bool // the first backups after a recovery
+	quick []string // the applications of a quick backup
+	first bool     // the first backups after a recovery
 	// schedules are those that follow a recovery: nothing else is planned.
 	schedules []plan.LaterSchedule
 	prune     bool // the removal of backups that no rule keeps, and nothing else

@@ -46,6 +46,12 @@ func (o opened) findWhole(ctx context.Context, id string, wants ...lineage.Want)
 	return o.bestCopy(copies, err, whole)
 }
 
+// findSource finds a backup to read one source from, which may be partial. For held, see byGrade.
+func (o opened) findSource(ctx context.Context, id string, held func(*state.Backup) string) (*repository.Repository, state.Backup, error) {
+	o.readsOneSource = true
+	return o.findWhole(ctx, id, byGrade(held)...)
+}
+
 func (o opened) bestCopy(copies []lineage.Candidate, err error, isGood func(state.Backup) bool) (*repository.Repository, state.Backup, error) {
 	if err != nil {
 		return nil, state.Backup{}, err
@@ -99,7 +105,13 @@ func (o opened) find(ctx context.Context, id string, checks bool, wants ...linea
 
 // latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
 func (o opened) latest(lists []state.Repository, checks bool, wants []lineage.Want) (string, error) {
-	c, now := o.selector(lists).Select(wants...), o.now()
+	selector := o.selector(lists)
+	if o.readsOneSource {
+		selector.Partial = func(b *state.Backup) bool {
+			return slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(b) })
+		}
+	}
+	c, now := selector.Select(wants...), o.now()
 	refuse := func(code, summary, detail, remedy string) (string, error) {
 		return "", diag.Diagnostic{Severity: diag.Error, Code: code, Summary: summary, Detail: detail, Remedy: remedy}
 	}

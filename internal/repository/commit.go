@@ -111,7 +111,7 @@ func (w *Writer) manifest(m state.Backup, key ed25519.PrivateKey) ([]byte, error
 	if m.Cluster != "" && m.Cluster != w.repo.cluster {
 		faults = append(faults, fmt.Errorf("it is cluster %s's", m.Cluster))
 	}
-	if !slices.Contains([]string{state.KindRegular, state.KindSafety, state.KindImported}, m.Kind) {
+	if !slices.Contains([]string{state.KindRegular, state.KindSafety, state.KindImported, state.KindQuick}, m.Kind) {
 		faults = append(faults, fmt.Errorf("its kind is %q", m.Kind))
 	}
 	if m.TakenAt.IsZero() {

@@ -27,6 +27,9 @@ func (in *Incremental) Earlier(ctx context.Context) (Earlier, error) {
 		if b.Problem == nil && !b.StoredDamaged() {
 			e.backups = append(e.backups, b)
 		}
+		if b.IsPartial() { // the last copies of other sources lie further back
+			continue
+		}
 		if seen++; seen == recentPlaces-1 {
 			break
 		}

@@ -52,6 +52,8 @@ const (
 	KindRegular  = "regular"
 	KindSafety   = "safety"
 	KindImported = "imported"
+	// KindQuick is a backup of some applications, made out of turn. It counts for nothing in its block.
+	KindQuick = "quick"
 )
 
 // How the swarm's state was copied (Backup.Consistency).
@@ -109,6 +111,8 @@ type Backup struct {
 	PlainStored bool      `json:"plaintext,omitempty"`
 
 	Stored []StoredObject `json:"stored"`
+	// Only is set where it holds the data of some applications only: their names or patterns, as application.shop.
+	Only []string `json:"only,omitempty"`
 	// Data is what it holds beside the swarm, in the order of the backup block.
 	Data []BackupData `json:"data,omitempty"`
 	// Containers are those outside the swarm.

@@ -110,7 +110,9 @@ type history struct {
 }
 
 func historyOf(block string, earlier []Backup, accepted func(source string) bool) (h history) {
-	list := lists.Filter(earlier, func(b Backup) bool { return b.Backup == block && b.Problem == nil && len(b.Suspect) == 0 })
+	list := lists.Filter(earlier, func(b Backup) bool {
+		return b.Backup == block && b.Kind != KindQuick && b.Problem == nil && len(b.Suspect) == 0
+	})
 	slices.SortStableFunc(list, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	hasNewer := map[string]bool{}
 	h.unaccepted = map[string]*BackupData{}

@@ -36,14 +36,27 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	}
 	if n.Block.Applications != nil {
 		j.containers(n)
-		j.nodes(n, protections)
-		j.homeless(n)
-		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool { return j.applications[name].isLeftOut() })
+		if n.Block.TakesAllApplications() { // a block with include has such a one beside it
+			j.nodes(n, protections)
+			j.homeless(n)
+		}
+		j.unmatched(n)
+		names = slices.DeleteFunc(slices.Collect(maps.Keys(j.applications)), func(name string) bool {
+			return j.applications[name].isLeftOut() || !state.Includes(n.Block.Included(), name)
+		})
 	}
 	slices.Sort(names)
 	j.byBlock[n.Block.Name] = names
 	j.overdue(n, names)
 	j.repositories(n)
+}
+
+// unmatched finds the patterns in include that name no application, as after a stack was renamed.
+func (j *judge) unmatched(n *cluster.Need) {
+	if patterns := j.Cluster.UnmatchedPatterns(n.Block.Included(), nil); len(patterns) > 0 {
+		j.flaws = append(j.flaws, Flaw{Kind: Unmatched, Block: n.Block.Name, Code: diag.IncludeUnmatched, remedy: diag.Remedy(diag.IncludeUnmatched),
+			cause: fmt.Sprintf("backup %q includes %s, but there is no such application", n.Block.Name, words.List(patterns))})
+	}
 }
 
 // isLeftOut reports whether nothing of the application is taken, and something is left out on purpose.
@@ -68,22 +81,30 @@ func (j *judge) overdue(n *cluster.Need, names []string) {
 	default:
 		return
 	}
+	if len(n.Block.Included()) > 0 { // the block for all applications says whether they are protected
+		f.State, f.cause = AtRisk, fmt.Sprintf("in the block %q, %s", n.Block.Name, f.cause)
+	}
 	j.flaws = append(j.flaws, f)
+}
+
+// newestOf returns the newest backup of all blocks that is meant for an application, or nil.
+func (j *judge) newestOf(name string) (newest *state.Backup) {
+	for _, n := range j.Needs {
+		if b := n.Newest; b != nil && state.Includes(b.Only, name) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+			newest = b
+		}
+	}
+	return newest
 }
 
 // swarmObjects enters the copy of the applications' services, secrets and configs, which every block's backup has.
 func (j *judge) swarmObjects() {
-	var newest *state.Backup
-	for _, n := range j.Needs {
-		if n.Newest != nil && (newest == nil || n.Newest.TakenAt.After(newest.TakenAt)) {
-			newest = n.Newest
-		}
-	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {
 		a := j.applications[name]
 		if a.isLeftOut() {
 			continue
 		}
+		newest := j.newestOf(name)
 		held := newest
 		if held != nil && j.isNew(name, held) {
 			held = nil
@@ -114,7 +135,7 @@ func (j *judge) isNew(name string, b *state.Backup) bool {
 func (j *judge) takesContainer(c state.LocalContainer, node string) bool {
 	takesAny := false
 	for _, n := range j.Needs {
-		if a := n.Block.Applications; a != nil {
+		if a := n.Block.Applications; a != nil && state.Includes(a.Include, c.Application()) {
 			if takesAny = true; applications.TakesContainer(a, c.Name, node) {
 				return !c.Excluded
 			}

@@ -26,6 +26,7 @@ const (
 	Drill      Kind = "drill"      // a database did not start from its copy
 	New        Kind = "new"        // the next backup takes the application
 	Untaken    Kind = "untaken"    // no block has an applications block
+	Unmatched  Kind = "unmatched"  // include names no application
 	Room       Kind = "room"       // the storage is filling up
 	Retention  Kind = "retention"  // the block has no keep
 )

@@ -51,7 +51,7 @@ func (j *judge) repositories(n *cluster.Need) {
 func usualSize(n *cluster.Need, r *state.Repository) int64 {
 	var sizes []int64
 	for i := range r.Backups {
-		if b := &r.Backups[i]; b.Backup == n.Block.Name && b.Problem == nil && len(sizes) <= recentBackups {
+		if b := &r.Backups[i]; b.Backup == n.Block.Name && b.Kind != state.KindQuick && b.Problem == nil && len(sizes) <= recentBackups {
 			sizes = append(sizes, b.Added())
 		}
 	}

@@ -193,9 +193,11 @@ func (s *server) read(id string, source plan.DataSource) state.BackupData {
 }
 
 // backUp plays the plan of a scheduled run, and reports whether that made a backup.
-func (s *server) backUp() bool {
-	block := s.cfg.Backups[0].Name
-	p, b := s.plan(plan.Input{Backup: true, Targets: []string{plan.TargetBackup + block}}), s.model
+func (s *server) backUp() bool { return s.backUpIn(s.cfg.Backups[0].Name) }
+
+// backUpIn is backUp of any block, or its quick backup of some applications.
+func (s *server) backUpIn(block string, quick ...string) bool {
+	p, b := s.plan(plan.Input{Backup: true, Quick: quick, Targets: []string{plan.TargetBackup + block}}), s.model
 	if !slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Verify }) {
 		return false
 	}
@@ -205,6 +207,11 @@ func (s *server) backUp() bool {
 	for _, step := range p.Steps {
 		if step.Kind == plan.ArchiveData {
 			b.Data = append(b.Data, lists.Map(step.Data.Sources, func(source plan.DataSource) state.BackupData { return s.read(b.ID, source) })...)
+		}
+		if step.Kind == plan.Verify {
+			if b.Backup, b.Only = block, step.Only; step.Quick {
+				b.Kind = state.KindQuick
+			}
 		}
 		if step.Prune != nil {
 			s.backups = slices.DeleteFunc(s.backups, func(o state.Backup) bool {

@@ -48,6 +48,8 @@ type Application struct {
 type Copy struct {
 	Source   string `json:"source"`              // such as volume.shop_pgdata
 	BackupID string `json:"backup_id,omitempty"` // absent where no backup has a good copy
+
+	takenAt time.Time
 }
 
 // Input is all that is judged.
@@ -123,24 +125,42 @@ func (j *judge) listApplications() {
 	}
 }
 
-// holds notes the last good copy of a part of applications. good is nil where there is none.
+// holds notes the last good copy of a part of applications. good is nil where there is none. Of a source that
+// several blocks take, the newest copy counts.
 func (j *judge) holds(names []string, source string, good *state.Backup) {
+	held := Copy{Source: source}
+	if good != nil {
+		held.BackupID, held.takenAt = good.ID, good.TakenAt
+	}
 	for _, name := range names {
-		a, held := j.application(name), Copy{Source: source}
-		if good != nil {
-			held.BackupID = good.ID
-			if a.AsOf.IsZero() || good.TakenAt.Before(a.AsOf) {
-				a.AsOf = good.TakenAt
-			}
-		}
-		a.isTaken, a.lacksCopy = true, a.lacksCopy || good == nil
-		if source != "" {
+		a := j.application(name)
+		a.isTaken = true
+		switch known := lists.Pointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {
+		case source == "":
+			a.count(held)
+		case known == nil:
 			a.Sources = append(a.Sources, held)
+		case held.takenAt.After(known.takenAt):
+			*known = held
 		}
 	}
 }
 
+// count enters the copy of a part into the application's AsOf.
+func (a *Application) count(held Copy) {
+	if held.BackupID == "" {
+		a.lacksCopy = true
+	} else if a.AsOf.IsZero() || held.takenAt.Before(a.AsOf) {
+		a.AsOf = held.takenAt
+	}
+}
+
 func (j *judge) report() (r Report) {
+	for _, a := range j.applications {
+		for _, held := range a.Sources {
+			a.count(held)
+		}
+	}
 	j.swarmObjects()
 	r.Flaws, r.byBlock = merged(j.flaws), j.byBlock
 	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}

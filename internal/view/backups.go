@@ -80,6 +80,9 @@ func backupState(b state.Backup) string {
 	if list := disturbed(b); len(list) > 0 {
 		words += ", not of one moment: " + someOf(list)
 	}
+	if b.IsPartial() {
+		words = "only " + someOf(b.Only) + ", " + words
+	}
 	if b.Kind != state.KindRegular {
 		return b.Kind + ", " + words
 	}

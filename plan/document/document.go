@@ -134,6 +134,10 @@ type Step struct {
 	Excluded []state.ExcludedPath `json:"excluded,omitempty"`
 	// Homeless are the databases that a verify step notes in its backup, because their files lie in no source.
 	Homeless []state.Database `json:"homeless,omitempty"`
+	// Only are the applications whose data the backup of a verify step holds, where those are not all.
+	Only []string `json:"only,omitempty"`
+	// Quick reports that this backup is made out of turn, and counts for nothing in its block.
+	Quick bool `json:"quick,omitempty"`
 	// SharedVolume is the source whose volume a make-mounts step makes, without its data.
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.

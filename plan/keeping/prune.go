@@ -74,7 +74,8 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 			items[i].InUse = "a saved plan or an interrupted run restores it"
 		}
 	}
-	return retention.Judge(rules, items)
+	verdicts, err := retention.Judge(rules, items)
+	return append(verdicts, judgeQuick(m, list)...), err
 }
 
 // isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.

@@ -42,6 +42,10 @@ func Fault(b *state.Backup, now time.Time) string {
 // Selector decides which backup "latest" means, for every command.
 type Selector struct {
 	WithSafety bool // safety copies serve, too: for a recovery that has nothing else left
+	// Partial accepts the backups of some applications that serve, too. Without it none does.
+	Partial Want
+	// Before leaves out the backups from this time on, unless it is zero.
+	Before time.Time
 
 	now      time.Time
 	epochs   Lineage
@@ -179,7 +183,21 @@ func appendNew(list []*Candidate, more ...*Candidate) []*Candidate {
 	return list
 }
 
-func (s Selector) admits(b *state.Backup) bool { return s.WithSafety || b.Kind != state.KindSafety }
+// WithPartial returns the selector for single sources, which may come from a backup of some applications.
+func (s Selector) WithPartial() Selector {
+	s.Partial = func(*state.Backup) bool { return true }
+	return s
+}
+
+func (s Selector) admits(b *state.Backup) bool {
+	switch {
+	case b.Kind == state.KindSafety && !s.WithSafety:
+		return false
+	case b.IsPartial() && (s.Partial == nil || !s.Partial(b)):
+		return false
+	}
+	return s.Before.IsZero() || b.Taken().Before(s.Before)
+}
 
 func (s Selector) isUnread(c Candidate) bool {
 	isUnread := func(b *state.Backup) bool { return b.Problem != nil && b.Problem.Code == diag.BackupUnread }

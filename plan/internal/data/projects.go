@@ -35,7 +35,7 @@ func (p *Planner) projectHazards() {
 
 func (p *Planner) isStored(n *cluster.Node, c state.LocalContainer) bool {
 	return c.IsStandalone() && !c.Excluded && slices.ContainsFunc(p.cluster.Declared.Backups, func(b schema.Backup) bool {
-		return b.Applications != nil && applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
+		return b.Applications != nil && state.Includes(b.Included(), c.Application()) && applications.TakesContainer(b.Applications, c.Name, n.Declared.Name)
 	})
 }
 
