@@ -64,6 +64,9 @@ type DataRequest struct {
 	Pause time.Duration
 	// Moment is the same for those of the requests of one StoreTogether that share a pause.
 	Moment int
+	// IsAhead is set in the backup that a move copies ahead. Where a database is copied by its own tool, its files are
+	// stored too, as they are: once it is stopped, the last backup and its restore need only their changes.
+	IsAhead bool
 }
 
 // DataTogether is a Data that can read several sources of one node at once.

@@ -2,8 +2,6 @@ package effects
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"io"
 	"path"
 	"slices"
@@ -23,11 +21,10 @@ var _ ports.AheadCopier = (*World)(nil)
 
 // copyKey names the copy of a source by its place.
 func copyKey(d ports.DataRestore) string {
-	place := d.Path
 	if d.Kind == state.DataVolume {
-		place = d.Volume
+		return state.CopyKey(d.Kind, d.Volume)
 	}
-	return fmt.Sprintf("%s-%.12x", d.Kind, sha256.Sum256([]byte(place)))
+	return state.CopyKey(d.Kind, d.Path)
 }
 
 // aheadCopy is a copy on its way to the state of a backup.

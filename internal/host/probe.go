@@ -141,7 +141,7 @@ const neededSystemd = 230
 // parseProbe reads what probe.sh printed between the two times.
 func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing []string, err error) {
 	v := map[string]string{}
-	var hostKeys, lackedZones, holds, asides, dataAsides, dataRestores, recoveries, schedules, environment, listens, others, databases []string
+	var hostKeys, lackedZones, holds, asides, dataAsides, dataRestores, copies, recoveries, schedules, environment, listens, others, databases []string
 	for _, line := range strings.Split(text, "\n") {
 		key, value, ok := strings.Cut(line, "=")
 		switch {
@@ -170,6 +170,8 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 			listens = append(listens, strings.TrimSuffix(value, " (Stream)"))
 		case key == "other_root":
 			others = append(others, value)
+		case key == "copy_ahead":
+			copies = append(copies, value)
 		case key == "data_restore":
 			dataRestores = append(dataRestores, value)
 		case v[key] == "":
@@ -205,7 +207,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)
-	f.Host.DataRestores = parseDataRestores(dataRestores)
+	f.Host.DataRestores, f.Host.CopiesAhead = parseDataRestores(dataRestores), copies
 	f.Host.Recoveries = parseRecoveries(recoveries)
 	f.Host.Schedules, f.Host.Access = parseSchedules(schedules), parseAccess(text)
 	f.Host.RunToken, _ = strconv.ParseUint(v["token"], 10, 64)

@@ -74,6 +74,18 @@ type item struct {
 	mayHaveDatabase bool    // one that did not run may start
 	hasChanged      bool    // since it was observed
 	vanished        string
+	beside          *item // its liveFiles, where it has become a stream
+}
+
+// liveFiles returns, for a move, an item that stores an observed tree as it is while it changes, and else nil. Only
+// the copy ahead and the next backup use those files, so their failure costs nothing but time.
+func (it *item) liveFiles() *item {
+	if !it.req.IsAhead {
+		return nil
+	}
+	live := &item{req: it.req, out: ports.StoredData{Data: it.out.Data}, folder: it.folder, place: it.place, isTree: true}
+	live.req.Pause = 0
+	return live
 }
 
 // storeIncremental returns a result for each request. A volume that is mounted only while a container uses it takes
@@ -157,6 +169,11 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 			it.err = k.add(ctx, b, it)
 		}
 	})
+	for _, it := range b.good() {
+		if it.beside != nil {
+			b.items = append(b.items, it.beside)
+		}
+	}
 	b.addImages(ctx)
 	if err := b.readFiles(ctx); err != nil {
 		return nil, err

@@ -137,9 +137,14 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		copied, patterns := copiedApart(list)
 		rest := files
 		rest.Exclude, rest.IsSteady = slices.Concat(files.Exclude, patterns), true
-		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, it.out.Data.Bytes); err != nil {
+		size, live := it.out.Data.Bytes, it.liveFiles()
+		if live != nil {
+			size = 0 // the helper has one folder for the source, which the files take
+		}
+		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, size); err != nil {
 			return err
 		}
+		it.beside = live
 		it.isTree, it.out.Data.Estimated, it.out.Data.Allocated = false, false, 0
 		if d := &it.out.Data; d.Consistency == state.DataPaused {
 			d.Consistency = state.DataLive // only its databases are of one moment

@@ -70,6 +70,8 @@ type Host struct {
 	// DataRestores are the restores of data that the host remembers, of any cluster,
 	// sorted by ID.
 	DataRestores []HostRestore `json:"data_restores,omitempty"`
+	// CopiesAhead are the keys of the copies that the host keeps for a move of this cluster.
+	CopiesAhead []string `json:"copies_ahead,omitempty"`
 	// Schedules are those that requeen has put on the host, of any cluster, sorted by
 	// cluster and backup.
 	Schedules []HostSchedule `json:"schedules,omitempty"`

@@ -382,6 +382,10 @@ say root_total_bytes "$2"
 say root_free_inodes "$3"
 say root_total_inodes "$4"
 if [ -n "$cluster" ]; then
+	for copy in "$dir/ahead/$cluster"/*.json; do
+		copy=${copy%.json}
+		! [ -f "$copy.json" ] || say copy_ahead "${copy##*/}"
+	done
 	first_line "$dir/tokens/$cluster"
 	say token "$line"
 fi

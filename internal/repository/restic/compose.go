@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/changes"
 )
 
-// Folder is a directory at the top of a composed snapshot.
+// Folder is a directory at the top of a composed snapshot. Those of one name become one directory.
 type Folder struct {
 	Name string
 	// Snapshot has its content: in the directory From at its top, or with "" at the top itself.
@@ -69,7 +69,7 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 			return err
 		}
 	}
-	top := directory{}
+	top, contents := directory{}, map[string]directory{}
 	for i := range c.Folders {
 		f := &c.Folders[i]
 		content, err := w.directoryOf(ctx, f.Snapshot, f.From)
@@ -85,11 +85,15 @@ func (w *composer) compose(ctx context.Context, c *Composition) (err error) {
 		if f.IsAbsent = content[f.Holds] == nil; f.IsAbsent {
 			continue
 		}
-		id, err := w.addTree(ctx, content.text())
+		maps.Copy(content, contents[f.Name])
+		contents[f.Name] = content
+	}
+	for _, name := range slices.Sorted(maps.Keys(contents)) {
+		id, err := w.addTree(ctx, contents[name].text())
 		if err != nil {
 			return err
 		}
-		top[f.Name] = folderNode(f.Name).with("subtree", quoted(id))
+		top[name] = folderNode(name).with("subtree", quoted(id))
 	}
 	id, err := w.addTree(ctx, top.text())
 	if err == nil {

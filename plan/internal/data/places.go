@@ -217,10 +217,13 @@ func (d Restored) hasSamePlace(o Restored) bool {
 	return d.Node == o.Node && d.Place.Volume == o.Place.Volume && d.Place.Path == o.Place.Path
 }
 
-// takesRoom reports whether the data go below the engine's data root, and no interrupted restore has unpacked them there.
+// takesRoom reports whether the data go below the engine's data root, and neither an interrupted restore nor a move
+// has unpacked them there.
 func (d Restored) takesRoom() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
-	return d.Place.Kind == schema.DataVolume && !d.Held.Mounted && !slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
+	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
+	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
+	return d.Place.Kind == schema.DataVolume && !d.Held.Mounted && !isThere
 }
 
 // roomWith returns the bytes that a volume needs on its node, with the others that go there.
