@@ -107,6 +107,7 @@ func adaptServices(ctx context.Context, t *task) error {
 			continue
 		}
 		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
+		change.Stop = slices.Contains(t.step.Adapt.Stopped, a.Name)
 		if a.Finished && len(change.Volumes) == 0 {
 			continue
 		}
@@ -118,7 +119,8 @@ func adaptServices(ctx context.Context, t *task) error {
 		if slices.Contains(t.step.Adapt.Images, a.Image) {
 			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)
 		}
-		if change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
+		keepsSpec := change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && !change.Stop
+		if keepsSpec && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
 			continue
 		}
 		var changes []string

@@ -192,6 +192,9 @@ func (t *task) startStopped(ctx context.Context) error {
 		hasRestored := func(s plan.Step) bool {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) && slices.Contains(containerNames(s.Containers), name)
 		}
+		if t.staysStopped(name, node) {
+			continue
+		}
 		if !slices.ContainsFunc(t.plan.Steps, hasRestored) || state.NamedBy(t.req.LeaveOut, id) {
 			byNode[node] = append(byNode[node], name)
 		}

@@ -69,6 +69,9 @@ func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 		}
 	}
 	r.Stopped = stoppedContainers(p, id)
+	if p.Rollback != nil {
+		r.Rollback = &state.RollbackRecord{ID: p.Rollback.ID, Parts: p.Rollback.Parts}
+	}
 	return r
 }
 

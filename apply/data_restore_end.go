@@ -49,6 +49,9 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 		if again := runAgain(r.seen, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
 			continue
+		} else if r.isHalfRolledBack() {
+			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+". To finish it: requeen apply")
+			continue
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
 			texts = append(texts, "Still to come: "+words.Few(owed, 8)+". To continue: requeen apply")
 			continue
@@ -138,6 +141,9 @@ func (r *runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons [
 // with it, or they were lost, and an engine would start a database on an empty volume. It objects to less
 // than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
 func (r *runner) lacksData(ctx context.Context, steps []plan.Step) string {
+	if r.isHalfRolledBack() {
+		return "a part of the application is rolled back already"
+	}
 	if owed := r.owedContainers(steps); len(owed) > 0 {
 		return "the restore has still to bring " + words.Few(owed, 8)
 	}

@@ -38,6 +38,8 @@ type Input struct {
 	// Only and Exclude say which parts of a backup are restored: PartSwarm, and its data
 	// by kind and name; without Only all that is not excluded.
 	Only, Exclude []string
+	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
+	SkipBackup bool
 	// Targets make the plan a partial one: names of declared nodes, and "backup."
 	// with the name of a declared backup (-target).
 	Targets []string

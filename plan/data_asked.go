@@ -30,7 +30,7 @@ func (p *planner) restorePartsSafely() {
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
 		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
-			p.plan.Steps = p.plan.Steps[:before]
+			p.plan.Steps, p.plan.Rollback = p.plan.Steps[:before], nil
 			p.unmet(Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}

@@ -54,6 +54,7 @@ type (
 	LaterSchedule      = document.LaterSchedule
 	DataCommand        = document.DataCommand
 	DataRestore        = document.DataRestore
+	Rollback           = document.Rollback
 	ObjectsBack        = document.ObjectsBack
 	ObjectBack         = document.ObjectBack
 	BackupAt           = document.BackupAt

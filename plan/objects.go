@@ -21,11 +21,11 @@ const PartMissing = "missing"
 // needs.
 var ObjectKinds = []string{"network", "config", "secret", "service"}
 
-// IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME
-// or missing.
+// IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME,
+// application.NAME or missing.
 func IsObject(part string) bool {
 	kind, _, named := strings.Cut(part, ".")
-	return part == PartMissing || named && (kind == "stack" || slices.Contains(ObjectKinds, kind))
+	return part == PartMissing || named && (kind == "stack" || isApplication(part) || slices.Contains(ObjectKinds, kind))
 }
 
 // AskedBy are the flags that ask for parts of a backup, in one order.
@@ -50,8 +50,11 @@ func Renamed(part string) (pattern, as string) {
 // NamedBy tells whether one of the patterns names a part; * stands for anything.
 func NamedBy(patterns []string, part string) bool { return state.NamedBy(patterns, part) }
 
-// names tells whether a pattern names an object, by itself or by its stack.
+// names tells whether a pattern names an object, by itself, its stack or its application.
 func names(pattern string, s state.Spec) bool {
+	if isApplication(pattern) {
+		return ownerOf(s) != "" && NamedBy([]string{pattern}, applicationPrefix+ownerOf(s))
+	}
 	return NamedBy([]string{pattern}, s.Part()) || s.Stack() != "" && NamedBy([]string{pattern}, "stack."+s.Stack())
 }
 
@@ -95,7 +98,7 @@ func newName(only []string, s state.Spec) string {
 func askedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, nothing []string) {
 	for _, part := range only {
 		pattern, _ := Renamed(part)
-		found := !IsObject(part) || pattern == PartMissing
+		found := !IsObject(part) || pattern == PartMissing || isApplication(part) // which may have only containers
 		for _, s := range parts.Held {
 			if !slices.Contains(ObjectKinds, s.Kind) || (!names(pattern, s) && (pattern != PartMissing || counterpart(parts.Live, s, s.Name) != nil)) {
 				continue
@@ -153,6 +156,9 @@ func (p *planner) restorePartsAsked() {
 	case p.in.NoLock:
 		p.unmet(Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
 		return
+	case slices.ContainsFunc(p.in.Only, isApplication):
+		p.rollBack(goal, through)
+		return
 	}
 	data := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm && !IsObject(part) })
 	parts, u := p.partsToUse(goal, data)
@@ -165,10 +171,13 @@ func (p *planner) restorePartsAsked() {
 	b.choose()
 	for _, o := range b.updated {
 		if data { // they would be back before the release that they belong to
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data.", "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+applicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	r, u := b.chooseData()
+	if u == nil && !b.refused {
+		b.warnOfStacks(r)
+	}
 	switch {
 	case u != nil:
 		p.unmet(*u)

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -221,40 +222,73 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 
 // steps bring all of it back: data, images and what services refer to come before them.
 func (b *objectsBack) steps(r data.Restore) {
+	servers := b.prepare(&r)
+	b.data.RestoreSteps(r)
+	b.specSteps(r, servers)
+	b.adaptServices(r, servers)
+	b.awaitCreated()
+	b.awaitServices(r, ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
+	b.warnOfObjects()
+}
+
+// prepare has a restore bring the objects that its dumps and containers need. It returns the servers of the dumps,
+// which are made and fed before their clients.
+func (b *objectsBack) prepare(r *data.Restore) (servers []string) {
 	r.WithObjects = true
 	for i, o := range b.made {
 		b.made[i].home = b.homeOf(o.Spec, r.List)
 	}
-	var servers []string // of dumps: they are made and fed before their clients
 	for _, d := range r.List {
 		if d.IsDump() {
 			servers = append(servers, d.Place.Dump.Service)
 		}
 	}
-	isEarly := func(o objectMade) bool {
-		return len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name))
-	}
-	isForContainers := func(o objectMade) bool { return o.Kind == "network" && len(r.Containers) > 0 && !isEarly(o) }
-	r.BeforeContainers = func() { b.createSome("network", isForContainers) }
+	r.BeforeContainers = func() { b.objectSteps(*r, servers, beforeContainers) }
 	r.BeforeDumps = func() {
-		for _, kind := range ObjectKinds {
-			b.createSome(kind, isEarly)
-		}
-		b.adaptNamed(r, servers)
+		b.objectSteps(*r, servers, beforeDumps)
+		b.adaptNamed(*r, servers)
 	}
-	b.data.RestoreSteps(r)
-	for _, o := range slices.Concat(b.made, b.updated) {
-		b.untied(o)
+	return servers
+}
+
+// stage is the point of a restore at which an object comes back.
+type stage int
+
+const (
+	beforeDumps stage = iota
+	beforeContainers
+	afterData
+)
+
+// objectSteps plans the objects of one stage.
+func (b *objectsBack) objectSteps(r data.Restore, servers []string, now stage) {
+	isDue := func(o objectMade) bool {
+		switch {
+		case len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name)):
+			return now == beforeDumps
+		case o.Kind == "network" && len(r.Containers) > 0:
+			return now == beforeContainers
+		}
+		return now == afterData
 	}
 	for _, kind := range ObjectKinds {
 		if kind == "service" { // one that is made may need a port which an update frees
-			b.update()
+			b.update(isDue)
 		}
-		b.createSome(kind, func(o objectMade) bool { return !isEarly(o) && !isForContainers(o) })
+		b.createSome(kind, isDue)
 	}
-	b.adaptServices(r, servers)
-	b.awaitCreated()
-	b.awaitServices(r, ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
+}
+
+// specSteps plans the objects that wait for all data.
+func (b *objectsBack) specSteps(r data.Restore, servers []string) {
+	for _, o := range slices.Concat(b.made, b.updated) {
+		b.untied(o)
+	}
+	b.objectSteps(r, servers, afterData)
+}
+
+// warnOfObjects says what of the objects can't be as it was.
+func (b *objectsBack) warnOfObjects() {
 	b.drivers()
 	b.clusterVolumes()
 	b.images()
@@ -272,9 +306,9 @@ func (b *objectsBack) steps(r data.Restore) {
 	}
 }
 
-// update plans a step for each service that is there and differs.
-func (b *objectsBack) update() {
-	for _, o := range b.updated {
+// update plans a step for some of the services that are there and differ.
+func (b *objectsBack) update(is func(objectMade) bool) {
+	for _, o := range lists.Filter(b.updated, is) {
 		var changes []string
 		for _, c := range o.changes {
 			changes = append(changes, changed(c))

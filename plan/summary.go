@@ -14,6 +14,9 @@ import (
 
 // summary is the plan in one line.
 func (p *planner) summary(needs []*cluster.Need) string {
+	if p.plan.Rollback != nil {
+		return p.rollbackSummary()
+	}
 	var parts []string
 	for _, n := range needs {
 		if n.Met {

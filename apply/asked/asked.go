@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -56,7 +57,7 @@ func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 	switch {
 	case c.Running || w.Restore == "" || w.Digest != "" && w.Digest == c.Digest || w.Same(c):
 		return GoesOn, nil
-	case data && w.covers(c):
+	case data && w.covers(c), replaced && w.rollsBackAgain(c):
 		return Closed, nil
 	case !replaced: // also a backup: it would be the latest, and a prune may remove what is asked for
 		return GivenUp, nil
@@ -70,6 +71,11 @@ func (w Wish) Fate(c Cut, stands func() (bool, error)) (Fate, error) {
 		return Closed, nil
 	}
 	return GoesOn, nil
+}
+
+// rollsBackAgain reports whether all applications of a rollback are asked for in another way, as by its undo.
+func (w Wish) rollsBackAgain(c Cut) bool {
+	return c.Plan.Rollback != nil && w.names(lists.Map(c.Plan.Rollback.Applications, func(name string) string { return "application." + name }))
 }
 
 // Same tells whether a run restores what is asked for: the same parts of the same backup, onto the same node.

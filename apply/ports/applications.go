@@ -48,4 +48,6 @@ type Adaptation struct {
 	Dropped []string
 	// Volumes are the paths at which it gets a named volume.
 	Volumes []state.ServiceVolume
+	// Stop takes its tasks away for good, also beyond the end of a restore that it waits for.
+	Stop bool
 }

@@ -17,8 +17,9 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest; recovery.allow must permit restore")
 	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
-	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
+	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
 	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
+	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false, "with -only=application.NAME: make no backup first, so that no command undoes the rollback")
 	cmd.Flags().StringArrayVar(&w.Targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
 	for _, flag := range []string{"only", "exclude"} {
@@ -32,7 +33,7 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 	before := typed[:strings.LastIndex(typed, ",")+1]
 	list := []string{before + plan.PartSwarm, before + plan.PartMissing}
-	for _, kind := range slices.Concat(operation.DataKinds, []string{"stack", "service", "secret", "config", "network"}) {
+	for _, kind := range slices.Concat(operation.DataKinds, []string{"application", "stack", "service", "secret", "config", "network"}) {
 		list = append(list, before+kind+".")
 	}
 	return list, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace

@@ -101,6 +101,10 @@ const (
 	IncludeUnmatched      = "RQ178"
 	OtherSwarmStores      = "RQ179"
 	ScheduleForeign       = "RQ175"
+	ImageReplaced         = "RQ176"
+	LeftAsItIs            = "RQ177"
+	SharedPart            = "RQ281"
+	RollbackUnfinished    = "RQ282"
 	KeptForData           = "RQ185"
 	OlderHoldsData        = "RQ186"
 	ReadElsewhere         = "RQ187"
@@ -355,6 +359,10 @@ var codes = []Code{
 	{OlderHoldsData, Notice, "Check which backup is used", "You asked for the latest backup. But the newest one lacks a part, has a copy that may be damaged, or is from another branch of the swarm. The message says which backup is used, and what is not restored.", "Check that this is the backup that you want. To use another backup, name its ID in -restore."},
 	{ServiceReplaced, Destructive, "A service goes back to an earlier version", "The service exists, but differs from the backup. It is updated to the version in the backup, and its tasks restart. The current version is lost, except for what docker service rollback can bring back.", "Approve it, or leave it out with -exclude=service.NAME."},
 	{NotAsItWas, Hazard, "Something can't be restored exactly", "Something that the restored object needs has changed since the backup: a node, a port, a driver, a secret, a network, an image or the Docker version. The message has the details.", "If you need it as it was, correct it before or after the restore. Nothing else waits for that."},
+	{ImageReplaced, Destructive, "A tag goes back to an earlier image", "The tag was built or pulled again since the backup. The rollback gives it to the image of that time. The current image stays under another tag.", "Approve it, or keep the current image with -exclude=image.NAME."},
+	{LeftAsItIs, Hazard, "A part of an application stays as it is", "The plan does not take all of the application back, or makes no backup of it first. The message says what stays.", "Check that the parts work together. To take all of an application back: -only=application.NAME"},
+	{SharedPart, Refusal, "Another application uses the same data or image", "A rollback changes only the applications that you name. Another one uses a volume, a directory, a database or an image tag that it would replace.", "Leave that part as it is with -exclude. Or add it to -only, to take it back for all who use it."},
+	{RollbackUnfinished, Refusal, "An application waits for an interrupted run", "A rollback or a restore was interrupted. The application stays stopped, so that no release runs on the data of another one.", "Run requeen apply on the machine where it began, or the command that the message gives."},
 	{PartUnfit, Refusal, "An object can't be restored", "The backup does not contain it or was not opened, or the swarm has a different object with the same name or port. requeen changes nothing of what you asked for.", "Do what the message says, or leave the object out with -exclude."},
 	{DataUnfit, Refusal, "Data can't be restored", "The backup does not contain it. Or its target is not in the configuration, can't be reached, or can't take it. The message says which. Services could start with empty data, so a plan restores nothing.", "Do what the message says. Or leave the data out with -exclude; its services then start without it."},
 	{WrittenSince, Destructive, "Newer data is set aside", "A service was started again before its data was restored, for instance by docker stack deploy, and began with empty data. requeen still restores the backup's data. What the service has written meanwhile is moved to a directory beside it and stays there until you delete it.", "Approve it. To keep the current data instead: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan. To list afterwards what was set aside: requeen status"},

@@ -18,6 +18,7 @@ type Adaptation struct {
 	// Image is the reference that it gets if it has FormerImage.
 	Image, FormerImage string
 	Volumes            []state.ServiceVolume // the paths at which it gets a named volume
+	Stop               bool                  // it loses its tasks for good
 }
 
 // AdaptService changes a service in one update. changes are what its owner would see of that.
@@ -25,6 +26,9 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		changes = a.place(spec)
+		if a.Stop && stop(spec) {
+			changes = append(changes, "no tasks")
+		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
 			if a.Image != "" && container.Image == a.FormerImage {
 				container.Image, changes = a.Image, append(changes, "the image "+a.Image)

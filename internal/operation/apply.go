@@ -27,6 +27,7 @@ type ApplyOptions struct {
 
 // ApplyFile runs a plan file as it is.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) error {
+	defer s.showUndo()
 	defer s.notify()
 	if opts.IsSet() || s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
@@ -54,6 +55,9 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 
 // applied runs a plan, and tells the hooks also of what it does not reach.
 func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	if err := s.backUpBeforeRollback(ctx, opts, p, digest, typed); err != nil {
+		return err
+	}
 	began := s.Now()
 	err := s.runPlan(ctx, opts, p, digest, raw, typed)
 	s.unmadeHooks(p, began, err)
@@ -76,6 +80,7 @@ func (s *Session) fits(p *plan.Plan) error {
 
 // Apply finishes what was cut, plans, asks and runs.
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) error {
+	defer s.showUndo()
 	defer s.notify()
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",

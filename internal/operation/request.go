@@ -24,6 +24,8 @@ type Request struct {
 	Targets []string
 	// Only and Exclude name parts of a backup: swarm, volume.NAME, directory.NAME, image.NAME.
 	Only, Exclude []string
+	// SkipBackup rolls applications back without a backup of what is replaced.
+	SkipBackup bool
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
 	quick []string // the applications of a quick backup
@@ -35,7 +37,7 @@ type Request struct {
 
 // IsSet reports whether anything is asked for.
 func (w Request) IsSet() bool {
-	return w.Backup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude) > 0 || len(w.Targets) > 0
+	return w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude) > 0 || len(w.Targets) > 0
 }
 
 // Check refuses parts of a request that do not go together, or not with a run without locks.
@@ -157,7 +159,7 @@ func (w Request) checkParts() error {
 		}
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a part of a backup", part),
 			Detail: "You can use the swarm, a volume, directory, image or container of the backup, or a single object of the swarm. requeen contacted nothing.",
-			Remedy: "use swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, container.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret or config. To see what a backup contains: requeen backup show"}
+			Remedy: "use application.NAME, swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, container.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret or config. To see what a backup contains: requeen backup show"}
 	}
 	return w.partsFit()
 }
@@ -170,6 +172,9 @@ func (w Request) partsFit() error {
 	case w.Restore == "" && (len(w.Only) > 0 || !swarm):
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-only and -exclude=swarm need -restore",
 			Detail: "They choose parts for a restore, but there is no -restore.", Remedy: "add -restore=latest, or the ID of a backup"}
+	case w.SkipBackup && !slices.ContainsFunc(w.Only, func(part string) bool { return strings.HasPrefix(part, "application.") }):
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-skip-backup needs -only=application.NAME",
+			Detail: "Only the rollback of an application makes a backup first.", Remedy: "remove -skip-backup"}
 	case objects && slices.Contains(w.Only, plan.PartSwarm):
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-only can't contain both swarm and single objects",
 			Detail: "Restoring the swarm restores all objects, and removes newer ones.", Remedy: "to restore only the objects into the running swarm, remove swarm"}

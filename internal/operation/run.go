@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -47,6 +48,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 		s.inventoried = nil
 	}
 	result, err := apply.Start(ctx, s.ports(p), request)
+	s.rollback = cmp.Or(p.Rollback, s.rollback)
 	if !errors.Is(err, apply.ErrInterrupted) {
 		s.showVerdict(ctx, p, result)
 	}
@@ -154,7 +156,7 @@ func endedText(p *plan.Plan) string {
 	if p.Recovery != nil && p.Recovery.Rung != plan.RungStart {
 		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, even after a reboot. To see where: requeen status. To continue: requeen apply"
 	}
-	if !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.RestoresData() }) {
+	if p.Rollback != nil || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.RestoresData() }) {
 		return "\nStopped at once. Services that wait for their data stay down. To continue: requeen apply"
 	}
 	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce }) {

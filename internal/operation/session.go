@@ -86,6 +86,8 @@ type Session struct {
 	loginLacks  []plan.LoginLack
 	cannotStore map[string]string
 
+	rollback *plan.Rollback // the last one that was run, see showUndo
+
 	interrupted bool // while a plan was run, see mayBegin
 }
 

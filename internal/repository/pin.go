@@ -57,6 +57,9 @@ func (r *Repository) pinOf(ctx context.Context, id string, there []store.Object)
 	if data, err := store.ReadAll(ctx, r.store, r.key(id, name), store.RecordLimit); err == nil {
 		_ = json.Unmarshal(data, &pin)
 	}
+	if !pin.Until.IsZero() && r.clock.Now().After(pin.Until) {
+		return nil
+	}
 	return &pin
 }
 

@@ -208,6 +208,7 @@ func (d *Drill) Doubt() string {
 type Pin struct {
 	At     time.Time `json:"at"`               // when it was pinned, UTC
 	Reason string    `json:"reason,omitempty"` // why, in a few words
+	Until  time.Time `json:"until,omitzero"`   // when it ends by itself, UTC; absent for never
 }
 
 // Signature is a manifest's.

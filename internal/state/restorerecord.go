@@ -36,11 +36,16 @@ type RestoreRecord struct {
 	WithheldAt time.Time `json:"withheld_at,omitzero"`
 	// Ending tells that nothing more is brought, and that the services are let run again.
 	Ending bool `json:"ending,omitempty"`
+	// Rollback is set where specs are restored too, before the services run again.
+	Rollback *RollbackRecord `json:"rollback,omitempty"`
 }
 
 // restoreFormat is the version of the records that this requeen writes and reads; one
 // without a version is of the first.
 const restoreFormat = 1
+
+// rollbackFormat is that of a record with Rollback. An older requeen would restore the data alone.
+const rollbackFormat = 2
 
 type versionedRestore struct {
 	FormatVersion int `json:"format_version,omitempty"`
@@ -59,7 +64,11 @@ func (r RestoreRecord) Waits() string {
 // Label is the record as a label on the swarm's spec.
 func (r RestoreRecord) Label() (name, value string) {
 	r.Sources = slices.Sorted(slices.Values(r.Sources))
-	text, err := json.Marshal(versionedRestore{restoreFormat, r})
+	format := restoreFormat
+	if r.Rollback != nil {
+		format = rollbackFormat
+	}
+	text, err := json.Marshal(versionedRestore{format, r})
 	if err != nil { // strings, times and booleans alone
 		panic("state: a restore's record: " + err.Error())
 	}
@@ -77,7 +86,9 @@ func RestoreRecords(labels map[string]string) []RestoreRecord {
 			continue
 		}
 		var r versionedRestore
-		if json.Unmarshal([]byte(labels[name]), &r) != nil || r.FormatVersion > restoreFormat || r.ID != id || r.Backup == "" || len(r.Sources) == 0 {
+		err := json.Unmarshal([]byte(labels[name]), &r)
+		isKnown := r.FormatVersion <= restoreFormat || r.FormatVersion == rollbackFormat && r.Rollback != nil
+		if err != nil || !isKnown || r.ID != id || r.Backup == "" || len(r.Sources) == 0 {
 			r.RestoreRecord = RestoreRecord{ID: id}
 		}
 		list = append(list, r.RestoreRecord)

@@ -22,6 +22,9 @@ func pinWords(p *state.Pin, now time.Time) string {
 		return ""
 	}
 	text := fmt.Sprintf("since %s (%s ago)", stamp(p.At), words.Age(now, p.At))
+	if !p.Until.IsZero() {
+		text += ", until " + stamp(p.Until)
+	}
 	if p.Reason != "" {
 		text += ": " + p.Reason
 	}

@@ -47,6 +47,8 @@ type Plan struct {
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
+	// Rollback is set where the plan takes applications back to a backup.
+	Rollback *Rollback `json:"rollback,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Expires is when a plan without a recovery that replaces data may not be begun any

@@ -36,6 +36,8 @@ type Adaptation struct {
 	Volumes []state.ServiceVolume `json:"volumes,omitempty"`
 	// Dropped are the placement constraints that no node fulfils.
 	Dropped []DroppedConstraints `json:"dropped,omitempty"`
+	// Stopped are the services that lose their tasks for good, because a rollback's backup does not have them.
+	Stopped []string `json:"stopped,omitempty"`
 }
 
 // DroppedConstraints are the placement constraints that a service loses.

@@ -175,7 +175,8 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 			losesNetwork := slices.ContainsFunc(n.Host.Storage.Containers, func(owner state.LocalContainer) bool {
 				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && isInTheWay(owner.Mounts)
 			})
-			if o.IsStandalone() && (o.Running || o.Restarting) && (isInTheWay(o.Mounts) || losesNetwork) {
+			mustStop := isInTheWay(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
+			if o.IsStandalone() && (o.Running || o.Restarting) && mustStop {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
 			}
 		}

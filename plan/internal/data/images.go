@@ -153,7 +153,10 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	moved := ""
 	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
-		moved = ". Another image that has the tag now stays, under a new tag. Tasks that run on it are not restarted"
+		moved = ". Another image that has the tag now stays, under a new tag"
+		if !r.RollsBack {
+			moved += ". Tasks that run on it are not restarted"
+		}
 	}
 	var names, foreign []string
 	for _, n := range load.Nodes {
@@ -164,6 +167,10 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
 	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.From.Repository, slices.Clip(names[1:])
+	if r.RollsBack && load.MovesTag() {
+		p.plan.Steps[id-1].Risk = document.Destructive
+		p.hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.in.Now.Sub(b.TakenAt)))
+	}
 	if len(foreign) > 0 {
 		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
 	}

@@ -45,6 +45,9 @@ type Restore struct {
 	WithObjects      bool     // services are adapted once they are restored
 	BeforeDumps      func()   // plans what the services of its dumps need; may be nil
 	BeforeContainers func()   // plans the swarm's networks, which containers may need; may be nil
+	BeforeResume     func()   // plans what else its services wait for; may be nil
+	RollsBack        bool     // whole applications wait for it, and not only the users of its data
+	Stopped          []string // the IDs of containers that are stopped for it, whatever they mount
 	WithoutImages    bool     // the backup can't be read for them
 }
 
@@ -66,13 +69,16 @@ func (p *Planner) RestoreSteps(r Restore) {
 	slices.Sort(services)
 	services = slices.Compact(services)
 	inTheWay := p.containersInTheWay(r)
-	brings := len(r.List)+len(r.Images)+len(r.Containers) > 0
+	brings := r.Brings()
 	hasContainers := len(inTheWay)+len(r.Containers) > 0 || p.hasStoppedContainers(r)
 	isRecorded := len(services)+len(dumps) > 0 || hasContainers // an interrupted dump is half restored, whoever waits for it
 	if brings && !r.Recovers && isRecorded {
 		how := "Notes the restore in the swarm"
-		if len(services) > 0 {
-			how = "Scales the services that use the data to 0 (" + words.List(services) + "). The swarm remembers their scale"
+		if which := "the services that use the data"; len(services) > 0 {
+			if r.RollsBack {
+				which = "all services"
+			}
+			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
 		}
 		p.Step(r.Through, document.Quiesce, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: services, InPlaceOf: r.InPlaceOf},
 			"%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
@@ -111,6 +117,9 @@ func (p *Planner) RestoreSteps(r Restore) {
 		r.BeforeContainers()
 	}
 	p.ContainerSteps(r, containers, nil)
+	if r.BeforeResume != nil {
+		r.BeforeResume()
+	}
 	p.earlierHazard(r)
 	isInSwarm := brings && r.Recovers || isRecorded
 	if isInSwarm || r.Continues && len(r.List) == 0 {

@@ -1,0 +1,261 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// rollback takes applications back to a backup. All their services and containers are stopped from before the first
+// image or source is replaced until the specs are back, so that no release runs on the data of another.
+type rollback struct {
+	*objectsBack
+	only, exclude []string // as they were typed
+	names         []string // of the applications
+	added         []string // the services that they have got since
+	// continued is the interrupted rollback whose place this one takes, nil for none.
+	continued *state.RollbackRecord
+}
+
+// rollBack plans -only=application.NAME.
+func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
+	c, why := p.rollbackBackup()
+	if c == nil {
+		p.unmet(p.noBackup(goal, why))
+		return
+	}
+	parts, u := p.opened(goal, c)
+	if u != nil {
+		p.unmet(*u)
+		return
+	}
+	from := p.candidateOf(parts)
+	b := &rollback{only: p.in.Only, exclude: p.in.Exclude,
+		objectsBack: &objectsBack{planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: true}}
+	_, unknown := askedObjects(p.in.Only, nil, parts)
+	if u := cmp.Or(b.unknownApplications(), p.holdsNot(goal, parts, unknown, "Backup "+parts.Backup+" does")); u != nil {
+		p.unmet(*u)
+		return
+	}
+	b.names, b.added = lists.Filter(b.heldApplications(), p.wantsApplication), b.addedServices(p.wantsApplication)
+	b.expandApplications()
+	b.choose()
+	r, u := b.chooseData()
+	if u != nil {
+		p.unmet(*u)
+		return
+	}
+	r.Why = "Rolls " + words.Some(b.names) + " back"
+	b.reloadImages(&r)
+	b.takeOver(&r)
+	b.refuseShared(r)
+	b.refuseLacking()
+	if b.refused {
+		return
+	}
+	b.warnOfKept(r)
+	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(r.InPlaceOf) == 0 && !r.Brings() {
+		b.nothingToDo()
+		return
+	}
+	b.describe(r)
+	b.planSteps(r)
+}
+
+// reloadImages adds the images whose tags are right already, while tasks still run others.
+func (b *rollback) reloadImages(r *data.Restore) {
+	for _, held := range b.from.Backup.Data {
+		if held.Image == nil || !b.wantsPart(held.ID()) {
+			continue
+		}
+		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == held.Image.Reference })
+		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.wantsApplication); len(nodes) > 0 && !isLoaded {
+			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
+		}
+	}
+}
+
+// takeOver ends an interrupted rollback of the applications with this one. Any other restore of them has to end first.
+func (b *rollback) takeOver(r *data.Restore) {
+	isOwn := func(user string) bool { return b.wantsApplication(b.cluster.ApplicationOf(user)) }
+	for _, pending := range b.cluster.PendingRestores() {
+		users := slices.Concat(pending.Waiting, pending.Again)
+		for _, id := range pending.Stopped {
+			name, _ := state.SplitContainerID(id)
+			users = append(users, name)
+		}
+		isTaken, hasOwn := slices.Contains(r.InPlaceOf, pending.ID), slices.ContainsFunc(users, isOwn)
+		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
+		case !isTaken && !hasOwn:
+		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, partFlags(b.only, b.exclude))):
+			r.InPlaceOf, r.Withheld, b.continued = lists.AppendNew(r.InPlaceOf, pending.ID), lists.AppendNew(r.Withheld, pending.Waiting...), pending.Rollback
+		case pending.Rollback != nil || !isTaken:
+			b.refuseRollback(diag.RollbackUnfinished, "Finish that first: requeen apply", "An interrupted restore from backup %s keeps %s stopped", pending.Backup, words.Some(users))
+		}
+	}
+}
+
+func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
+	b.refused = true
+	b.unmet(Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
+}
+
+// partFlags returns the flags that name parts of a backup.
+func partFlags(only, exclude []string) []string {
+	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }), lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
+}
+
+// describe says in the plan what is rolled back, and which backup is made first.
+func (b *rollback) describe(r data.Restore) {
+	d := &Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: partFlags(b.only, b.exclude)}
+	b.plan.Rollback = d
+	live := lists.Map(lists.Filter(b.parts.Live, isService), ownerOf)
+	for _, c := range b.liveContainers() {
+		live = append(live, c.Application())
+	}
+	var undone []string
+	for _, name := range b.names {
+		if slices.Contains(live, name) {
+			undone = append(undone, applicationPrefix+name)
+		}
+	}
+	if len(undone) > 0 {
+		d.UndoParts = partFlags(slices.Concat(undone, slices.DeleteFunc(slices.Clone(b.only), isApplication)), b.exclude)
+	}
+	block := cmp.Or(b.cluster.Declared.Backup(b.from.Backup.Backup), lists.Pointer(b.cluster.Declared.Backups, func(o *schema.Backup) bool { return o.Applications != nil }))
+	why := ""
+	switch {
+	case b.continued != nil: // its backup was made before anything was replaced
+		d.ID = b.continued.ID
+	case b.in.SkipBackup:
+		why = "you gave -skip-backup"
+	case len(undone) == 0:
+		why = "no service or container of " + words.Some(b.names) + " is left"
+	case block == nil:
+		why = "no backup block takes the applications"
+	default:
+		d.BackupBlock = block.Name
+	}
+	if why != "" {
+		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
+			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status"})
+	}
+}
+
+// planSteps plans in this order: withhold, images, data, specs, release, await.
+func (b *rollback) planSteps(r data.Restore) {
+	if r.Brings() || len(r.InPlaceOf) > 0 {
+		r.Withheld, r.Stopped = append(r.Withheld, b.runningServices()...), b.runningContainers()
+	}
+	r.RollsBack = true
+	servers := b.prepare(&r)
+	r.BeforeResume = func() {
+		b.stopAdded(r)
+		b.specSteps(r, servers)
+		b.adaptNamed(r, lists.Filter(b.heldServices(func(state.Spec) bool { return true }), func(name string) bool { return !slices.Contains(servers, name) }))
+	}
+	b.data.RestoreSteps(r)
+	added := lists.Map(b.addedContainers(), liveContainer.id)
+	containers := lists.Filter(b.data.Awaited(r), func(c ContainerAt) bool { return !slices.Contains(added, state.ContainerID(c.Name, c.Node)) })
+	b.awaitServices(r, ServiceWait{Services: b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() }), Containers: containers})
+	b.warnOfObjects()
+}
+
+// heldServices returns the names of the backup's services that are asked for, and of which something is true.
+func (b *rollback) heldServices(is func(state.Spec) bool) (names []string) {
+	for _, s := range b.asked {
+		if isService(s) && is(s) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// runningServices returns the services that wait while images and data are replaced. One that had finished in the
+// backup too would run again for it.
+func (b *rollback) runningServices() (names []string) {
+	for _, a := range b.cluster.Observed.Swarm.Applications {
+		held := find(b.asked, "service."+a.Name)
+		isOwn := held != nil || b.wantsApplication(cmp.Or(a.Stack, a.Name))
+		staysFinished := a.Finished && (held == nil || !applicationOf(*held).Ran())
+		if isOwn && !a.IsJob() && !staysFinished {
+			names = append(names, a.Name)
+		}
+	}
+	return names
+}
+
+// isUp reports whether a container runs, or an interrupted restore is to start it again.
+func (b *rollback) isUp(c liveContainer) bool {
+	return c.Running || c.Restarting || slices.ContainsFunc(b.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool { return slices.Contains(r.Stopped, c.id()) })
+}
+
+// runningContainers returns the IDs of the applications' containers that are up.
+func (b *rollback) runningContainers() (ids []string) {
+	for _, c := range b.liveContainers() {
+		if b.wantsApplication(c.Application()) && b.isUp(c) {
+			ids = append(ids, c.id())
+		}
+	}
+	return ids
+}
+
+// addedContainers returns the applications' containers that are up, and did not run when the backup was made.
+func (b *rollback) addedContainers() []liveContainer {
+	return lists.Filter(b.liveContainers(), func(c liveContainer) bool {
+		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
+			return held.Running && held.Name == c.Name && b.cluster.Successor(held.Node, held.NodeID) == c.node
+		})
+		isKept := c.Excluded || NamedBy(b.in.Exclude, c.id()) || !b.takesContainer(c)
+		return b.wantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
+	})
+}
+
+// takesContainer reports whether the backup would hold a container, had that been there.
+func (b *rollback) takesContainer(c liveContainer) bool {
+	block := b.cluster.Declared.Backup(b.from.Backup.Backup)
+	if isStoppedByRestore := !c.Running && !c.Restarting; block == nil || isStoppedByRestore {
+		return true
+	}
+	return slices.ContainsFunc(b.cluster.ContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.id() })
+}
+
+// stopAdded plans that what was added stays stopped. Until this step a rollback that is given up starts it again.
+func (b *rollback) stopAdded(r data.Restore) {
+	work := DataRestore{ID: r.ID, Backup: b.parts.Backup}
+	for _, list := range words.Alike(b.addedContainers(), func(c liveContainer) string { return c.node.Declared.Name }) {
+		id := b.data.Step(list[0].node, StopContainers, Interrupts, createTimeout, work, "Leaves %s stopped, which did not run when the backup was made. Nothing is removed",
+			words.List(lists.Map(list, func(c liveContainer) string { return c.Name })))
+		b.plan.Steps[id-1].Containers = lists.Map(list, func(c liveContainer) ContainerWork { return ContainerWork{Name: c.Name} })
+	}
+	if work.Services = b.added; len(b.added) > 0 {
+		id := b.data.Step(b.through, Adapt, Interrupts, data.ReleaseTimeout, work, "Stops %s, which %s added since the backup. Nothing is removed",
+			words.List(b.added), words.Plural(len(b.added), "was", "were"))
+		b.plan.Steps[id-1].Adapt = &Adaptation{Stopped: b.added}
+	}
+}
+
+// unfinishedRollback refuses to continue a rollback as a restore of data: the services would start with their new specs.
+func (p *planner) unfinishedRollback(r *cluster.PendingRestore) {
+	flags := lists.Map(slices.Concat(r.Rollback.Parts, partFlags(nil, p.in.Exclude)), words.Argument)
+	p.unmet(Unmet{Code: diag.RollbackUnfinished, About: goal(r), Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
+		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")})
+}
+
+// rollbackSummary names the applications that are rolled back.
+func (p *planner) rollbackSummary() string {
+	r := p.plan.Rollback
+	if r.BackupBlock == "" {
+		return fmt.Sprintf("roll %s back to backup %s", words.Some(r.Applications), r.Backup)
+	}
+	return fmt.Sprintf("back up %s, then roll %s back to backup %s", words.Some(r.Applications), words.Plural(len(r.Applications), "it", "them"), r.Backup)
+}

@@ -1,0 +1,198 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// This file finds the parts of a backup that application.NAME stands for.
+
+// applicationPrefix begins the name of a stack, a Compose project, or a service or container on its own.
+const applicationPrefix = "application."
+
+func isApplication(part string) bool { return strings.HasPrefix(part, applicationPrefix) }
+
+// ownerOf returns the application of an object, "" for none.
+func ownerOf(s state.Spec) string {
+	if s.Kind == "service" {
+		return cmp.Or(s.Stack(), s.Name)
+	}
+	return s.Stack()
+}
+
+func isService(s state.Spec) bool { return s.Kind == "service" }
+
+// wantsApplication reports whether -only names an application, and -exclude does not.
+func (p *planner) wantsApplication(name string) bool {
+	return name != "" && p.in.request().Names(applicationPrefix+name)
+}
+
+// rollbackBackup returns the backup that applications are rolled back to. For latest, that is the newest one with good
+// data of them. What was saved before another rollback was not wanted.
+func (p *planner) rollbackBackup() (*lineage.Candidate, string) {
+	if p.in.Restore != "latest" {
+		return p.askedBackup()
+	}
+	isOfThem := func(d state.BackupData) bool { return p.wantsApplication(d.Application) }
+	holds := func(b *state.Backup) bool { return !b.IsUndo() && slices.ContainsFunc(b.Data, isOfThem) }
+	holdsGood := func(b *state.Backup) bool {
+		return holds(b) && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isOfThem(d) && (d.Missing || d.IsSuspect()) })
+	}
+	if c, why := p.latest(p.selector, holdsGood, holds, func(b *state.Backup) bool { return !b.IsUndo() }); c != nil || why != "" {
+		return p.firstCopy(c), why
+	}
+	return p.newestBackup(false)
+}
+
+// heldApplications returns the names of the backup's applications, sorted.
+func (b *objectsBack) heldApplications() []string {
+	names := lists.Map(lists.Filter(b.parts.Held, isService), ownerOf)
+	for _, c := range b.from.Backup.Containers {
+		names = append(names, c.Application)
+	}
+	return lists.Set(names)
+}
+
+// unknownApplications refuses the patterns that name no application of the backup.
+func (b *objectsBack) unknownApplications() *Unmet {
+	held := b.heldApplications()
+	unknown := lists.Filter(b.in.Only, func(part string) bool {
+		return isApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return NamedBy([]string{part}, applicationPrefix+name) })
+	})
+	if len(unknown) == 0 {
+		return nil
+	}
+	has := "It has no application at all."
+	if len(held) > 0 {
+		has = "It has " + words.Few(held, mostApplications) + "."
+	}
+	return &Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has),
+		Remedy: "Name one of those, or another backup: requeen backup list"}
+}
+
+// mostApplications is how many names of applications a message lists.
+const mostApplications = 50
+
+// heldUsers returns the services and containers of the backup that are rolled back. A container has its image and mounts.
+func (b *objectsBack) heldUsers() (users []*state.Application) {
+	for _, s := range b.parts.Held {
+		if isService(s) && b.wantsApplication(ownerOf(s)) && !excluded(b.in.Exclude, s) {
+			users = append(users, applicationOf(s))
+		}
+	}
+	for _, c := range b.from.Backup.Containers {
+		if b.wantsApplication(c.Application) && !NamedBy(b.in.Exclude, c.ID()) {
+			users = append(users, &state.Application{Name: c.Name, Image: c.Image, Mounts: c.Mounts})
+		}
+	}
+	return users
+}
+
+// isOfApplications reports whether a source of the backup belongs to the applications that are rolled back. A manifest
+// says that only of a found source.
+func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.Application) bool {
+	if held.Found && held.Image == nil {
+		return b.wantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.wantsApplication)
+	}
+	place, _ := b.cluster.PlaceOf(b.from.Backup, held)
+	return slices.ContainsFunc(users, func(a *state.Application) bool {
+		switch {
+		case held.Image != nil:
+			return held.Image.Reference == a.Image
+		case held.Dump != nil:
+			return held.Dump.Service == a.Name
+		}
+		return place.Kind != "" && data.Uses(a, place)
+	})
+}
+
+// expandApplications adds the applications' sources and containers to -only. Their objects are named already.
+func (b *objectsBack) expandApplications() {
+	backup, users := b.from.Backup, b.heldUsers()
+	var own, ids []string
+	for _, held := range backup.Data {
+		if b.isOfApplications(held, users) && !NamedBy(b.in.Exclude, held.ID()) {
+			own = append(own, held.ID())
+		}
+	}
+	isOwn := func(id string) bool { return slices.Contains(own, id) }
+	for _, held := range backup.Data {
+		if isOwn(held.ID()) && b.data.IsNeeded(backup, held, isOwn) {
+			ids = append(ids, held.ID())
+		}
+	}
+	exclude := slices.Clone(b.in.Exclude)
+	for _, held := range backup.Data { // a name without a node also names another application's copy on another node
+		if NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.wantsPart(held.ID()) {
+			exclude = append(exclude, held.ID())
+		}
+	}
+	for _, c := range backup.Containers {
+		if b.wantsApplication(c.Application) {
+			ids = append(ids, c.ID())
+		}
+	}
+	b.in.Only, b.in.Exclude = slices.Concat(b.in.Only, ids), exclude
+	b.data = data.NewPlanner(b.in.request(), b.cluster, b.plan, dataBuilder{b.planner})
+}
+
+// liveContainer is a container outside the swarm with its node.
+type liveContainer struct {
+	*state.LocalContainer
+	node *cluster.Node
+}
+
+func (c liveContainer) id() string { return state.ContainerID(c.Name, c.node.Declared.Name) }
+
+// liveContainers returns the containers outside the swarm, of the nodes that were observed.
+func (p *planner) liveContainers() (list []liveContainer) {
+	for _, n := range p.cluster.Nodes {
+		if n.Host.Storage == nil {
+			continue
+		}
+		for i := range n.Host.Storage.Containers {
+			if c := &n.Host.Storage.Containers[i]; c.IsStandalone() {
+				list = append(list, liveContainer{c, n})
+			}
+		}
+	}
+	return list
+}
+
+// addedServices returns the services of some applications that the backup lacks, and that are meant to have tasks.
+func (b *objectsBack) addedServices(isOf func(application string) bool) (names []string) {
+	for _, s := range b.parts.Live {
+		if !isService(s) || !isOf(ownerOf(s)) || find(b.parts.Held, s.Part()) != nil || excluded(b.in.Exclude, s) {
+			continue
+		}
+		a := b.cluster.Application(s.Name)
+		isStopped := s.Fields["replicas"].Value == "0" || slices.Contains(s.Constraints, state.StoppedConstraint)
+		if a != nil && !a.IsJob() && !a.Finished && !isStopped {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// nodesOnOtherImage returns the nodes on which a service of some applications has the tag of a backup's image, and runs
+// another image.
+func (b *objectsBack) nodesOnOtherImage(reference string, isOf func(application string) bool) []*cluster.Node {
+	runsOther := func(c state.LocalContainer) bool {
+		a := b.cluster.Application(c.Service)
+		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
+		return a != nil && a.Image == reference && c.Running && !isHeld && isOf(cmp.Or(a.Stack, a.Name))
+	}
+	return lists.Filter(b.cluster.Nodes, func(n *cluster.Node) bool {
+		return !state.IsPinned(reference) && n.Host.Storage != nil && slices.ContainsFunc(n.Host.Storage.Containers, runsOther)
+	})
+}
