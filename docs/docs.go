@@ -16,6 +16,7 @@ var Guides = []Guide{
 	{"recovery", "Bring back a swarm that is down, has no leader, or lost managers", recovery},
 	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
+	{"roll-back", "Roll an application back after a bad release", rollBack},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"codes", "What each RQ code means, and what to do", codes},
@@ -39,6 +40,8 @@ var (
 	newHosts string
 	//go:embed bring-back.md
 	bringBack string
+	//go:embed roll-back.md
+	rollBack string
 	//go:embed import.md
 	imported string
 	//go:embed restore-by-hand.md

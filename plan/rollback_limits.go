@@ -25,7 +25,7 @@ func (b *rollback) refuseShared(r data.Restore) {
 		}
 	}
 	for _, d := range r.List {
-		if !d.Fills && !d.IsGone() || d.IsDump() {
+		if !d.Fills {
 			refuse(d.Held.ID(), b.usersOfSource(d))
 		}
 	}

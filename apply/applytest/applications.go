@@ -149,6 +149,12 @@ func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (chan
 		if next := state.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
 			a.Constraint, changes = next[0], append(changes, "other constraints")
 		}
+		if change.Stop {
+			a.Scale, changes = 0, append(changes, "no tasks")
+			if a.Recorded != "" {
+				a.Recorded = "0"
+			}
+		}
 		if change.Image != "" && a.Image == change.FormerImage {
 			a.Image, changes = change.Image, append(changes, "another image")
 		}

@@ -18,6 +18,7 @@ type App struct {
 	// Image has to be in World.Images of its host, unless it is empty.
 	Image      string
 	Constraint string // on its placement, "" none
+	Spec       string // the ID of the backup whose spec it has got, "" for none
 	Crashes    bool   // its task ends at once
 	// Recorded is the value of state.ScaleLabel, and Waits that of state.ScaleWaitsLabel.
 	Recorded string
@@ -199,6 +200,9 @@ func (w *World) AddBackupOf(name, label, id string, places ...string) {
 		d := state.BackupData{Kind: kind, Name: of, Node: node, Object: object.Name, Consistency: state.DataQuiesced, Files: 3, Bytes: 4096, TakenAt: b.TakenAt}
 		if kind == state.DataVolume {
 			d.Volume = of
+		}
+		if kind == state.DataImage {
+			d.Image = &state.BackupImage{Reference: of, ID: imageID(of)}
 		}
 		b.Data = append(b.Data, d)
 	}

@@ -27,6 +27,9 @@ func (p *Process) BringBack(_ context.Context, o ports.ObjectsBack, told func(do
 			if slices.Contains(p.w.Objects.Taken, name) {
 				return &ports.NameTakenError{Text: "another " + name + " was made"}
 			}
+			if a := p.w.Apps[object.Name]; a != nil && o.Kind == "service" {
+				a.Spec = o.Backup
+			}
 			if p.w.Objects.Made[name] == 0 {
 				p.w.Objects.Made[name]++
 			}

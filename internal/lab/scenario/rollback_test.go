@@ -122,7 +122,7 @@ func (s rolledBack) killedAt(kind string, args ...string) {
 	must(s.t, cmd.Start())
 	lines := bufio.NewScanner(out)
 	for lines.Buffer(nil, 1<<20); lines.Scan(); {
-		if strings.Contains(lines.Text(), `"step-started"`) && strings.Contains(lines.Text(), `"kind":"`+kind+`"`) {
+		if strings.Contains(lines.Text(), `"step_started"`) && strings.Contains(lines.Text(), `"kind":"`+kind+`"`) {
 			must(s.t, cmd.Process.Kill())
 		}
 	}

@@ -1,0 +1,131 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// badRelease is the stack shop on w1 after a release: its tag was built again, shop_web has another spec, and
+// shop_worker is new. The service blog is its neighbour.
+func badRelease(t *testing.T, only, exclude string, edit func(*plan.Input)) *plan.Plan {
+	t.Helper()
+	g := heldCase("rollback", "", strings.Fields(only), func(st *state.State, b *state.Backup) {
+		st.Swarm.Services, b.Data = nil, nil
+		for i := range st.Hosts {
+			st.Hosts[i].Storage = &state.Storage{}
+		}
+		st.Host("w1").Storage = &state.Storage{
+			Volumes: []state.LocalVolume{{Name: "blog"}, {Name: "shop_files"}},
+			Images:  []state.LocalImage{{ID: "sha256:new", Tags: []string{"shop:1"}}},
+			Containers: []state.LocalContainer{{Name: "shop_web.1", Service: "shop_web", Stack: "shop", Running: true, Image: "shop:1", ImageID: "sha256:new",
+				Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_files"}}}},
+		}
+		for _, d := range []state.BackupData{{Kind: "volume", Name: "shop_files", Application: "shop"}, {Kind: "volume", Name: "blog", Application: "blog"},
+			{Kind: "image", Name: "shop:1", Application: "shop", Image: &state.BackupImage{Reference: "shop:1", ID: "sha256:old"}}} {
+			d.Node, d.Found, d.Files, d.Object = "w1", true, 5, state.DataArchive(d.Kind, d.Name)
+			b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
+		}
+	})
+	g.exclude, g.config = strings.Fields(exclude), strings.Replace(g.config, "  swarm {", "  applications {}\n  swarm {", 1)
+	in := given(t, g)
+	tasks := []state.PlannedTask{{Slot: 1, NodeID: member(in.State, "w1").ID, Running: true}}
+	service := func(name, stack, image, volume, replicas string) state.Spec {
+		s := heldObject("service", name, name, "image="+image, "replicas="+replicas, "mode=replicated", "labels."+state.StackLabel+"="+stack)
+		s.Volumes, s.Tasks, s.Constraints = strings.Fields(volume), tasks, []string{"node.hostname==w1"}
+		return s
+	}
+	blog := service("blog", "", "blog@sha256:aa", "blog", "1")
+	live := []state.Spec{blog, service("shop_web", "shop", "shop:1", "shop_files", "2"), service("shop_worker", "shop", "shop:1", "", "1")}
+	for _, s := range live {
+		a := state.Application{Name: s.Name, Stack: s.Stack(), Mode: state.ModeReplicated, Replicas: 1, Image: s.Fields["image"].Value, Tasks: tasks, Constraints: s.Constraints}
+		for _, v := range s.Volumes {
+			a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountVolume, Source: v})
+		}
+		in.State.Swarm.Applications = append(in.State.Swarm.Applications, a)
+	}
+	r := in.State.Repositories[0]
+	in.State.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: []state.Spec{blog, service("shop_web", "shop", "shop:1", "shop_files", "1")},
+		Live: append(live, nodeSpecs(in.State.Swarm.Nodes)...)}}
+	if edit != nil {
+		edit(&in)
+	}
+	p, err := plan.Build(in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// allWords returns every sentence of a plan.
+func allWords(p *plan.Plan) string {
+	texts := []string{p.Summary, inLines(p)}
+	for _, s := range p.Steps {
+		texts = append(texts, s.Reason)
+	}
+	for _, h := range p.Hazards {
+		texts = append(texts, h.Code+" "+h.Text+" "+h.Remedy)
+	}
+	return strings.Join(texts, "\n")
+}
+
+func TestRollback(t *testing.T) {
+	const (
+		volume = "volume.shop_files on w1 replacing, "
+		image  = "image replacing, "
+		specs  = "adapt, update-service, "
+		end    = "resume, await-services"
+		whole  = "quiesce, " + image + volume + specs + end
+	)
+	blog := func(in *plan.Input) *state.Application { return in.State.Swarm.Application("blog") }
+	sharesTag := func(in *plan.Input) { blog(in).Image = "docker.io/library/shop:1" }
+	interrupted := func(in *plan.Input) {
+		in.State.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: in.State.Parts[0].Backup, Sources: []string{"image.shop:1"}, Services: map[string]string{"shop_web": "2"},
+			Rollback: &state.RollbackRecord{ID: "r1", Parts: []string{"-only=application.shop"}}}}
+		in.State.Swarm.Services = []state.ServiceScale{{Name: "shop_web", Mode: state.ModeReplicated}}
+	}
+	for name, c := range map[string]struct {
+		only, exclude string
+		edit          func(*plan.Input)
+		steps, says   string
+	}{
+		"all of it":        {steps: whole, says: "Scales all services to 0 (shop_web and shop_worker)"},
+		"a pattern":        {only: "application.*", exclude: "application.blog", steps: whole, says: "back up shop, then roll it back"},
+		"the data stay":    {exclude: "volume.*", steps: "quiesce, " + image + specs + end, says: "not in the backup: volume.shop_files."},
+		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},
+		"specs alone":      {exclude: "image.* volume.*", steps: specs + "await-services", says: "Stops shop_worker"},
+		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
+		"an unknown name":  {only: "application.shopp", says: "It has blog and shop."},
+		"without a backup": {edit: func(in *plan.Input) { in.SkipBackup = true }, steps: whole, says: "no command undoes this rollback"},
+		"only the tasks have another image": {exclude: "volume.*", edit: func(in *plan.Input) { in.State.Host("w1").Storage.Images[0].ID = "sha256:old" },
+			steps: "quiesce, " + image + specs + end},
+		"a shared tag":          {edit: sharesTag, says: "RQ281 blog also uses image.shop:1"},
+		"a shared tag is named": {only: "application.shop image.shop:1", edit: sharesTag, steps: whole},
+		"a shared volume":       {edit: func(in *plan.Input) { blog(in).Mounts[0].Source = "shop_files" }, says: "RQ281 blog also uses volume.shop_files"},
+		"the backup lacks the data": {edit: func(in *plan.Input) { b := &in.State.Repositories[0].Backups[0]; b.Data = b.Data[1:] },
+			says: "does not hold volume.shop_files, so the old release would run on the current data"},
+		"a stack says what stays": {only: "stack.shop", steps: "update-service",
+			says: "the image shop:1, which is not the one in the backup; the data in volume.shop_files; shop_worker, added since the backup. To take all of it back: requeen apply -restore="},
+		"a stack with nothing to do": {only: "stack.shop", exclude: "service.shop_web", edit: func(in *plan.Input) {
+			parts := &in.State.Parts[0]
+			parts.Held, parts.Live = append(parts.Held, shop()[0]), append(parts.Live, shop()[0])
+		}, says: "-only=application.shop"},
+		"an interrupted one is taken over": {edit: interrupted, steps: whole, says: "roll shop back"},
+		"no plain plan releases it": {edit: func(in *plan.Input) { interrupted(in); in.Restore, in.Only = "", nil },
+			steps: "any", says: "RQ282 A rollback to backup"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if c.only == "" {
+				c.only = "application.shop"
+			}
+			p := badRelease(t, c.only, c.exclude, c.edit)
+			isRight := brought(p) == c.steps || c.steps == "any" && !slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+			if !isRight || !strings.Contains(allWords(p), c.says) {
+				t.Errorf("have %s\nwant %s\nand %q in:\n%s", brought(p), c.steps, c.says, allWords(p))
+			}
+		})
+	}
+}
