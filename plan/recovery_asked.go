@@ -126,6 +126,9 @@ func (p *recovering) restoreNewest() string {
 
 // askedBackup is the backup that the operator asks for.
 func (p *planner) askedBackup() (*lineage.Candidate, string) {
+	if p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isApplication) {
+		return p.latestOfApplications()
+	}
 	if sources := p.latestData(); len(sources) > 0 {
 		if c, why := p.latestHolding(sources); c != nil || why != "" {
 			return c, why

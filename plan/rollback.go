@@ -28,7 +28,7 @@ type rollback struct {
 
 // rollBack plans -only=application.NAME.
 func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
-	c, why := p.rollbackBackup()
+	c, why := p.askedBackup()
 	if c == nil {
 		p.unmet(p.noBackup(goal, why))
 		return
@@ -46,7 +46,8 @@ func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 		p.unmet(*u)
 		return
 	}
-	b.names, b.added = lists.Filter(b.heldApplications(), p.wantsApplication), b.addedServices(p.wantsApplication)
+	b.names = b.limitToHeld()
+	b.added = b.addedServices(p.wantsApplication)
 	b.expandApplications()
 	b.choose()
 	r, u := b.chooseData()
@@ -144,6 +145,9 @@ func (b *rollback) describe(r data.Restore) {
 		why = "no backup block takes the applications"
 	default:
 		d.BackupBlock = block.Name
+		if namesData := slices.ContainsFunc(b.only, func(part string) bool { return !isApplication(part) }); block.Applications != nil && !namesData {
+			d.BackupOnly = undone
+		}
 	}
 	if why != "" {
 		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",

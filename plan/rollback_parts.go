@@ -37,12 +37,9 @@ func (p *planner) wantsApplication(name string) bool {
 	return name != "" && p.in.request().Names(applicationPrefix+name)
 }
 
-// rollbackBackup returns the backup that applications are rolled back to. For latest, that is the newest one with good
-// data of them. What was saved before another rollback was not wanted.
-func (p *planner) rollbackBackup() (*lineage.Candidate, string) {
-	if p.in.Restore != "latest" {
-		return p.askedBackup()
-	}
+// latestOfApplications returns the newest backup with good data of the applications. What was saved before a rollback
+// was not wanted, so it does not count.
+func (p *planner) latestOfApplications() (*lineage.Candidate, string) {
 	isOfThem := func(d state.BackupData) bool { return p.wantsApplication(d.Application) }
 	holds := func(b *state.Backup) bool { return !b.IsUndo() && slices.ContainsFunc(b.Data, isOfThem) }
 	holdsGood := func(b *state.Backup) bool {
@@ -54,13 +51,24 @@ func (p *planner) rollbackBackup() (*lineage.Candidate, string) {
 	return p.newestBackup(false)
 }
 
-// heldApplications returns the names of the backup's applications, sorted.
+// heldApplications returns the names of the backup's applications, sorted. A partial one has the specs of others too.
 func (b *objectsBack) heldApplications() []string {
 	names := lists.Map(lists.Filter(b.parts.Held, isService), ownerOf)
 	for _, c := range b.from.Backup.Containers {
 		names = append(names, c.Application)
 	}
-	return lists.Set(names)
+	return lists.Filter(lists.Set(names), func(name string) bool { return state.Includes(b.from.Backup.Only, name) })
+}
+
+// limitToHeld keeps a pattern from the applications that the backup does not hold, and returns those that it names.
+func (b *objectsBack) limitToHeld() []string {
+	held := b.heldApplications()
+	for _, name := range slices.Concat(b.cluster.ApplicationNames(), lists.Map(b.parts.Held, ownerOf)) {
+		if b.wantsApplication(name) && !slices.Contains(held, name) {
+			b.in.Exclude = append(slices.Clone(b.in.Exclude), applicationPrefix+name)
+		}
+	}
+	return lists.Filter(held, b.wantsApplication)
 }
 
 // unknownApplications refuses the patterns that name no application of the backup.

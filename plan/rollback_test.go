@@ -99,6 +99,11 @@ func TestRollback(t *testing.T) {
 		"specs alone":      {exclude: "image.* volume.*", steps: specs + "await-services", says: "Stops shop_worker"},
 		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
 		"an unknown name":  {only: "application.shopp", says: "It has blog and shop."},
+		"a pattern and a partial backup": {only: "application.*", steps: whole, says: "back up shop, then",
+			edit: func(in *plan.Input) {
+				b := &in.State.Repositories[0].Backups[0]
+				b.Only, in.Restore = []string{"application.shop"}, b.ID
+			}},
 		"without a backup": {edit: func(in *plan.Input) { in.SkipBackup = true }, steps: whole, says: "no command undoes this rollback"},
 		"only the tasks have another image": {exclude: "volume.*", edit: func(in *plan.Input) { in.State.Host("w1").Storage.Images[0].ID = "sha256:old" },
 			steps: "quiesce, " + image + specs + end},

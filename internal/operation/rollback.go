@@ -21,7 +21,7 @@ import (
 )
 
 // undoKept is how long no keep rule removes the backup that undoes a rollback.
-const undoKept = 7 * 24 * time.Hour
+const undoKept = 14 * 24 * time.Hour
 
 // backUpBeforeRollback saves what a rollback is about to replace, once. The backup's pin leads later runs to it.
 func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, typed bool) error {
@@ -36,7 +36,7 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 	if err != nil || hasBegun || s.Now().After(p.BegunUntil()) && !p.BegunUntil().IsZero() {
 		return err
 	}
-	backup, err := s.toRun(ctx, Request{first: true, Backup: true, Targets: []string{plan.TargetBackup + p.Rollback.BackupBlock}}, s.JSON)
+	backup, err := s.toRun(ctx, Request{first: true, quick: p.Rollback.BackupOnly, Backup: true, Targets: []string{plan.TargetBackup + p.Rollback.BackupBlock}}, s.JSON)
 	if err != nil || s.undoBackup(p.Rollback) != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (s *Session) runUndoBackup(ctx context.Context, p *plan.Plan, block string)
 	interrupt, stop := s.interrupts(p)
 	defer stop()
 	result, err := apply.Start(ctx, s.ports(p), s.request(ApplyOptions{}, p, digest, raw, false, interrupt))
-	made := lists.Pointer(result.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind == state.KindRegular })
+	made := lists.Pointer(result.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
 	if made == nil && err == nil {
 		err = errors.New("another run has made a backup meanwhile")
 	}

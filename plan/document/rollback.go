@@ -10,6 +10,8 @@ type Rollback struct {
 	Parts []string `json:"parts"`
 	// BackupBlock is the block of which a backup is made before the first step. It is absent where none is made.
 	BackupBlock string `json:"backup_block,omitempty"`
+	// BackupOnly are the applications of that backup, as application.shop. It is absent where that has all of the block.
+	BackupOnly []string `json:"backup_only,omitempty"`
 	// UndoParts are the -only and -exclude flags with which that backup undoes the rollback.
 	UndoParts []string `json:"undo_parts,omitempty"`
 }
