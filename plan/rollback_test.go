@@ -92,7 +92,7 @@ func TestRollback(t *testing.T) {
 		edit          func(*plan.Input)
 		steps, says   string
 	}{
-		"all of it":        {steps: whole, says: "Scales all services to 0 (shop_web and shop_worker)"},
+		"all of it":        {steps: whole, says: "Scales the applications' services to 0 (shop_web and shop_worker)"},
 		"a pattern":        {only: "application.*", exclude: "application.blog", steps: whole, says: "back up shop, then roll it back"},
 		"the data stay":    {exclude: "volume.*", steps: "quiesce, " + image + specs + end, says: "not in the backup: volume.shop_files."},
 		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},

@@ -80,6 +80,8 @@ func TestRollback(t *testing.T) {
 	s.prints(s.run("plan"), "RQ282", "-only=application.data -only=application.notes")
 	s.undoOf(s.does("apply", "-auto-approve"))
 	s.runs("old", "200000", good)
+	s.does("backup", "run", "state")
+	s.prints(s.does("status"), "Protected as of")
 
 	if starts := s.on("m1", "cat /srv/starts/* | sort -u"); starts != "new new new\nold old old" {
 		t.Errorf("image, spec and data at the starts:\n%s", starts)

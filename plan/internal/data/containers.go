@@ -185,10 +185,14 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 }
 
 func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
+	which := "the containers outside the swarm that use the data"
+	if r.RollsBack {
+		which = "the applications' containers outside the swarm"
+	}
 	for _, n := range p.cluster.Nodes {
 		if list := byNode[n]; len(list) > 0 {
 			id := p.Step(n, document.StopContainers, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-				"Stops the containers outside the swarm that use the data (%s). They start again once the data are back", words.List(namesOf(list)))
+				"Stops %s (%s). They start again once the data are back", which, words.List(namesOf(list)))
 			p.plan.Steps[id-1].Containers = list
 		}
 	}

@@ -76,7 +76,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 		how := "Notes the restore in the swarm"
 		if which := "the services that use the data"; len(services) > 0 {
 			if r.RollsBack {
-				which = "all services"
+				which = "the applications' services"
 			}
 			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
 		}
