@@ -76,6 +76,20 @@ func runningNow(w *applytest.World) string {
 	return fmt.Sprint(w.Apps["db"].Scale, w.Apps["proxy"].Scale, w.Apps["worker"].Scale, w.Containers[cache].Running)
 }
 
+// A saved plan that is applied again after its undo would bring the specs back without the data.
+func TestARollbackRunsOnce(t *testing.T) {
+	w, p := withRollback()
+	q := request(p, t.TempDir())
+	q.Approval.Typed = true
+	if _, err, _ := start(w.Process(), q); err != nil {
+		t.Fatal(err)
+	}
+	w.Apps["db"].Spec = ""
+	if _, err, _ := start(w.Process(), q); err == nil || w.Apps["db"].Spec != "" {
+		t.Errorf("the second run ends with %v, and db has the spec of %q", err, w.Apps["db"].Spec)
+	}
+}
+
 // TestRollbackCutAnywhere kills a rollback at every point, or lets that point fail. Nothing runs while only a part is
 // old, also after an attempt to give the run up, and the next apply finishes it.
 func TestRollbackCutAnywhere(t *testing.T) {

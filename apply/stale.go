@@ -130,6 +130,9 @@ func (r *runner) changed(done plan.Done) []plan.Change {
 	if r.plan.Recovery == nil && r.Shapes() { // what it made is to be there, not what it was made from
 		changes = append(staleOnly(plan.Stale(r.plan, r.seen, plan.Done{Steps: len(r.plan.Steps)})), r.strangers()...)
 	}
+	if r.plan.Rollback != nil { // its specs would come back without their data
+		return []plan.Change{r.carriedOut()}
+	}
 	if r.plan.Recovery == nil && (len(changes) > 0 || !r.BackupLeft()) {
 		return changes
 	}

@@ -81,7 +81,7 @@ func (b *rollback) refuseLacking() {
 	for _, d := range b.cluster.Sources {
 		isMounted := slices.ContainsFunc(d.Applications, b.wantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.Uses(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
-			return held.Kind == d.Kind && state.SourceSubject(held.Name) == state.SourceSubject(d.Name)
+			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
 		if isMounted && !isListed && !NamedBy(b.in.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())

@@ -82,6 +82,15 @@ func TestRollback(t *testing.T) {
 	)
 	blog := func(in *plan.Input) *state.Application { return in.State.Swarm.Application("blog") }
 	sharesTag := func(in *plan.Input) { blog(in).Image = "docker.io/library/shop:1" }
+	withDump := func(method string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			b := &in.State.Repositories[0].Backups[0]
+			holdOrders(in.State, b)
+			b.Source("database.orders").Dump.Service = "shop_web"
+			b.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_web", Method: method}}
+			in.Config = loadText(t, strings.Replace(heldConfig(allRungs), "  swarm {", strings.Replace(ordersBlock, "shop_db", "shop_web", 1)+"  applications {}\n  swarm {", 1))
+		}
+	}
 	interrupted := func(in *plan.Input) {
 		in.State.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: in.State.Parts[0].Backup, Sources: []string{"image.shop:1"}, Services: map[string]string{"shop_web": "2"},
 			Rollback: &state.RollbackRecord{ID: "r1", Parts: []string{"-only=application.shop"}}}}
@@ -104,7 +113,9 @@ func TestRollback(t *testing.T) {
 				b := &in.State.Repositories[0].Backups[0]
 				b.Only, in.Restore = []string{"application.shop"}, b.ID
 			}},
-		"without a backup": {edit: func(in *plan.Input) { in.SkipBackup = true }, steps: whole, says: "no command undoes this rollback"},
+		"a dump":                         {edit: withDump(state.ByReading), steps: "quiesce, " + image + volume + "update-service, database.orders on w1 replacing, adapt, " + end},
+		"a dump of files that come back": {edit: withDump(state.ByBaseBackup), steps: whole},
+		"without a backup":               {edit: func(in *plan.Input) { in.SkipBackup = true }, steps: whole, says: "no command undoes this rollback"},
 		"only the tasks have another image": {exclude: "volume.*", edit: func(in *plan.Input) { in.State.Host("w1").Storage.Images[0].ID = "sha256:old" },
 			steps: "quiesce, " + image + specs + end},
 		"a shared tag":          {edit: sharesTag, says: "RQ281 blog also uses image.shop:1"},

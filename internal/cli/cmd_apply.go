@@ -53,6 +53,7 @@ Exit status: 0 if all steps are done, or if nothing was due; 1 after an error, o
 something is due but can't be done.`,
 		Annotations: map[string]string{more: applyMore},
 		Example: `  requeen apply
+  requeen apply -restore=yesterday -only=application.shop
   requeen apply tonight.plan
   requeen apply -digest sha256:… reviewed.plan`,
 		Args: cobra.MaximumNArgs(1),

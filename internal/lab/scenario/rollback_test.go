@@ -24,6 +24,7 @@ write() { for v in data_files notes_files; do docker run --rm -v $v:/files local
 const firstRelease = rollbackFunctions + `docker service rm data_mariadb data_redis data_queue data_sqlite
 mkdir -p /srv/starts
 build localhost/web:1 old; build localhost/notes:1 old; write old
+for i in $(seq 502); do echo $i >/var/lib/docker/volumes/data_files/_data/$i.jpg; done
 echo old | docker config create --label com.docker.stack.namespace=data web_old -
 create data_web $stack -e NAME=web -e SPEC=old --config web_old --mount src=data_files,dst=/files --mount type=bind,src=/srv/starts,dst=/starts localhost/web:1 sh -c "$log"
 create data_mail $stack localhost/box:1 sleep 9999999
@@ -31,6 +32,7 @@ create blog --mount src=blog,dst=/blog localhost/box:1 sh -c 'echo old >/blog/pa
 notes old`
 
 const secondRelease = rollbackFunctions + `build localhost/web:1 new; build localhost/notes:1 new; write new
+rm /var/lib/docker/volumes/data_files/_data/*.jpg
 docker service update -q --no-resolve-image --env-add SPEC=new --config-rm web_old --replicas 2 data_web
 docker config rm web_old
 docker service rm data_mail
@@ -72,7 +74,7 @@ func TestRollback(t *testing.T) {
 	const good = "blog data_mail data_postgres data_web notes-1"
 	undo := s.undoOf(s.applies(0, restore, "-only=application.data,application.no*"))
 	s.runs("old", "200000", good)
-	s.does(undo...)
+	s.prints(s.does(undo...), "is suspect")
 	s.runs("new", "0", broken)
 
 	// The backups that undo a rollback are not the latest.
@@ -82,6 +84,12 @@ func TestRollback(t *testing.T) {
 	s.runs("old", "200000", good)
 	s.does("backup", "run", "state")
 	s.prints(s.does("status"), "Protected as of")
+
+	// The broken state can't be backed up.
+	s.edit("\n  applications {", "\n  volume \"notes_files\" {\n node = \"m1\"\n before { command = [\"false\"] }\n }\n  applications {")
+	again := []string{"apply", restore, "-only=application.notes", "-auto-approve", rollbackApproval}
+	s.refuses([]string{"Nothing was rolled back", "-skip-backup"}, again...)
+	s.prints(s.does(append(again, "-skip-backup")...), "no command undoes this rollback", "1 of 1 container run")
 
 	if starts := s.on("m1", "cat /srv/starts/* | sort -u"); starts != "new new new\nold old old" {
 		t.Errorf("image, spec and data at the starts:\n%s", starts)

@@ -1,0 +1,29 @@
+package asked_test
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/plan"
+)
+
+// A rollback that can't be finished must not stand in the way of its undo.
+func TestAnUndoTakesThePlaceOfAnInterruptedRollback(t *testing.T) {
+	const backup, undo = "20260301T030000Z-bbbbbb", "20260302T090000Z-cccccc"
+	shop := []string{"application.shop"}
+	c := asked.Cut{Journal: apply.Journal{Intended: []int{1}}, Plan: &plan.Plan{Asked: plan.AskedBy(backup, shop, nil), Rollback: &plan.Rollback{Applications: []string{"shop"}},
+		Steps: []plan.Step{{ID: 1, Kind: plan.LoadImage, Risk: plan.Destructive, DataRestore: &plan.DataRestore{Backup: backup, Kind: "image", Name: "shop:1"}}}}}
+	for name, want := range map[string]struct {
+		asked.Wish
+		fate asked.Fate
+	}{
+		"the undo":            {asked.Wish{Restore: undo, Only: shop}, asked.Closed},
+		"the same again":      {asked.Wish{Restore: backup, Only: shop}, asked.GoesOn},
+		"another application": {asked.Wish{Restore: undo, Only: []string{"application.blog"}}, asked.GoesOn},
+	} {
+		if fate, err := want.Fate(c, nil); err != nil || fate != want.fate {
+			t.Errorf("%s: the fate is %d, want %d: %v", name, fate, want.fate, err)
+		}
+	}
+}
