@@ -428,6 +428,10 @@ func (r *runner) outOfAnother(damaged plan.Step, err error) error {
 	if !errors.As(err, &run) || !r.damagedData(run) {
 		return err
 	}
+	if back := r.plan.Rollback; back != nil {
+		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(back.Parts, words.Argument), " ")
+		return err
+	}
 	var left []string
 	for _, s := range r.plan.Steps {
 		if s.Kind == plan.RestoreVolume && s.DataRestore.ID == damaged.DataRestore.ID && !r.journal.Done(s.ID) {

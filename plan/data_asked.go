@@ -59,7 +59,8 @@ func (in Input) wantsPart(part string) bool {
 }
 
 func (in Input) request() data.Request {
-	return data.Request{Now: in.Now, Restore: in.Restore, Prune: in.Prune, Only: in.Only, Exclude: in.Exclude, Objects: lists.Filter(in.Only, IsObject)}
+	return data.Request{Now: in.Now, Restore: in.Restore, Prune: in.Prune, Only: in.Only, Exclude: in.Exclude, Objects: lists.Filter(in.Only, IsObject),
+		RollsBack: slices.ContainsFunc(in.Only, isApplication)}
 }
 
 // dataBuilder is the planner as package data sees it.

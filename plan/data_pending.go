@@ -73,7 +73,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.wantsPart(source) })
 	switch {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
-		p.unfinishedRollback(r)
+		p.unmet(*data.UnfinishedRollback(goal, r, partFlags(nil, p.in.Exclude)...))
 		return
 	case r.Ending || p.cluster.IsOver(r):
 		end("All its data are in place. Scales the services that waited for them back up")

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
@@ -65,7 +64,7 @@ func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	}
 	b.warnOfKept(r)
 	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(r.InPlaceOf) == 0 && !r.Brings() {
-		b.nothingToDo()
+		b.allThere = "all that you ask for is as in backup " + parts.Backup
 		return
 	}
 	b.describe(r)
@@ -246,13 +245,6 @@ func (b *rollback) stopAdded(r data.Restore) {
 			words.List(b.added), words.Plural(len(b.added), "was", "were"))
 		b.plan.Steps[id-1].Adapt = &Adaptation{Stopped: b.added}
 	}
-}
-
-// unfinishedRollback refuses to continue a rollback as a restore of data: the services would start with their new specs.
-func (p *planner) unfinishedRollback(r *cluster.PendingRestore) {
-	flags := lists.Map(slices.Concat(r.Rollback.Parts, partFlags(nil, p.in.Exclude)), words.Argument)
-	p.unmet(Unmet{Code: diag.RollbackUnfinished, About: goal(r), Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
-		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")})
 }
 
 // rollbackSummary names the applications that are rolled back.

@@ -130,6 +130,7 @@ func TestRollback(t *testing.T) {
 			parts.Held, parts.Live = append(parts.Held, shop()[0]), append(parts.Live, shop()[0])
 		}, says: "-only=application.shop"},
 		"an interrupted one is taken over": {edit: interrupted, steps: whole, says: "roll shop back"},
+		"no restore of data releases it":   {only: "volume.shop_files", edit: interrupted, says: "RQ282 A rollback to backup"},
 		"no plain plan releases it": {edit: func(in *plan.Input) { interrupted(in); in.Restore, in.Only = "", nil },
 			steps: "any", says: "RQ282 A rollback to backup"},
 	} {

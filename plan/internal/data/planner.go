@@ -17,9 +17,10 @@ const PartSwarm = "swarm"
 
 // Request is what a plan was asked for.
 type Request struct {
-	Now     time.Time
-	Restore string // the ID of a backup, "latest", or "" where no restore was asked for
-	Prune   bool
+	Now       time.Time
+	Restore   string // the ID of a backup, "latest", or "" where no restore was asked for
+	Prune     bool
+	RollsBack bool // Only names an application
 	// Only and Exclude name parts of a backup. Objects are the parts of Only that name objects of the swarm.
 	Only, Exclude, Objects []string
 }

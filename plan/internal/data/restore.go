@@ -262,6 +262,9 @@ func (p *Planner) Former(goal cluster.Goal, list []Restored) (ids, withheld []st
 		if !shares(slices.Concat(r.Waiting, r.Again), waits) && !shares(r.Sources, func(source string) bool { return brings(list, source) }) {
 			continue
 		}
+		if r.Rollback != nil && !r.Ending && !p.in.RollsBack {
+			return nil, nil, UnfinishedRollback(goal, r)
+		}
 		for _, source := range r.Sources {
 			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || strings.HasPrefix(source, state.DataImage+".") || strings.HasPrefix(source, state.ContainerPart+".")
 			if isDispensable || brings(list, source) {

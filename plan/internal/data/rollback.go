@@ -2,9 +2,13 @@ package data
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // Brings reports whether a restore has any data, image or container.
@@ -19,4 +23,12 @@ func (p *Planner) IsNeeded(b *state.Backup, held state.BackupData, wanted func(i
 func (l ImageLoad) MovesTag() bool {
 	image := l.Held.Image
 	return !l.Fills && slices.ContainsFunc(l.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
+}
+
+// UnfinishedRollback refuses to end a rollback with a restore of data: the services would start with their new specs.
+// flags are added to the command that finishes it.
+func UnfinishedRollback(goal cluster.Goal, r *cluster.PendingRestore, flags ...string) *cluster.Unmet {
+	flags = lists.Map(slices.Concat(r.Rollback.Parts, flags), words.Argument)
+	return &cluster.Unmet{Code: diag.RollbackUnfinished, About: goal, Reason: "A rollback to backup " + r.Backup + " was interrupted, and its applications are stopped.",
+		Remedy: "To finish it: requeen apply -restore=" + r.Backup + " " + strings.Join(flags, " ")}
 }
