@@ -26,6 +26,7 @@ const (
 	labIncremental = "bninc"
 	labServer      = "bnserver"
 	labSources     = "bnmany"
+	labMove        = "bnmove"
 	labWriter      = "bnwrite"
 
 	smallSize = "128 MB of preallocated log"
@@ -54,8 +55,8 @@ type bench struct {
 
 // amounts are the sizes of the sections about the server and the application that writes.
 type amounts struct {
-	server, media, writing int64 // bytes
-	sources, files         int
+	server, media, writing, move int64 // bytes
+	sources, files               int
 }
 
 func main() {
@@ -76,6 +77,7 @@ func main() {
 	flag.Int64Var(&b.amounts.media, "media-bytes", 10_000_000_000, "`N` bytes in the further volume of "+sectionServerMedia)
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionStandstill)
 	flag.Int64Var(&b.amounts.writing, "writing-bytes", largeBytes, "`N` bytes in "+sectionWriting)
+	flag.Int64Var(&b.amounts.move, "move-bytes", 10_000_000_000, "`N` bytes of files in "+sectionMove+"; its database has a tenth of that")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := b.run(ctx)
@@ -121,7 +123,7 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
-		b.serverSections, b.serverStorage, b.writers,
+		b.serverSections, b.serverStorage, b.writers, b.move,
 		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {

@@ -18,6 +18,7 @@ const (
 	sectionServerStorage  = "server-storage"
 	sectionStandstill     = "standstill"
 	sectionWriting        = "writing"
+	sectionMove           = "move"
 	sectionApplications   = "applications"
 	sectionDatabase       = "database"
 	sectionIncremental    = "incremental"
@@ -35,7 +36,7 @@ const (
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
-	sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+	sectionMove, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
