@@ -35,10 +35,6 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 	if err != nil {
 		return err
 	}
-	if isTree(stored) && w.hasCopy(ctx, d) { // it has its room, and the applications of a move are stopped already
-		held.Bytes, held.Allocated, held.Files = 0, 0, 0
-		return w.readyPlace(ctx, d, held)
-	}
 	if d.Dump == nil {
 		if err := w.readyPlace(ctx, d, held); err != nil {
 			return err

@@ -216,10 +216,6 @@ func (w *World) copyKeys(ctx context.Context, d ports.DataRestore) []string {
 	return keys
 }
 
-func (w *World) hasCopy(ctx context.Context, d ports.DataRestore) bool {
-	return slices.Contains(w.copyKeys(ctx, d), copyKey(d))
-}
-
 // adoptCopies makes the copies of some sources of a node the unpacked data of their restores, and returns the IDs of
 // those. It reports no error: a restore transfers whatever is not unpacked.
 func (w *World) adoptCopies(ctx context.Context, repo *repository.Repository, list []ports.DataRestore, restores []host.DataRestore, progress func(ports.StoreProgress)) []string {

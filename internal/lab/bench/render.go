@@ -53,6 +53,7 @@ var about = map[string]struct{ title, method string }{
 	sectionMove: {"Move to another server", "One manager with a volume of files that don't compress, and PostgreSQL. requeen has the configuration that `requeen init`\n" +
 		"writes, with a `file://` repository. After the last backup or copy ahead, every hundredth file and a run of 1 % of the rows are rewritten.\n" +
 		"A client writes numbered rows and files. The figure is the longest time in which none is acknowledged, and none may be lost.\n" +
+		"The cut-over copies ahead once more before it stops the applications.\n" +
 		"The other way scales the services to 0, runs `requeen backup run`, recovers on an empty host, and scales them up once their data are back."},
 	sectionApplications: {"Three managers from full archives", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
 old names and addresses. The clock runs from the first command until the page counts all rows and files.

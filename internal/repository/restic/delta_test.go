@@ -199,3 +199,26 @@ func TestOnlyChangesTravel(t *testing.T) {
 		t.Errorf("a copy whose directories were pruned gets the action %d", d.Edit.Action)
 	}
 }
+
+func TestFilesBesideAStreamAreCopied(t *testing.T) {
+	c := newCopied(t)
+	shell(t, c.dir, "echo row >volume-a/_data/table; echo archive >"+StreamName)
+	stream, err := c.repo.Run(t.Context(), Access{MayAdd: true}, Command{Args: []string{"backup", StreamName}})
+	must(t, err)
+	both, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{
+		{Name: "volume-a", Snapshot: stream.Snapshots[0], Holds: StreamName}, {Name: "volume-a", Snapshot: c.backUp(), From: "volume-a", Holds: "_data"}}})
+	must(t, err)
+	alone, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{{Name: "volume-a", Snapshot: stream.Snapshots[0], Holds: StreamName}}})
+	must(t, err)
+	for snapshot, hasFiles := range map[string]bool{both.Snapshots[0]: true, alone.Snapshots[0]: false} {
+		d := Difference{Folder: "volume-a", IsStream: true}
+		_, err := c.repo.Delta(t.Context(), snapshot, []*Difference{&d})
+		if must(t, err); (d.Edit != nil && string(d.Edit.Name) == "_data") != hasFiles || (d.To != nil) != hasFiles {
+			t.Errorf("the folder has files: %v, and the edit is %+v", hasFiles, d.Edit)
+		}
+	}
+	var archive strings.Builder
+	if must(t, c.repo.dump(t.Context(), both.Snapshots[0], "/volume-a/"+StreamName, nil, &archive)); archive.String() != "archive\n" {
+		t.Errorf("the stream beside the files is %q", archive.String())
+	}
+}
