@@ -21,9 +21,11 @@ import (
 
 // Input is all that a plan is made from.
 type Input struct {
-	Config      *schema.Config
-	State       *state.State
-	Now         time.Time // read once by the caller; stored as PlannedAt
+	Config *schema.Config
+	State  *state.State
+	Now    time.Time // read once by the caller; stored as PlannedAt
+	// Zone is that of the days and clock times in Restore; nil = UTC.
+	Zone        *time.Location
 	ToolVersion string
 	Backup      bool // every backup is asked for, whatever the age of the newest
 	// Made are the backup blocks whose backup was asked for and is there already, since an interrupted
@@ -32,7 +34,7 @@ type Input struct {
 	// Quick limits the backups that are asked for to these applications, such as application.shop. Such a backup
 	// counts for nothing in its block.
 	Quick []string
-	// Restore asks for a restore of this backup (an ID, or "latest"), also where
+	// Restore asks for a restore of this backup (an ID, "latest", or a time such as "yesterday"), also where
 	// the swarm is well; Onto names the manager, "" leaves it to the configuration.
 	Restore, Onto string
 	// Only and Exclude say which parts of a backup are restored: PartSwarm, and its data
@@ -76,6 +78,7 @@ type planner struct {
 
 	selector lineage.Selector
 	choice   lineage.Choice // the last answer to "latest"
+	timed    timed
 	// askedDatabases are the services whose databases -only names, by the sources that hold them.
 	askedDatabases map[string][]string
 
@@ -116,9 +119,11 @@ func Build(in Input) (*Plan, error) {
 		Steps: make([]Step, 0, 16), Unmet: []Unmet{}, Hazards: []Hazard{},
 	}}
 	p.selector = c.Selector(c.PlacesFirst(), in.Now)
+	p.limitToTime()
 	p.in.Only, p.askedDatabases = p.withDatabaseSources(in.Only)
 	p.in.Exclude, _ = p.withDatabaseSources(in.Exclude)
 	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.in.Only) }
+	p.resolveTime()
 	p.data = data.NewPlanner(p.in.request(), c, p.plan, dataBuilder{p})
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch
@@ -137,7 +142,7 @@ func Build(in Input) (*Plan, error) {
 	p.plan.Fingerprint = fingerprint(c, p.plan, needs)
 	p.hazards(needs)
 	p.findAway()
-	p.plan.Summary = p.partly(p.summary(p.wanted(needs)))
+	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.timed.meaning
 	if err := simulation.Check(before, p.plan, c); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
@@ -155,6 +160,10 @@ func (p *planner) decide() []*cluster.Need {
 	}
 	if p.cluster.Identity.Problem != nil {
 		p.unmet(*p.cluster.Identity.Problem)
+		return nil
+	}
+	if p.timed.refusal != nil {
+		p.unmet(*p.timed.refusal)
 		return nil
 	}
 	if len(p.in.Schedules) > 0 {

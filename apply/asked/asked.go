@@ -20,7 +20,7 @@ const Latest = "latest"
 // Wish is what somebody asks for beside what is declared.
 type Wish struct {
 	Backup  bool
-	Restore string // a backup's ID, or Latest; "" asks for no restore
+	Restore string // a backup's ID, a time, or Latest; "" asks for no restore
 	Onto    string // the node to restore onto, "" for any
 	// Only and Exclude name parts of a backup, as the command line does.
 	Only, Exclude []string
@@ -216,7 +216,7 @@ func (w Wish) ofSwarm(p *plan.Plan) bool {
 	if w.Restore == Latest {
 		return of == "" || of == Latest
 	}
-	return strings.HasPrefix(p.Recovery.Backup, w.Restore)
+	return of == w.Restore || state.NamesBackup(w.Restore, p.Recovery.Backup)
 }
 
 // wants tells whether a part is asked for, if only since nothing says otherwise.

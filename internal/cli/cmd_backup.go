@@ -9,6 +9,10 @@ func newBackupCommand(a *app) *cobra.Command {
 		Long: `Works on the backups in the repositories of the configuration. Most of these commands
 contact no host; only run, prune, drill, dump, verify -level=plan and diff with live do.
 
+Name a backup by its ID, by the ID's last six digits, as latest, or by a time: 12h, 3d and
+"2026-03-10 14:00" mean the newest good backup before then. yesterday and 2026-03-10 mean
+the newest up to the end of that day. Times are in this machine's zone.
+
 To make a backup: requeen backup run NAME, or requeen apply.
 To restore one: requeen plan -restore=ID, then requeen apply -restore=ID.
 If you have lost the configuration itself: requeen backup get -config`,

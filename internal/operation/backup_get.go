@@ -122,7 +122,7 @@ func (s *Session) unverified(ctx context.Context, repo *repository.Repository, b
 	signed := slices.ContainsFunc(list, func(b state.Backup) bool { return b.Signature != nil })
 	switch {
 	case !signed:
-	case asked == "latest":
+	case !state.NamesBackup(asked, b.ID): // latest, or a time
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.BackupNotSigned, Summary: "The newest backup, " + b.ID + ", is not signed, but others are",
 			Detail: "Somebody who can write to the repository could have put it there, with a false configuration. Nothing was written.",
 			Remedy: "use -verify-key with the public key, and requeen takes the newest backup signed with it. Or type the ID of the backup that you want"}

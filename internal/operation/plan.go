@@ -248,7 +248,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
 	helpers, lacks := helpersFor(st)
 	return plan.Build(plan.Input{
-		Config: s.cfg, State: st, Now: now.UTC(), ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
 		SkipBackup: w.SkipBackup,
 	})

@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/agext/levenshtein"
 
@@ -18,14 +20,23 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// checkLatest refuses a word that is no backup's ID and was probably meant to be latest. before is what
+// beginsID matches what may be the beginning of a backup's ID, or its end.
+var beginsID = regexp.MustCompile(`^([0-9a-f]*|[0-9]{8}T[0-9]*(Z(-[0-9a-f]*)?)?)$`)
+
+// checkLatest refuses a word that is no backup's ID and was probably meant to be latest or a time. before is what
 // stands in front of it where it is typed.
 func checkLatest(typed, before string) error {
-	if typed == "latest" || levenshtein.Distance(strings.ToLower(typed), "latest", nil) > 2 {
+	if _, isTime := state.TimeNamed(typed, time.Time{}); isTime || typed == "latest" || beginsID.MatchString(typed) {
 		return nil
 	}
-	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed),
-		Detail: "Nothing was done.", Remedy: fmt.Sprintf("Did you mean %slatest?", before)}
+	d := diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no backup %q", typed), Detail: "Nothing was done.",
+		Remedy: `name it by its ID, as latest, or by a time: yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00". To see all backups: requeen backup list`}
+	for _, word := range []string{"latest", "yesterday"} {
+		if levenshtein.Distance(strings.ToLower(typed), word, nil) <= 2 {
+			d.Remedy = fmt.Sprintf("Did you mean %s%s?", before, word)
+		}
+	}
+	return d
 }
 
 func anyBackup(*state.Backup) bool { return true }
@@ -61,26 +72,31 @@ func (o opened) bestCopy(copies []lineage.Candidate, err error, isGood func(stat
 }
 
 // find returns the copies of one backup, in the order of the configuration. id is its ID, a unique prefix of that, its short ID,
-// or "latest". A backup that is named is found also where another repository can't be listed.
+// "latest", or a time. A backup that is named by its ID is found also where another repository can't be listed.
 func (o opened) find(ctx context.Context, id string, checks bool, wants ...lineage.Want) (copies []lineage.Candidate, err error) {
 	if err := checkLatest(id, ""); err != nil {
 		return nil, err
 	}
+	before, isTime := state.TimeNamed(id, o.now().Local())
+	isChosen := isTime || id == "latest"
 	var lists []state.Repository
 	var unlisted error
 	for _, r := range o.cfg.Repositories {
 		if repo := o.repositories[r.Name]; repo != nil {
 			backups, err := repo.List(ctx)
-			if err != nil && (id == "latest" || ctx.Err() != nil) {
+			if err != nil && (isChosen || ctx.Err() != nil) {
 				return nil, err
 			}
 			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
 		}
 	}
 	state.ShareDrills(lists)
-	if id == "latest" {
-		if id, err = o.latest(lists, checks, wants); err != nil {
+	if typed := id; isChosen {
+		if id, err = o.latest(lists, before, checks, wants); err != nil {
 			return nil, err
+		}
+		if isTime {
+			_, _ = fmt.Fprintf(o.notes, "%s means backup %s of %s.\n", words.Argument(typed), id, words.LocalTime(state.Backup{ID: id}.Taken().Local()))
 		}
 	}
 	ids := map[string]bool{}
@@ -104,9 +120,10 @@ func (o opened) find(ctx context.Context, id string, checks bool, wants ...linea
 }
 
 // latest returns the ID that "latest" means without a live swarm, and says which backups that passes over.
-func (o opened) latest(lists []state.Repository, checks bool, wants []lineage.Want) (string, error) {
+// Unless before is zero, later backups do not count.
+func (o opened) latest(lists []state.Repository, before time.Time, checks bool, wants []lineage.Want) (string, error) {
 	selector := o.selector(lists)
-	if o.readsOneSource {
+	if selector.Before = before; o.readsOneSource {
 		selector.Partial = func(b *state.Backup) bool {
 			return slices.ContainsFunc(wants, func(want lineage.Want) bool { return want(b) })
 		}
@@ -130,6 +147,9 @@ func (o opened) latest(lists []state.Repository, checks bool, wants []lineage.Wa
 				fmt.Fprintf(o.notes, "There is no usable backup. Using %s, though %s\n", n.Backup.ID, words.Sentence(words.Clause(fault)))
 				return n.Backup.ID, nil
 			}
+		}
+		if !before.IsZero() {
+			return refuse(diag.BackupUnfit, "There is no backup from before "+words.LocalTime(before), "None that is so old can be used for this.", "to see all backups: requeen backup list")
 		}
 		return refuse("", `There is no backup "latest"`,
 			"These repositories contain no backup of cluster "+o.cfg.Cluster.Name+" that can be used for this.", "to see all backups: requeen backup list")

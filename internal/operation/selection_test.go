@@ -22,7 +22,7 @@ type place struct{ repo *repository.Repository }
 
 // openedOf returns repositories as a command opens them.
 func openedOf(places ...place) opened {
-	o := opened{&schema.Config{Cluster: schema.Cluster{Name: "prod"}}, map[string]*repository.Repository{}, time.Now, io.Discard}
+	o := opened{cfg: &schema.Config{Cluster: schema.Cluster{Name: "prod"}}, repositories: map[string]*repository.Repository{}, now: time.Now, notes: io.Discard}
 	for _, p := range places {
 		o.cfg.Repositories, o.repositories[p.repo.Name()] = append(o.cfg.Repositories, schema.Repository{Name: p.repo.Name()}), p.repo
 	}
@@ -106,5 +106,26 @@ func TestTheLatestIsNotGuessed(t *testing.T) {
 	other, _ := holding(t, "offsite", newer)
 	if repo, b, err := openedOf(silent, other).findWhole(t.Context(), "latest", anyBackup); err != nil || b.ID != newer || repo.Name() != "offsite" {
 		t.Errorf("where another repository holds it, it is %q (%v)", b.ID, err)
+	}
+}
+
+func TestATimeNamesABackupForCommands(t *testing.T) {
+	const older, newer = "20260301T031000Z-0a1b2c", "20260305T031000Z-12345d"
+	nas, _ := holding(t, "nas", older, newer)
+	for typed, want := range map[string]string{
+		"yesterday": newer, "2026-03-03": older, "2026-03-05 03:10 UTC": older, "12345d": newer,
+		"2026-02-20": "no backup from before", "yesteday": "Did you mean yesterday?", "3days": "12h, 3d", "2026-13-01": "12h, 3d",
+	} {
+		var notes strings.Builder
+		o := openedOf(nas)
+		o.notes = &notes
+		_, b, err := o.findWhole(t.Context(), typed, anyBackup)
+		var d diag.Diagnostic
+		if errors.As(err, &d); b.ID != want && !strings.Contains(d.Summary+d.Remedy, want) {
+			t.Errorf("%s is %q (%v), want %s", typed, b.ID, err, want)
+		}
+		if isTime := err == nil && typed != "12345d"; isTime != strings.Contains(notes.String(), "means backup "+want) {
+			t.Errorf("%s: it says %q", typed, notes.String())
+		}
 	}
 }

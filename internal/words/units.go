@@ -10,6 +10,9 @@ const day = 24 * time.Hour
 // Time is a time to the minute.
 func Time(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
+// LocalTime is a time in its own zone, as somebody has typed it.
+func LocalTime(t time.Time) string { return t.Format("2006-01-02 15:04 MST") }
+
 // Span is a duration in a sentence: "40 s", "90 min", "26 h 5 min", "7 days 3 h".
 func Span(d time.Duration) string {
 	d = d.Abs()

@@ -1,0 +1,39 @@
+package state
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// span has at most three digits, so that it is no short ID.
+var span = regexp.MustCompile(`^([0-9]{1,3})([mhdw])$`)
+
+var spanUnits = map[string]time.Duration{"m": time.Minute, "h": time.Hour, "d": 24 * time.Hour, "w": 7 * 24 * time.Hour}
+
+// TimeNamed returns the time before which a backup is meant by yesterday, 3d, 2026-03-10 or "2026-03-10 14:00".
+// A day stands for its end. Days and clock times are in the zone of now, unless they name another.
+func TimeNamed(typed string, now time.Time) (before time.Time, isTime bool) {
+	if typed == "yesterday" {
+		year, month, day := now.Date()
+		return time.Date(year, month, day, 0, 0, 0, 0, now.Location()), true
+	}
+	if parts := span.FindStringSubmatch(typed); parts != nil {
+		count, _ := strconv.Atoi(parts[1])
+		return now.Add(-time.Duration(count) * spanUnits[parts[2]]), true
+	}
+	zone := now.Location()
+	if rest, isUTC := strings.CutSuffix(typed, " UTC"); isUTC {
+		typed, zone = rest, time.UTC
+	}
+	if day, err := time.ParseInLocation(time.DateOnly, typed, zone); err == nil {
+		return day.AddDate(0, 0, 1), true
+	}
+	for _, layout := range []string{"2006-01-02 15:04", time.DateTime, "2006-01-02 15:04:05Z07:00"} {
+		if at, err := time.ParseInLocation(layout, strings.Replace(typed, "T", " ", 1), zone); err == nil {
+			return at, true
+		}
+	}
+	return time.Time{}, false
+}
