@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -27,7 +29,7 @@ func guardForce(ctx context.Context, t *task) error {
 	}
 	if answers := t.whoAnswers(heard); answers != "" {
 		row, _ := diag.Lookup(diag.ManagerAnswers)
-		return stepError(t.step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, row.Remedy, nil)
+		return stepError(t.step, diag.ManagerAnswers, row.Title, answers+". "+row.Meaning, t.answerRemedy(heard), nil)
 	}
 	if err := heard[0].Err; err != nil {
 		return stepError(t.step, diag.HostUnreachable, "requeen could not check if an old manager is still running",
@@ -106,6 +108,20 @@ func (t *task) listeners() []Operation {
 		}
 	}
 	return ops
+}
+
+// answerRemedy says how to go on beside managers that answer. A new plan helps only if it can observe them.
+func (t *task) answerRemedy(heard []Hearing) string {
+	var undeclared []string
+	for _, h := range heard {
+		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
+			return !slices.ContainsFunc(t.plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == address && u.Node != "" })
+		})...)
+	}
+	if len(undeclared) == 0 {
+		return "Plan again. With that manager back, the quorum may be back too."
+	}
+	return "If that manager belongs to this swarm, declare it and plan again. If it is to be replaced, switch it off. " + cluster.BesideOldManagers(undeclared)
 }
 
 // whoAnswers says which managers answer, and to whom; "" where none does.

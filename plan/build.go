@@ -141,6 +141,7 @@ func Build(in Input) (*Plan, error) {
 	p.expires()
 	p.plan.Fingerprint = fingerprint(c, p.plan, needs)
 	p.hazards(needs)
+	p.otherSwarmHazard()
 	p.findAway()
 	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.timed.meaning
 	if err := simulation.Check(before, p.plan, c); err != nil {

@@ -1,12 +1,17 @@
 package plan_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // TestATrialStopsNoSwarm: a restore was tried on other machines, and its backup is in the
@@ -23,5 +28,64 @@ func TestATrialStopsNoSwarm(t *testing.T) {
 	keep(st, own)
 	if p := build(t, cfg, st); len(p.Steps) == 0 {
 		t.Errorf("without it: %s", p.Summary)
+	}
+}
+
+// TestATrialOnOtherHostsForksNothing, unlike a recovery on a host of the swarm or of the configuration.
+func TestATrialOnOtherHostsForksNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		host     string
+		declared *schema.Node
+		isForked bool
+	}{
+		"a trial":                      {host: otherHost},
+		"a move that was given up":     {host: otherHost, declared: &schema.Node{Replaces: []string{"m1"}}},
+		"a recovery on a manager":      {host: declaredHost, isForked: true},
+		"a recovery on a further node": {host: otherHost, declared: &schema.Node{}, isForked: true},
+	} {
+		cfg, st := literal(3, "state"), observed(3)
+		own, later := madeOn(declaredHost, ofEpoch(26*time.Hour, "", "")), madeOn(c.host, ofEpoch(time.Hour, epochAgo(2*time.Hour), ""))
+		keep(st, later, own)
+		if n := c.declared; n != nil {
+			n.Name, n.Address, n.Role = "new", otherHost, schema.RoleManager
+			cfg.Nodes = append(cfg.Nodes, *n)
+		}
+		if got := cluster.ConditionOf(cfg, st); (got.Name == plan.Forked) != c.isForked {
+			t.Errorf("%s: %+v", name, got)
+		}
+		if c.declared != nil || c.isForked {
+			continue
+		}
+		if p := build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Verify }) || !warns(p, diag.OtherSwarmStores, later.ID) {
+			t.Errorf("%s: %s; %s", name, p.Summary, unmetText(p))
+		}
+	}
+}
+
+// TestASwarmThatWentOnAfterATrialIsStartedAfterAPowerCut: its logs are not those of an epoch that was left.
+func TestASwarmThatWentOnAfterATrialIsStartedAfterAPowerCut(t *testing.T) {
+	cfg, st := powerCut(3)
+	keep(st, madeOn(declaredHost, ofEpoch(time.Hour, "", "")), madeOn(otherHost, ofEpoch(5*time.Hour, epochAgo(6*time.Hour), "")))
+	if p := build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start }) {
+		t.Errorf("%s; %s", p.Summary, unmetText(p))
+	}
+}
+
+func TestABackupIsNotComparedWithThoseOfATrial(t *testing.T) {
+	trial := epochAgo(6 * time.Hour)
+	before, ofTrial := madeOn(declaredHost, ofEpoch(9*time.Hour, "", "")), madeOn(otherHost, ofEpoch(5*time.Hour, trial, ""))
+	since := madeOn(declaredHost, ofEpoch(4*time.Hour, "", ""))
+	for name, c := range map[string]struct {
+		next state.Backup
+		want []state.Backup
+	}{
+		"the real swarm":         {madeOn(declaredHost, ofEpoch(0, "", "")), []state.Backup{since, before}},
+		"the trial":              {madeOn(otherHost, ofEpoch(0, trial, "")), []state.Backup{ofTrial, before}},
+		"old state on that host": {madeOn(otherHost, ofEpoch(0, "", "")), []state.Backup{since, ofTrial, before}},
+	} {
+		got := lineage.PastOf(c.next, []state.Backup{since, ofTrial, before})
+		if !slices.EqualFunc(got, c.want, func(a, b state.Backup) bool { return a.ID == b.ID }) {
+			t.Errorf("%s continues %d backups, want %d", name, len(got), len(c.want))
+		}
 	}
 }

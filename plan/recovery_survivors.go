@@ -131,11 +131,12 @@ func (p *recovering) closedLog() bool {
 
 func (p *recovering) unfencedHazards(step int) {
 	for _, u := range p.plan.Recovery.Unfenced {
-		name := "The manager at " + u.Address
-		if u.Node != "" {
-			name = u.Node // the recovery's list has its address: without it, several nodes are one hazard
-		}
 		if u.Acknowledged {
+			continue
+		}
+		if u.Node == "" {
+			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.BesideOldManagers([]string{u.Address}),
+				Text: "The manager at " + u.Address + " is not in the configuration, so requeen can't stop it. If it answers, no new cluster is made."})
 			continue
 		}
 		why := "can't be reached"
@@ -145,7 +146,7 @@ func (p *recovering) unfencedHazards(step int) {
 		if n := p.cluster.Node(u.Node); n != nil && n.Elsewhere != nil {
 			why = "is blocked by a recovery of cluster " + n.Elsewhere.Cluster
 		}
-		p.hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", name, why)
+		p.hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", u.Node, why)
 	}
 }
 

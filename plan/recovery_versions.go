@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -102,4 +103,11 @@ func (p *planner) refusesTwoVersions(goal cluster.Goal) bool {
 	}
 	p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
 	return true
+}
+
+// otherSwarmHazard reports a copy of the swarm on other hosts that has made a backup since the swarm's own last one.
+func (p *planner) otherSwarmHazard() {
+	if b := p.cluster.StoredByAnother(); b != nil && p.in.Restore == "" {
+		p.hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
+	}
 }

@@ -201,8 +201,8 @@ func TestTheDeclaredMachineIsCalledByItsName(t *testing.T) {
 	}
 }
 
-// TestATrialThatPrunesKeepsTheRealSwarmsLastBackup: to the trial, the real swarm looks like its past.
-func TestATrialThatPrunesKeepsTheRealSwarmsLastBackup(t *testing.T) {
+// TestATrialThatPrunesKeepsTheRealSwarmsBackups: to the trial, the real swarm looks like its past.
+func TestATrialThatPrunesKeepsTheRealSwarmsBackups(t *testing.T) {
 	for name, c := range map[string]struct {
 		host  string
 		age   time.Duration
@@ -216,7 +216,7 @@ func TestATrialThatPrunesKeepsTheRealSwarmsLastBackup(t *testing.T) {
 		own := madeOn(declaredHost, ofEpoch(90*time.Minute, epochC, ""))
 		m := cluster.Measure{Cluster: own.Cluster, Block: own.Backup, SwarmID: own.SwarmID, Epoch: epochC, EpochKnown: true, Now: observedAt}
 		verdicts, err := keeping.Judge(m, plan.KeepRules{Last: 1, TimeZone: "UTC"}, []state.Backup{own, last, older})
-		if err != nil || verdicts[1].Keep != c.stays || verdicts[2].Keep {
+		if err != nil || verdicts[1].Keep != c.stays || verdicts[2].Keep != c.stays {
 			t.Errorf("%s: %+v (%v)", name, verdicts, err)
 		}
 	}
@@ -292,7 +292,7 @@ func TestTheCopiesOfAnotherBranchAgeOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i, stays := range []bool{true, c.stays, false, c.stays, false} {
+		for i, stays := range []bool{true, c.stays, c.age < 30*day, c.stays, c.age < 30*day} {
 			if verdicts[i].Keep != stays {
 				t.Errorf("%s: backup %d is %s", name, i, verdicts[i].Reason)
 			}

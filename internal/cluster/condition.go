@@ -97,17 +97,17 @@ func (c *Cluster) begunAfter(backups []lineage.Candidate) bool {
 	return !slices.ContainsFunc(c.Managers(), func(n *Node) bool { return n.Entry == nil })
 }
 
-// ofNewerLines are the backups of epochs that descend from that of the swarm that answers.
+// ofNewerLines are the backups of epochs that descend from that of the swarm that answers, apart from trials.
 func (c *Cluster) ofNewerLines() (list []lineage.Candidate) {
 	if c.Observed.Swarm == nil {
 		return nil
 	}
-	l, live := c.Lineage(), c.Observed.Swarm.Epoch
+	l, live := c.lineageWithTrials(), c.Observed.Swarm.Epoch
 	for _, r := range c.Observed.Repositories {
 		for i := range r.Backups {
 			b := &r.Backups[i]
 			isLater := b.Problem == nil && b.SwarmID == c.Identity.ID && b.Epoch != "" && b.Epoch != live
-			if isLater && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
+			if isLater && !c.ranElsewhere(l, b.Epoch) && (b.ParentEpoch == live || slices.Contains(l.Ancestors(b.ParentEpoch), live)) {
 				list = append(list, lineage.Candidate{Backup: b, Repository: r.Name})
 			}
 		}

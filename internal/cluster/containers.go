@@ -46,7 +46,7 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 
 // newestBackupOf returns the newest backup of a block, or nil.
 func (c *Cluster) newestBackupOf(block string) *state.Backup {
-	return applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.Repositories)[block]
+	return applications.NewestBackups(c.Declared.Cluster.Name, c.Observed.OwnRepositories())[block]
 }
 
 // imageReference returns the reference under which backups have a container's image. An engine that has lost the

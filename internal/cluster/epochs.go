@@ -10,7 +10,9 @@ import (
 )
 
 // Lineage reads the epochs from backups and hosts. Term and index compare logs of one epoch only (safety rule 5).
-func (c *Cluster) Lineage() lineage.Lineage {
+func (c *Cluster) Lineage() lineage.Lineage { return c.lineageWithTrials().WithoutTrials() }
+
+func (c *Cluster) lineageWithTrials() lineage.Lineage {
 	l := lineage.New(LineageInput(c.Declared, c.Identity.ID, c.PlacesFirst(), time.Time{}))
 	for _, n := range c.Nodes {
 		if r := n.Host.SwarmDir.Raft; Opened(r) {

@@ -11,7 +11,7 @@ import (
 // Inventory returns what the applications use. It is empty unless the swarm answers.
 func (c *Cluster) Inventory() *applications.Inventory {
 	if c.inventory == nil {
-		in := applications.Input{Config: c.Declared, Nodes: c.inventoryNodes(), Listed: applications.Listed(c.Declared.Cluster.Name, c.Observed.Repositories)}
+		in := applications.Input{Config: c.Declared, Nodes: c.inventoryNodes(), Listed: applications.Listed(c.Declared.Cluster.Name, c.Observed.OwnRepositories())}
 		if c.Usable() {
 			in.Swarm = c.Observed.Swarm
 		}

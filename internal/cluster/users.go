@@ -62,7 +62,7 @@ func (c *Cluster) WritersOf(node, volume, path string) []state.LocalContainer {
 
 // lastCopy returns a source as the newest backups list it. It is empty where they do not.
 func (c *Cluster) lastCopy(id, node string) state.BackupData {
-	for _, held := range applications.NewestData(c.Declared.Cluster.Name, c.Observed.Repositories) {
+	for _, held := range applications.NewestData(c.Declared.Cluster.Name, c.Observed.OwnRepositories()) {
 		if held.ID() == id && held.Node == node {
 			return held
 		}

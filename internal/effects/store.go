@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/privatedir"
@@ -65,13 +66,14 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		return state.Backup{}, err
 	}
 	manifest := w.manifest(req, report, key)
-	manifest.Suspect = raftdir.Suspect(report, takenBefore(earlier, manifest.TakenAt, w.o.Now()), req.Emptied)
+	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
+	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only = req.Excluded, req.Homeless, req.Only
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}
-	req.Data = markSuspect(req, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
+	req.Data = markSuspect(req, earlier)
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}

@@ -18,7 +18,7 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 	if !l.o.Storage {
 		return
 	}
-	listed := applications.NewestData(s.Cluster, s.Repositories)
+	listed := applications.NewestData(s.Cluster, s.OwnRepositories())
 	recorded := applications.RecordedPaths(s.Cluster, s.Repositories)
 	var wg sync.WaitGroup
 	for i := range rows {

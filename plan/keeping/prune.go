@@ -26,7 +26,9 @@ func Item(m cluster.Measure, b *state.Backup, forget []string) retention.Item {
 	return retention.Item{ID: b.ID, At: b.TakenAt, Fault: fault, Holds: retention.Sources(cluster.HeldBy(b, forget)), Doubtful: !m.Sound(b)}
 }
 
-// branchKept is how long the last backup of another branch stays after that branch has made its last.
+const ofAnother = "it belongs to a swarm that may still run on other hosts"
+
+// branchKept is how long the backups of another branch stay after that branch has made its last.
 // The swarm that prunes may be the trial, and the other one the real swarm.
 const branchKept = 30 * 24 * time.Hour
 
@@ -55,6 +57,9 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		if mayBeInUse && !it.Doubtful && b.ID > kept[b.Epoch] { // IDs begin with their time
 			kept[b.Epoch] = b.ID
 		}
+		if l.MayBelongToAnother(b.Epoch, m.Epoch, m.Now.Add(-branchKept)) {
+			it.InUse = ofAnother
+		}
 		if !l.Precedes(b, m.Epoch) {
 			it.Doubtful = true // the data of another branch replace none of this one's
 			it.Holds = slices.DeleteFunc(it.Holds, func(h retention.Held) bool { return isSuperseded(m, l, list, b, h.Source) })
@@ -75,7 +80,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		}
 	}
 	verdicts, err := retention.Judge(rules, items)
-	return append(verdicts, judgeQuick(m, list)...), err
+	return append(verdicts, judgeQuick(m, l, list)...), err
 }
 
 // isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.

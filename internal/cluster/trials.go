@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/schema"
+)
+
+// isOwnAddress reports whether an address is that of a manager of the swarm that answers, or of a declared node. The
+// target of a move does not count: if the old swarm answers, that move was given up.
+func (c *Cluster) isOwnAddress(address string) bool {
+	isDeclared := func(n schema.Node) bool {
+		isMoveTarget := slices.ContainsFunc(n.Replaces, func(old string) bool { return c.Declared.Node(old) != nil })
+		return !isMoveTarget && Canonical(n.Address) == Canonical(address)
+	}
+	isManager := func(n state.SwarmNode) bool { return n.ManagerAddr != "" && SameHost(n.ManagerAddr, address) }
+	return slices.ContainsFunc(c.Declared.Nodes, isDeclared) || slices.ContainsFunc(c.Observed.Swarm.Nodes, isManager)
+}
+
+// ranElsewhere reports whether only backups show an epoch, and on other hosts than those of the swarm that answers.
+func (c *Cluster) ranElsewhere(l lineage.Lineage, epoch string) bool {
+	return l.IsElsewhere(epoch, c.isOwnAddress)
+}
+
+// StoredByAnother returns the newest backup that a copy of the swarm on other hosts has made since the swarm's own last one, or nil.
+func (c *Cluster) StoredByAnother() (newest *state.Backup) {
+	if !c.Usable() {
+		return nil
+	}
+	l, live := c.lineageWithTrials(), c.Observed.Swarm.Epoch
+	for _, b := range c.Manifests() {
+		isSince := b.TakenAt.After(l[live].Last) && b.TakenAt.After(lineage.BegunAt(live))
+		if isSince && b.Epoch != live && c.ranElsewhere(l, b.Epoch) && (newest == nil || b.TakenAt.After(newest.TakenAt)) {
+			newest = &b
+		}
+	}
+	return newest
+}
+
+// BesideOldManagers returns the ways to other hosts while managers that are not declared still run at some addresses.
+func BesideOldManagers(addresses []string) string {
+	routes := lists.Map(addresses, func(address string) string { return "ip route add unreachable " + state.HostOf(address) })
+	return "To move from a server that still runs, declare its node too, name it in replaces of the new one, and use requeen apply -cut-over. " +
+		"For a trial beside it, first type on each new host: " + strings.Join(routes, "; ")
+}
