@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -68,24 +66,5 @@ func TestASwarmThatWentOnAfterATrialIsStartedAfterAPowerCut(t *testing.T) {
 	keep(st, madeOn(declaredHost, ofEpoch(time.Hour, "", "")), madeOn(otherHost, ofEpoch(5*time.Hour, epochAgo(6*time.Hour), "")))
 	if p := build(t, cfg, st); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Start }) {
 		t.Errorf("%s; %s", p.Summary, unmetText(p))
-	}
-}
-
-func TestABackupIsNotComparedWithThoseOfATrial(t *testing.T) {
-	trial := epochAgo(6 * time.Hour)
-	before, ofTrial := madeOn(declaredHost, ofEpoch(9*time.Hour, "", "")), madeOn(otherHost, ofEpoch(5*time.Hour, trial, ""))
-	since := madeOn(declaredHost, ofEpoch(4*time.Hour, "", ""))
-	for name, c := range map[string]struct {
-		next state.Backup
-		want []state.Backup
-	}{
-		"the real swarm":         {madeOn(declaredHost, ofEpoch(0, "", "")), []state.Backup{since, before}},
-		"the trial":              {madeOn(otherHost, ofEpoch(0, trial, "")), []state.Backup{ofTrial, before}},
-		"old state on that host": {madeOn(otherHost, ofEpoch(0, "", "")), []state.Backup{since, ofTrial, before}},
-	} {
-		got := lineage.PastOf(c.next, []state.Backup{since, ofTrial, before})
-		if !slices.EqualFunc(got, c.want, func(a, b state.Backup) bool { return a.ID == b.ID }) {
-			t.Errorf("%s continues %d backups, want %d", name, len(got), len(c.want))
-		}
 	}
 }

@@ -3,12 +3,16 @@ package cli
 import "github.com/spf13/cobra"
 
 func newBackupDiffCommand(a *app) *cobra.Command {
+	var source string
 	cmd := &cobra.Command{
 		Use:   "diff ID|latest|live ID|latest|live",
 		Short: "Compare two backups, or a backup with the running swarm",
 		Long: `Shows what differs in the second backup: services, secrets, configs, networks and nodes.
-For volumes, directories and images it only says which side has them. requeen decrypts both
-backups in memory.
+For volumes and directories it says which side has them, and for an image also whether its
+tag stands for another ID. requeen decrypts both backups in memory.
+
+With -in, it compares the files of one volume or directory in two backups instead, by their
+sizes and times.
 
 Use live for the running swarm. requeen backup diff ID live shows what has changed since
 the backup; requeen backup diff live ID shows what a restore would change.
@@ -18,11 +22,17 @@ like a password or a key are never shown, only that they differ.
 
 A backup of an auto-locked swarm needs its unlock key: the one stored with it, or
 cluster.unlock_key.`,
-		Example:           "  requeen backup diff 20260301T031000Z-0a1b2c latest\n  requeen backup diff latest live",
+		Example:           "  requeen backup diff 20260301T031000Z-0a1b2c latest\n  requeen backup diff latest live\n  requeen backup diff yesterday latest -in shop_uploads",
 		Args:              cobra.ExactArgs(2),
 		ValidArgsFunction: completeCompared,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.DiffBackups(cmd.Context(), args) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if source != "" {
+				return a.DiffFiles(cmd.Context(), args, source)
+			}
+			return a.DiffBackups(cmd.Context(), args)
+		},
 	}
+	cmd.Flags().StringVar(&source, "in", "", "compare the files of the volume or directory `SOURCE`")
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	return cmd

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -34,9 +35,11 @@ func (s *Session) DiffBackups(ctx context.Context, args []string) error {
 		return err
 	}
 	var backup state.Backup
+	var backups []state.Backup
 	var unchecked []string
 	ids, specs, err := compared(args, func(id string) (_ state.Backup, list []state.Spec, err error) {
 		backup, list, err = open.specs(ctx, id)
+		backups = append(backups, backup)
 		return backup, list, err
 	},
 		func(swarmID string) (list []state.Spec, err error) {
@@ -46,7 +49,7 @@ func (s *Session) DiffBackups(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	list := specdiff.Compare(specs[0], specs[1])
+	list := s.withinPartial(specdiff.Compare(specs[0], specs[1]), backups)
 	if s.JSON {
 		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
 	}
@@ -56,6 +59,9 @@ func (s *Session) DiffBackups(ctx context.Context, args []string) error {
 		return o.Change == specdiff.Removed && (slices.Contains(plan.ObjectKinds, o.Kind) || slices.Contains(DataKinds, o.Kind))
 	}) {
 		fmt.Fprintf(s.Out, "To restore what is missing: requeen plan -restore=%s -only=missing\n", ids[0])
+	}
+	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
+		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")
 	}
 	return nil
 }
@@ -99,16 +105,53 @@ func (o opened) specs(ctx context.Context, id string) (state.Backup, []state.Spe
 	return b, list, err
 }
 
-// dataSpecs are the volumes, directories and images that a backup holds, which are compared by
-// that alone.
+// withinPartial leaves out the data that one of two backups lacks only because it is of other applications.
+func (s *Session) withinPartial(list []specdiff.Object, backups []state.Backup) []specdiff.Object {
+	for i, b := range backups {
+		if !b.IsPartial() {
+			continue
+		}
+		_, _ = fmt.Fprintf(s.Err, "Backup %s holds the data of %s only. No other data are compared.\n", b.ID, words.List(b.Only))
+		other := backups[len(backups)-1-i]
+		list = slices.DeleteFunc(list, func(o specdiff.Object) bool {
+			id := o.Kind + "." + o.Name
+			if d := other.Source(id); d != nil && b.Source(id) == nil {
+				return !state.Includes(b.Only, append([]string{d.Application}, d.OtherApplications...)...)
+			}
+			return other.Container(id) != nil && !state.Includes(b.Only, other.Container(id).Application)
+		})
+	}
+	return list
+}
+
+// dataSpecs are the volumes, directories, images and containers that a backup holds.
 func dataSpecs(b state.Backup) []state.Spec {
 	var list []state.Spec
 	for _, d := range b.Data {
 		if !d.Missing {
-			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
+			list = append(list, dataSpec(d, ""))
 		}
 	}
 	return append(list, containerSpecs(b.Containers)...)
+}
+
+// dataSpec is a source, of which only an image has something to compare: its ID. imageID replaces the backup's, unless it is empty.
+func dataSpec(d state.BackupData, imageID string) state.Spec {
+	s := state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()}
+	if d.Image != nil {
+		s.Fields = map[string]state.SpecField{"id": {Value: state.ShortDigest(cmp.Or(imageID, d.Image.ID))}}
+	}
+	return s
+}
+
+// imageInUse returns the ID of the image that the next backup would store as a source, or "".
+func imageInUse(c *cluster.Cluster, source string) string {
+	for _, s := range c.Inventory().Sources {
+		if s.ID() == source {
+			return s.ImageID
+		}
+	}
+	return ""
 }
 
 // containerSpecs are containers outside the swarm, which are compared by whether they were made anew.
@@ -148,7 +191,7 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 		}
 		presence := c.Presence(b, d)
 		if presence != state.Absent {
-			list = append(list, state.Spec{Kind: d.Kind, Name: d.Name, ID: d.ID()})
+			list = append(list, dataSpec(d, imageInUse(c, d.ID())))
 		}
 		if presence == state.Unknown {
 			unchecked = append(unchecked, d.ID())
@@ -158,10 +201,10 @@ func liveData(c *cluster.Cluster, b *state.Backup) (list []state.Spec, unchecked
 	if block == nil {
 		return list, unchecked
 	}
-	list = append(list, containerSpecs(c.ContainersOf(*block))...)
+	list = append(list, containerSpecs(lists.Filter(c.ContainersOf(*block), func(o state.BackupContainer) bool { return state.Includes(b.Only, o.Application) }))...)
 	for _, s := range c.Inventory().TakenBy(*block) {
 		isHeld := b.Holds(s.ID()) || s.DeclaredIn(held) != nil
-		if !isHeld && s.Unreadable == "" {
+		if !isHeld && s.Unreadable == "" && state.Includes(b.Only, c.ApplicationsOf(s)...) {
 			list = append(list, state.Spec{Kind: s.Kind, Name: s.Name, ID: s.ID()})
 		}
 	}

@@ -21,7 +21,7 @@ const (
 
 // Object is an object that is not in both alike.
 type Object struct {
-	Kind   string  `json:"kind"` // service, secret, config, network or node; volume or directory, between two backups
+	Kind   string  `json:"kind"` // service, secret, config, network or node; volume, directory, image or container; with -in, file or folder
 	Name   string  `json:"name"`
 	ID     string  `json:"id"`               // in the second; of what was removed, in the first
 	Change string  `json:"change"`           // added, removed, changed or remade
