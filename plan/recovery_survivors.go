@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"slices"
@@ -134,7 +135,7 @@ func (p *recovering) unfencedHazards(step int) {
 		if u.Acknowledged {
 			continue
 		}
-		if u.Node == "" {
+		if u.Node == "" && p.plan.Recovery.Rung == RungRestore {
 			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ManagerUnfenced, Step: step, Remedy: "If it is off and stays off, approve this code. " + cluster.BesideOldManagers([]string{u.Address}),
 				Text: "The manager at " + u.Address + " is not in the configuration, so requeen can't stop it. If it answers, no new cluster is made."})
 			continue
@@ -146,7 +147,7 @@ func (p *recovering) unfencedHazards(step int) {
 		if n := p.cluster.Node(u.Node); n != nil && n.Elsewhere != nil {
 			why = "is blocked by a recovery of cluster " + n.Elsewhere.Cluster
 		}
-		p.hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", u.Node, why)
+		p.hazard(diag.ManagerUnfenced, step, u.Node, "%s %s, so requeen can't stop it. If it is still running, there will be two swarms", cmp.Or(u.Node, "The manager at "+u.Address), why)
 	}
 }
 
