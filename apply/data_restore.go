@@ -22,6 +22,7 @@ import (
 var dataRestoreKinds = map[plan.Kind]kind{
 	plan.Quiesce:           {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
 	plan.RestoreVolume:     {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
+	plan.RestoreFiles:      {guard: guardRestoreFiles, act: restoreFiles, wait: waitFiles},
 	plan.LoadImage:         {guard: guardLoad, act: loadImage},
 	plan.Adapt:             {guard: guardDataRestore, act: adaptServices},
 	plan.MakeMounts:        {guard: guardDataRestore, act: makeMounts},
@@ -396,7 +397,7 @@ func dataPayload(s plan.Step) error {
 	r := s.DataRestore
 	_, isKnown := dataRestoreKinds[s.Kind]
 	hasPlace := r.Volume+r.Path != "" || r.Dump.HasCommands()
-	lacksSource := s.Kind == plan.RestoreVolume && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
+	lacksSource := (s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles) && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
 	if !isKnown || slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
 	}

@@ -45,7 +45,7 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	switch o := restoredObject(s, seen); {
 	case o.Snapshot.Stream:
 		return []string{""}
-	case o.InRestic():
+	case o.InRestic() && s.Kind != plan.RestoreFiles: // requeen reads single files itself
 		return []string{s.Node}
 	}
 	return nil

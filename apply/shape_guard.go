@@ -57,7 +57,8 @@ func or(p *state.Problem, otherwise string) string {
 
 // touchesHost tells whether the step is one for the node's own engine.
 func (t *task) touchesHost() bool {
-	return t.step.Kind == plan.Join || t.step.Kind == plan.Leave || t.step.Kind == plan.RestoreVolume || t.step.Kind == plan.MakeMounts || len(t.step.Containers) > 0 || t.step.BringsBack()
+	kinds := []plan.Kind{plan.Join, plan.Leave, plan.RestoreVolume, plan.RestoreFiles, plan.MakeMounts}
+	return slices.Contains(kinds, t.step.Kind) || len(t.step.Containers) > 0 || t.step.BringsBack()
 }
 
 func (t *task) otherSwarm() []plan.Change {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -136,7 +137,8 @@ type task struct {
 
 	unchanged *state.State // what the guard of a step that makes a manager saw
 
-	restored DataRestored // what came of a restore-volume step
+	restored DataRestored        // what came of a restore-volume step
+	files    ports.FilesRestored // what came of a restore-files step
 
 	pruning plan.Pruning // what the guard of a prune step found
 	removed int          // backups that a prune step has removed
@@ -254,7 +256,7 @@ func (t *task) carryOut(ctx context.Context, k kind) (string, error) {
 	}
 	begins := t.step.BeginsBackup() && !t.sequence.OnHost
 	if begins || !t.journal.Intended(t.step.ID) {
-		rec := journal.Record{Type: journal.Intent, Announces: t.step.Kind == plan.RestoreVolume}
+		rec := journal.Record{Type: journal.Intent, Announces: t.step.Kind == plan.RestoreVolume || t.step.Kind == plan.RestoreFiles}
 		if begins {
 			rec.Facts = &t.sequence.Facts
 		}

@@ -17,6 +17,7 @@ var Guides = []Guide{
 	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
+	{"one-file", "Find a file in the backups, and put it back", oneFile},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"codes", "What each RQ code means, and what to do", codes},
@@ -42,6 +43,8 @@ var (
 	bringBack string
 	//go:embed roll-back.md
 	rollBack string
+	//go:embed one-file.md
+	oneFile string
 	//go:embed import.md
 	imported string
 	//go:embed restore-by-hand.md

@@ -42,6 +42,8 @@ type Input struct {
 	Only, Exclude []string
 	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
 	SkipBackup bool
+	// Files are the clean, relative paths that are put back into the one volume or directory of Only (-files).
+	Files []string
 	// Targets make the plan a partial one: names of declared nodes, and "backup."
 	// with the name of a declared backup (-target).
 	Targets []string
@@ -135,7 +137,7 @@ func Build(in Input) (*Plan, error) {
 		return nil, fmt.Errorf("plan: %w", p.err)
 	}
 	if p.in.Restore != "" {
-		p.plan.Asked = asked
+		p.plan.Asked = append(asked, AskedFiles(in.Files)...)
 	}
 	p.causeFirst()
 	p.expires()
@@ -209,6 +211,9 @@ func (p *planner) decide() []*cluster.Need {
 	recovery := &recovering{p}
 	switch {
 	case p.partial(): // recoveries are planned as a whole
+	case p.in.Restore != "" && len(p.in.Files) > 0:
+		p.orNothing(needs, p.restoreFilesAsked)
+		return needs
 	case p.in.Restore != "" && !p.wantsPart(PartSwarm):
 		p.orNothing(needs, p.restorePartsSafely)
 		return needs

@@ -151,6 +151,8 @@ func (p *planner) dataSummary() string {
 			parts = append(parts, strings.TrimSpace("quiesce "+words.List(r.Services)))
 		case MakeMounts, StopContainers, RestoreContainers:
 			parts = append(parts, s.Kind.Word()+" "+s.Node)
+		case RestoreFiles:
+			parts = append(parts, "put "+words.Count(len(r.Paths), "path", "paths")+" back into "+r.Kind+"."+r.Name+" on "+s.Node)
 		case AwaitServices:
 		case Adapt:
 			parts = append(parts, "adapt services")

@@ -121,6 +121,7 @@ const (
 	ArchiveData       = document.ArchiveData
 	Resume            = document.Resume
 	RestoreVolume     = document.RestoreVolume
+	RestoreFiles      = document.RestoreFiles
 	LoadImage         = document.LoadImage
 	MakeMounts        = document.MakeMounts
 	StopContainers    = document.StopContainers

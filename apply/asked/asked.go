@@ -24,7 +24,8 @@ type Wish struct {
 	Onto    string // the node to restore onto, "" for any
 	// Only and Exclude name parts of a backup, as the command line does.
 	Only, Exclude []string
-	Digest        string // of the plan that he has approved, if any
+	Files         []string // the paths that are asked for of the one source in Only
+	Digest        string   // of the plan that he has approved, if any
 }
 
 // Cut is a run that was begun and has not finished.
@@ -85,9 +86,9 @@ func (w Wish) Same(c Cut) bool {
 	if w.elsewhere(c.Plan) {
 		return false
 	}
-	if of, parts := split(c.Plan.Asked); of != "" {
+	if of, parts := split(c.Plan.Asked); of != "" || len(w.Files) > 0 {
 		_, wanted := split(plan.AskedBy(w.Restore, w.Only, w.Exclude))
-		if !slices.Equal(parts, wanted) {
+		if !slices.Equal(parts, append(wanted, plan.AskedFiles(w.Files)...)) {
 			return false
 		}
 		if of == w.Restore {
@@ -141,7 +142,8 @@ func (w Wish) names(parts []string) bool {
 // the run is still wanted.
 func (w Wish) covers(c Cut) bool {
 	_, parts := restored(c.Plan)
-	return len(parts) > 0 && w.names(parts) && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool { return s.BringsObjects() || s.Shapes() })
+	namesAll := len(parts) > 0 && len(w.Files) == 0 && w.names(parts)
+	return namesAll && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool { return s.BringsObjects() || s.Shapes() })
 }
 
 // restored are the backups from which a plan restores, and the parts.
@@ -190,7 +192,7 @@ func (w Wish) FinishedElsewhere(c Cut, st *state.State, now time.Time) bool {
 	}
 	return c.Restores() && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool {
 		if s.Kind != plan.RestoreVolume {
-			return s.BringsObjects()
+			return s.BringsObjects() || s.Kind == plan.RestoreFiles
 		}
 		h := st.Host(s.Node)
 		if h == nil {

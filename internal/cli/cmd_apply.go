@@ -55,6 +55,7 @@ something is due but can't be done.`,
 		Example: `  requeen apply
   requeen apply -restore=yesterday -only=application.shop
   requeen apply tonight.plan
+  requeen apply -restore=9ef34f -only=volume.shop_uploads -files=2026/invoice.pdf
   requeen apply -digest sha256:… reviewed.plan`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

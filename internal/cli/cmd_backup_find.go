@@ -16,7 +16,7 @@ NAME is a part of a name. With * it has to fit the whole name; quote it then. In
 it may have the end of the directory.
 
 Each version is listed once, with its size and the backups that hold it. Two files are the same
-version if they have the same size and time. The last line is the command that gets the last one.
+version if they have the same size and time. The last line is the command that puts the last one back.
 
 Of incremental backups only the names are read. What they hold as a stream, such as a database's own
 copy, is searched only with -in. Full archives are read to their end, which takes as long as a restore.

@@ -20,6 +20,7 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
 	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
 	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false, "with -only=application.NAME: make no backup first, so that no command undoes the rollback")
+	cmd.Flags().StringArrayVar(&w.Files, "files", nil, "with -restore and one volume or directory in -only: put only this file or folder back, and stop nothing; `PATH` begins at the top of that source; may be repeated")
 	cmd.Flags().StringArrayVar(&w.Targets, "target", nil, when+"plan only for `TARGET`: a node's name or backup.NAME; may be repeated")
 	mayBe(cmd, "restore", cobra.CompletionWithDesc("latest", "the newest verified backup"))
 	for _, flag := range []string{"only", "exclude"} {

@@ -44,7 +44,7 @@ var walls = map[string]struct {
 	"plan":                           {[]string{"internal/cluster/lineage", "plan/document", "plan/internal/data", "plan/keeping", "plan/simulation", "plan/stale", "internal/cluster", "schema", "internal/state", "internal/diag", "internal/recipients", "internal/retention", "internal/specdiff", "internal/words"}, "the decision is pure: no host, engine or repository"},
 	"plan/planfile":                  {[]string{"plan", "internal/diag", "internal/atomicfile"}, "bytes of a plan, nothing else"},
 	"internal/runlog":                {[]string{"internal/diag"}, "a line for what was asked of a host, an engine or a repository; it asks nobody"},
-	"internal/host":                  {[]string{"internal/changes", "internal/fill", "internal/host/scripts", "internal/host/ssh", "internal/host/systemd", "internal/state", "internal/diag", "internal/words", "internal/database"}, "one machine; it knows no plan"},
+	"internal/host":                  {[]string{"internal/changes", "internal/fill", "internal/putback", "internal/host/scripts", "internal/host/ssh", "internal/host/systemd", "internal/state", "internal/diag", "internal/words", "internal/database"}, "one machine; it knows no plan"},
 	"internal/host/ssh":              {[]string{"internal/diag", "internal/runlog", "internal/words"}, "runs commands and reaches sockets; it knows no script"},
 	"internal/host/scripts":          {nil, "the texts that run on hosts; it runs none"},
 	"internal/host/systemd":          {nil, "the texts of units; it reaches no machine"},
@@ -71,6 +71,7 @@ var walls = map[string]struct {
 	"apply/progress":   {[]string{"apply/journal", "apply/ports", "plan"}, "how far a run has come, by its plan and its journal: it asks and changes nothing else"},
 	"apply/restoring":  {[]string{"plan", "internal/state"}, "which applications of a recovery may start before all data are back: pure"},
 	"internal/fill":    {[]string{"internal/atomicfile", "internal/changes", "internal/words"}, "puts restored data into empty places, on their host; it knows no container"},
+	"internal/putback": {[]string{"internal/changes", "internal/database", "internal/fill", "internal/words"}, "moves single files into data that are in use, on their host; it follows no link there, and deletes nothing"},
 	"internal/changes": {nil, "sets aside the files that change while restic reads, on their host; it knows no container"},
 	"internal/source": {[]string{"internal/imagetar", "internal/changes", "internal/words", "apply/ports", "internal/diag", "internal/engine", "internal/host", "internal/host/ssh", "internal/repository", "internal/repository/archive", "internal/repository/restic", "internal/repository/wait", "internal/state", "internal/database"},
 		"reads sources and stores them, each consistently; it knows no run, plan or schema"},
@@ -83,7 +84,7 @@ var walls = map[string]struct {
 	"internal/pages":           {nil, "reads the Markdown of this repository, for tests"},
 	"internal/seed":            {nil, "the seed of what tests draw"},
 	"internal/released":        {nil, "tests alone: what a release exported stays"},
-	"internal/lab/bench":       {[]string{"internal/lab", "internal/lab/objectstore", "internal/repository/encryption", "internal/repository/layout", "internal/state"}, "measures the built program from outside; of ours it uses only the format of manifests"},
+	"internal/lab/bench":       {[]string{"internal/lab", "internal/lab/bench/year", "internal/lab/objectstore", "internal/repository/encryption", "internal/repository/layout", "internal/state"}, "measures the built program from outside; of ours it uses only the format of manifests"},
 	"internal/lab/objectstore": {nil, "tests alone: repositories at a real S3 server"},
 	"internal/lab/filesystems": {nil, "tests alone: data on file systems that a machine has to be given"},
 	"internal/lab/record":      {nil, "draws a recorded terminal; it knows nothing of what it shows"},
@@ -99,6 +100,7 @@ var walls = map[string]struct {
 	"internal/others":          {nil, "tests alone: no run does harm while somebody else acts"},
 	"internal/forgetest":       {nil, "runs the example pipelines in tests; it knows nothing of what they run"},
 
+	"internal/lab/bench/year":     {[]string{"internal/changes", "internal/repository", "internal/repository/archive", "internal/repository/layout", "internal/repository/restic", "internal/state"}, "a repository with a year of backups, to be searched; it needs no host"},
 	"internal/lab/bench/archiver": {[]string{"internal/repository", "internal/state", "internal/repository/layout"}, "what the product does with an archive, as a process to measure"},
 
 	"internal/repository/store/storetest": {[]string{"internal/repository/repoerr", "internal/repository/store", "internal/repository/wait"}, "tests alone: the contract that every store keeps"},

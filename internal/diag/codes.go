@@ -106,6 +106,8 @@ const (
 	SharedPart            = "RQ281"
 	RollbackUnfinished    = "RQ282"
 	KeptForData           = "RQ185"
+	FilesReplaced         = "RQ181"
+	FileMountedAlone      = "RQ182"
 	OlderHoldsData        = "RQ186"
 	ReadElsewhere         = "RQ187"
 	DataLeftBehind        = "RQ188"
@@ -154,6 +156,8 @@ const (
 	SuspectWaits          = "RQ273"
 	ScheduleUnrehearsed   = "RQ274"
 	NoSuchService         = "RQ260"
+	FilesUnfit            = "RQ286"
+	DatabaseFiles         = "RQ287"
 	DataUnusable          = "RQ261"
 	ResticMissing         = "RQ262"
 	BackupPartial         = "RQ283"
@@ -353,6 +357,10 @@ var codes = []Code{
 	{DataKept, Notice, "Existing data is kept", "If a lost swarm is restored, data is restored only where there is none. Existing data may be newer than the backup.", "To replace it anyway, restore it by name: requeen plan -restore=ID -only=volume.NAME"},
 	{BackupPartial, Refusal, "A backup of some applications does not serve", "Such a backup can't restore a whole swarm, and can only be made of applications that its block takes.", "Name the applications: -only=application.NAME. To see them: requeen status"},
 	{DataNotFresh, Refusal, "The newest copy of some data is too old", "The data could not be read lately, so backups are made without it (on_error = \"continue\"). Or its service now runs on another node, with another volume there. The newest backup with this data stays, whatever the keep rules say.", "Fix what the message names, and the next plan reads the data. If its node is gone for good, configure the data on another node and restore it there: requeen plan -restore=latest -only=volume.NAME"},
+	{FilesReplaced, Destructive, "Older files replace current ones", "Files go back to what they were in the backup while their application runs. Those that differ are moved to a directory that only root can enter, and that no backup holds. The run says where.", "Approve it. To look at the files first, get them onto this machine: requeen backup files"},
+	{FileMountedAlone, Hazard, "A container keeps the current file", "A file that is mounted alone stays the same for a running container, whatever takes its name on the host.", "Start the container again after the restore."},
+	{FilesUnfit, Refusal, "The files can't be put back", "The backup lacks a path that -files names, or the volume or directory can't take single files now. Nothing was changed.", "To see which backups hold a file, and under which path: requeen backup find NAME"},
+	{DatabaseFiles, Refusal, "Single files of a database are not put back", "A database's files fit only with each other, and it must not run while they are replaced.", "Restore the whole volume or directory: leave out -files. To get a file onto this machine: requeen backup files"},
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},
 	{DataLeftBehind, Hazard, "A service may start without its data", "A local volume stays on its node. If the swarm starts the service on another node, the service begins there with an empty volume.", "Tie the service to the node that has its data: docker service update --constraint-add node.hostname==NODE SERVICE. If a stack deploys it, write the constraint into the stack's file too."},

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/putback"
 )
 
 // The exit statuses of the helper. cmd hands them to the shell unchanged.
@@ -26,7 +27,8 @@ const (
 
 // RunHelper is what "requeen host-helper ARGS…" does on a host: "check" tells
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
-// unix socket, "fill" serves a fill.Request, "unlock --socket PATH [--timeout 60s]" reads the unlock key from
+// unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
+// "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
 // told on standard error and never holds the key.
@@ -45,6 +47,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return helperSays(relay(args[1], stdin, stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
+	case "put-back":
+		return helperSays(putback.Serve(stdin, stdout))
 	case "unlock":
 		return unlockMain(args[1:], stdin)
 	}

@@ -98,7 +98,7 @@ func (s *Session) Apply(ctx context.Context, opts ApplyOptions) error {
 			return err
 		}
 		if s.restored { // what is asked for is done, and would be done once more
-			opts.Restore, opts.Onto, opts.Only = "", "", nil
+			opts.Restore, opts.Onto, opts.Only, opts.Files = "", "", nil, nil
 		}
 		opts.made = s.finished
 		if err := s.planAndRun(ctx, opts, t); !t.outdated(err) {

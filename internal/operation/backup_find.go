@@ -59,10 +59,10 @@ func (s *Session) FindFiles(ctx context.Context, opts FindOptions) error {
 			return ctx.Err()
 		}
 	}
-	s.Screen(s.Out).FoundFiles(f.sorted(), opts.All)
 	if len(f.skipped) > 0 {
 		_, _ = fmt.Fprintf(s.Err, "Not searched, since they are stored as streams: %s. To search one, add: -in %s\n", words.Few(f.skipped, 5), words.Argument(f.skipped[0]))
 	}
+	s.Screen(s.Out).FoundFiles(f.sorted(), opts.All, s.Chdir)
 	return f.result(len(backups))
 }
 
@@ -132,7 +132,7 @@ func (f *fileSearch) searchIn(ctx context.Context, b *searchedBackup) {
 			f.fail(b.ID, err)
 		}
 		for _, m := range matches {
-			f.add(b.ID, d.ID(), m)
+			f.add(b.ID, d, m)
 		}
 	}
 }
@@ -143,11 +143,11 @@ func (f *fileSearch) fail(backup string, err error) {
 	}
 }
 
-func (f *fileSearch) add(backup, source string, m repository.Match) {
+func (f *fileSearch) add(backup string, d *state.BackupData, m repository.Match) {
 	if dir, _ := path.Split(strings.ToLower(m.Path)); !strings.HasSuffix(dir, f.dir) {
 		return
 	}
-	v := view.Version{Source: source, Path: m.Path, IsDirectory: m.IsDirectory}
+	v := view.Version{Source: d.ID(), IsSource: d.File, Path: m.Path, IsDirectory: m.IsDirectory}
 	if !m.IsDirectory {
 		v.Size, v.Modified = m.Size, m.Modified.Unix()
 	}

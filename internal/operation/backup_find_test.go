@@ -53,7 +53,7 @@ func TestFindListsEachVersionOnce(t *testing.T) {
 	s.cfg = &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}
 
 	err := s.FindFiles(t.Context(), FindOptions{Text: "mueller"})
-	for _, want := range []string{"in 2 backups, " + id(1) + " to " + id(2) + "\n", "13 B", id(3) + " volume.uploads 2026/Invoice-Mueller.pdf\n"} {
+	for _, want := range []string{"in 2 backups, " + id(1) + " to " + id(2) + "\n", "13 B", "\nrequeen apply -restore=" + id(3) + " -only=volume.uploads -files=2026/Invoice-Mueller.pdf\n"} {
 		if err != nil || !strings.Contains(out.String(), want) {
 			t.Errorf("%v, and no %q in:\n%s", err, want, out)
 		}

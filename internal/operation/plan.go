@@ -234,7 +234,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 	s.tryNewHosts(ctx, st)
 	for {
 		p, err := s.planned(st, s.Now(), w)
-		if err == nil && s.comparesParts(ctx, p, st, w, quiet) {
+		if err == nil && (s.comparesParts(ctx, p, st, w, quiet) || s.choosesFiles(ctx, p, st, quiet)) {
 			continue
 		}
 		if err != nil || !s.opens(ctx, p, st, quiet) {
@@ -250,6 +250,6 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	return plan.Build(plan.Input{
 		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
-		SkipBackup: w.SkipBackup,
+		SkipBackup: w.SkipBackup, Files: w.paths(),
 	})
 }

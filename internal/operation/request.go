@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
@@ -26,6 +27,8 @@ type Request struct {
 	Only, Exclude []string
 	// SkipBackup rolls applications back without a backup of what is replaced.
 	SkipBackup bool
+	// Files are the paths that are put back into the one volume or directory of Only, as they were typed.
+	Files []string
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
 	quick []string // the applications of a quick backup
@@ -37,7 +40,7 @@ type Request struct {
 
 // IsSet reports whether anything is asked for.
 func (w Request) IsSet() bool {
-	return w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude) > 0 || len(w.Targets) > 0
+	return w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude)+len(w.Files) > 0 || len(w.Targets) > 0
 }
 
 // Check refuses parts of a request that do not go together, or not with a run without locks.
@@ -45,7 +48,7 @@ func (w Request) Check(noLock bool) error {
 	if err := checkLatest(w.Restore, "-restore="); err != nil {
 		return err
 	}
-	if err := w.checkParts(); err != nil {
+	if err := cmp.Or(w.checkFiles(), w.checkParts()); err != nil {
 		return err
 	}
 	switch {
@@ -79,7 +82,7 @@ func (w Request) targetsBackup() bool {
 
 // meant is what is asked for, as runs that were cut are judged by it.
 func (opts ApplyOptions) meant() asked.Wish {
-	return asked.Wish{Backup: opts.Backup, Restore: opts.Restore, Onto: opts.Onto, Only: opts.Only, Exclude: opts.Exclude, Digest: opts.Digest}
+	return asked.Wish{Backup: opts.Backup, Restore: opts.Restore, Onto: opts.Onto, Only: opts.Only, Exclude: opts.Exclude, Files: opts.paths(), Digest: opts.Digest}
 }
 
 // fits refuses targets that the configuration does not have, and gives the others their one form.

@@ -156,6 +156,9 @@ func endedText(p *plan.Plan) string {
 	if p.Recovery != nil && p.Recovery.Rung != plan.RungStart {
 		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, even after a reboot. To see where: requeen status. To continue: requeen apply"
 	}
+	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreFiles }) {
+		return "\nStopped at once. Some of the files may be back. To continue: requeen apply"
+	}
 	if p.Rollback != nil || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.RestoresData() }) {
 		return "\nStopped at once. Services that wait for their data stay down. To continue: requeen apply"
 	}

@@ -25,6 +25,8 @@ type State struct {
 	Restic        Restic       `json:"restic,omitzero"`         // of the machine that observed
 	// Parts are set while a plan is made that brings single objects back; no file has them.
 	Parts []Parts `json:"-"`
+	// Chosen are set while a plan is made that puts single files back; no file has them.
+	Chosen []ChosenFiles `json:"-"`
 }
 
 // Host finds a host by its node's name: at once where they are sorted, as they are

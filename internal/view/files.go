@@ -11,6 +11,7 @@ import (
 type Version struct {
 	Source, Path   string
 	IsDirectory    bool
+	IsSource       bool  // the source is this one file
 	Size, Modified int64 // bytes, and seconds since 1970
 }
 
@@ -24,14 +25,15 @@ type FoundFile struct {
 // mostVersions is how many versions a search shows, unless all are asked for.
 const mostVersions = 40
 
-// FoundFiles writes the versions of each file, and the command that gets the last one of those shown.
-func (s Screen) FoundFiles(list []FoundFile, all bool) {
+// FoundFiles writes the versions of each file, and the command that puts the last one back. dir is that of -chdir.
+func (s Screen) FoundFiles(list []FoundFile, all bool, dir string) {
 	if len(list) == 0 {
 		return
 	}
 	shown := list
-	if !all {
-		shown = list[:min(len(list), mostVersions)]
+	if earlier := len(list) - mostVersions; earlier > 0 && !all { // the newest versions come last
+		shown = list[earlier:]
+		s.more("", words.Count(earlier, "version is", "versions are")+" not shown", "-all")
 	}
 	for _, versions := range words.Alike(shown, func(f FoundFile) string { return f.Source + "/" + f.Path }) {
 		s.printf("%s  %s\n", plain(versions[0].Source), s.paint(bold, plain(versions[0].Path)))
@@ -49,9 +51,17 @@ func (s Screen) FoundFiles(list []FoundFile, all bool) {
 		}
 		s.table("  ", rows)
 	}
-	if len(shown) < len(list) {
-		s.more("", fmt.Sprintf("and %d more", len(list)-len(shown)), "-all")
+	s.printf("\n%s\n", putBack(shown[len(shown)-1], dir))
+}
+
+// putBack returns what to type to put a version back. The command has the last line to itself.
+func putBack(f FoundFile, dir string) string {
+	command := Typed(dir, "apply -restore="+f.Last+" -only="+words.Argument(plain(f.Source)))
+	switch {
+	case f.IsSource:
+		return "To put the last one back, which restarts what uses it:\n" + command
+	case plain(f.Path) != f.Path:
+		return "The last one's path can't be typed. Name a folder above it:\n" + command + " -files=FOLDER"
 	}
-	last := shown[len(shown)-1]
-	s.printf("\nTo get the last one: requeen backup files -out found -- %s %s %s\n", last.Last, words.Argument(plain(last.Source)), words.Argument(plain(last.Path)))
+	return "To put the last one back:\n" + command + " -files=" + words.Argument(f.Path)
 }

@@ -144,7 +144,7 @@ type DataRestore struct {
 	// Services are the names of the services that have no tasks meanwhile.
 	Services []string `json:"services,omitempty"`
 
-	// Of a restore-volume or load-image step.
+	// Of a restore-volume, restore-files or load-image step.
 
 	Kind         string `json:"kind,omitempty"`          // volume, directory, image or database
 	Name         string `json:"name,omitempty"`          // its block's label
@@ -153,6 +153,9 @@ type DataRestore struct {
 	ObjectSHA256 string `json:"object_sha256,omitempty"` // of the stored archive
 	Bytes        int64  `json:"bytes,omitempty"`         // of the archive before it was compressed
 	Files        int64  `json:"files,omitempty"`         // entries in the archive
+	// Paths are the files and folders that a restore-files step puts back, from the top of their source. Bytes and
+	// Files count only these then.
+	Paths []string `json:"paths,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where

@@ -53,9 +53,10 @@ const (
 	// RestoreVolume puts an application's data back; Quiesce and Resume of its services
 	// have Step.DataRestore set, too.
 	RestoreVolume Kind = "restore-volume"
-	LoadImage     Kind = "load-image"  // an image of a backup is loaded on the step's node and those with it
-	Adapt         Kind = "adapt"       // services name the successors of lost nodes, and the images that were loaded
-	MakeMounts    Kind = "make-mounts" // directories and volumes that applications mount are made, without data
+	RestoreFiles  Kind = "restore-files" // single files go back into a volume or directory that stays in use
+	LoadImage     Kind = "load-image"    // an image of a backup is loaded on the step's node and those with it
+	Adapt         Kind = "adapt"         // services name the successors of lost nodes, and the images that were loaded
+	MakeMounts    Kind = "make-mounts"   // directories and volumes that applications mount are made, without data
 	// Of containers outside the swarm. Step.Containers says which.
 	StopContainers    Kind = "stop-containers"    // they are stopped while their data are restored
 	RestoreContainers Kind = "restore-containers" // they are made from a backup, and started if they ran
@@ -170,6 +171,7 @@ var kinds = map[Kind]kindRow{
 	ArchiveData:       {onData: true, word: "read", purposes: forBackup, writes: true, unseen: true, unreviewed: true},
 	Resume:            {onData: true, word: "resume", commands: "run its commands after", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
 	RestoreVolume:     {word: "restore data on", purposes: []Purpose{ForData}, unseen: true},
+	RestoreFiles:      {word: "put files back on", purposes: []Purpose{ForData}, unseen: true},
 	LoadImage:         {word: "load an image on", purposes: []Purpose{ForData}, unseen: true},
 	Adapt:             {word: "adapt services by", purposes: []Purpose{ForData}, throughSwarm: true, unseen: true},
 	MakeMounts:        {word: "make mounts on", purposes: []Purpose{ForData}, unseen: true},

@@ -57,6 +57,7 @@ var (
 	DataHelper      = Guard + Join("data_helper")
 	MakeMounts      = Guard + Join("mounts", "make_mounts")
 	Fill            = Guard + Join("fill")
+	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
 	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_data")

@@ -57,6 +57,7 @@ type bench struct {
 type amounts struct {
 	server, media, writing, move int64 // bytes
 	sources, files               int
+	searchFiles, searchNights    int
 }
 
 func main() {
@@ -78,6 +79,8 @@ func main() {
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionStandstill)
 	flag.Int64Var(&b.amounts.writing, "writing-bytes", largeBytes, "`N` bytes in "+sectionWriting)
 	flag.Int64Var(&b.amounts.move, "move-bytes", 10_000_000_000, "`N` bytes of files in "+sectionMove+"; its database has a tenth of that")
+	flag.IntVar(&b.amounts.searchFiles, "search-files", 100_000, "`N` files in "+sectionSearch)
+	flag.IntVar(&b.amounts.searchNights, "search-nights", historyBackups, "`N` backups in "+sectionSearch)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := b.run(ctx)
@@ -124,7 +127,7 @@ func (b *bench) run(ctx context.Context) error {
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
 		b.serverSections, b.serverStorage, b.writers, b.move,
-		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots,
+		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots, b.search,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {
 			break

@@ -95,6 +95,9 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
 containers and images, and measures the sources that no backup lists.`},
+	sectionSearch: {"Time to find a file", "`requeen backup find` and `restic find` search the same incremental backups for a part of one name, in a `file://` repository\n" +
+		"in a warm cache. A directory has 100 files. Each night one file in a thousand changes, and with it every tenth directory.\n" +
+		"restic has read the files once; the other nights are composed from that snapshot."},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
 	sectionArchive: {"Archive of a directory", `Mixed data without duplicates, from a warm cache into a durable archive on the same disk. Throughput does not count
 holes. requeen compresses, encrypts, hashes and reads back what the host's tar writes. The others are

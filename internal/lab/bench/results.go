@@ -31,13 +31,14 @@ const (
 	sectionPlan           = "plan"
 	sectionFinding        = "finding"
 	sectionHistory        = "history"
+	sectionSearch         = "search"
 	sectionSize           = "size"
 	sectionArchive        = "archive"
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
 	sectionMove, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
-	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSize, sectionArchive}
+	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
 type Results struct {

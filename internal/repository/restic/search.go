@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -65,6 +66,10 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 	if err != nil {
 		return nil, err
 	}
+	if !s.mayLeadToMatch(text) {
+		s.matches[id] = nil
+		return nil, ctx.Err()
+	}
 	var tree struct {
 		Nodes []struct {
 			Name, Subtree string
@@ -94,4 +99,23 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 	}
 	s.matches[id] = list
 	return list, ctx.Err()
+}
+
+// mayLeadToMatch reports whether a tree has a directory, or a name that is accepted or escaped. Most trees have none,
+// and to decode one takes ten times as long as this.
+func (s *Search) mayLeadToMatch(tree []byte) bool {
+	const field = `"name":"`
+	if bytes.Contains(tree, []byte(`"subtree"`)) || !bytes.Contains(tree, []byte(field)) {
+		return true
+	}
+	for {
+		_, rest, found := bytes.Cut(tree, []byte(field))
+		if !found {
+			return false
+		}
+		name, after, _ := bytes.Cut(rest, []byte(`"`))
+		if tree = after; bytes.ContainsRune(name, '\\') || s.accepts(string(name)) {
+			return true
+		}
+	}
 }

@@ -27,22 +27,16 @@ func (r Repository) Streams(ctx context.Context, snapshot string, folders []stri
 	if err := w.readIndex(ctx); err != nil {
 		return nil, err
 	}
-	content, places := map[string][]string{}, map[string]place{}
+	content, all := map[string][]string{}, []string{}
 	for _, folder := range folders {
 		dir, err := w.directoryOf(ctx, snapshot, folder)
 		if err != nil {
 			return nil, err
 		}
 		content[folder] = dir[StreamName].blobs()
-		for _, id := range content[folder] {
-			places[id] = place{}
-		}
+		all = append(all, content[folder]...)
 	}
-	err := w.eachBlob(ctx, func(at place) { // a second time: the places of all data would take too much memory
-		if _, isWanted := places[at.ID]; isWanted && at.Type != treeBlob {
-			places[at.ID] = at
-		}
-	})
+	places, err := w.dataPlaces(ctx, all)
 	s := &Streams{key: w.key, blobs: map[string][]place{}}
 	for folder, ids := range content {
 		for _, id := range ids {
@@ -50,6 +44,19 @@ func (r Repository) Streams(ctx context.Context, snapshot string, folders []stri
 		}
 	}
 	return s, err
+}
+
+// dataPlaces returns where some blobs lie. It reads the index a second time: the places of all data would take too much memory.
+func (t *trees) dataPlaces(ctx context.Context, ids []string) (map[string]place, error) {
+	places := map[string]place{}
+	for _, id := range ids {
+		places[id] = place{}
+	}
+	return places, t.eachBlob(ctx, func(at place) {
+		if _, isWanted := places[at.ID]; isWanted && at.Type != treeBlob {
+			places[at.ID] = at
+		}
+	})
 }
 
 // blobs returns the IDs of a file's content.
@@ -88,16 +95,21 @@ func (s *Streams) Open(ctx context.Context, r Repository, folder string) (*Strea
 	if len(blobs) == 0 || slices.ContainsFunc(blobs, func(at place) bool { return !IsID(at.pack) }) {
 		return nil, fmt.Errorf("%w: no index has all of %s/%s", ErrDamaged, folder, StreamName)
 	}
+	return r.stream(ctx, s.key, blobs, func(plain []byte) { swap(plain, plain) }), nil
+}
+
+// stream returns the content of blobs, each as convert leaves it.
+func (r Repository) stream(ctx context.Context, key masterKey, blobs []place, convert func([]byte)) *Stream {
 	ctx, cancel := context.WithCancel(ctx)
 	return &Stream{left: blobs, done: ctx.Done(), cancel: cancel, fetch: func(at place) <-chan fetched {
 		result := make(chan fetched, 1)
 		go func() {
-			plain, err := r.readBlob(ctx, s.key, at)
-			swap(plain, plain)
+			plain, err := r.readBlob(ctx, key, at)
+			convert(plain)
 			result <- fetched{plain, err}
 		}()
 		return result
-	}}, nil
+	}}
 }
 
 func (r Repository) readBlob(ctx context.Context, key masterKey, at place) ([]byte, error) {

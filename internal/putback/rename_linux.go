@@ -1,0 +1,39 @@
+package putback
+
+import (
+	"errors"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+func renameWith(from, to int, base string, flags uint) error {
+	err := unix.Renameat2(from, base, to, base, flags)
+	if errors.Is(err, unix.EINVAL) { // as on NFS
+		return errors.ErrUnsupported
+	}
+	return err
+}
+
+func exchange(from, to int, base string) error {
+	return renameWith(from, to, base, unix.RENAME_EXCHANGE)
+}
+
+// renameToNew fails where the application has made a file of that name meanwhile.
+func renameToNew(from, to int, base string) error {
+	if err := renameWith(from, to, base, unix.RENAME_NOREPLACE); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	if unix.Fstatat(to, base, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW) == nil {
+		return unix.EEXIST
+	}
+	return unix.Renameat(from, base, to, base)
+}
+
+func syncDisk(root *os.Root) error {
+	f, err := openDirectory(root, ".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
+}

@@ -1,0 +1,175 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// filesBack is a restore of single files that is being planned.
+type filesBack struct {
+	*Planner
+	goal   cluster.Goal
+	backup *state.Backup // that holds the source
+	held   state.BackupData
+	paths  []string
+}
+
+// FilesStep plans the step that puts paths of the one wanted source back, or returns why it can't.
+func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []string) *cluster.Unmet {
+	f := filesBack{Planner: p, goal: goal, backup: c.Backup, paths: paths}
+	wanted := lists.Filter(c.Backup.Data, func(d state.BackupData) bool {
+		return p.in.Wants(d.ID()) && (d.Kind == state.DataVolume || d.Kind == state.DataDirectory)
+	})
+	if len(wanted) == 0 {
+		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.in.Only), words.Few(PartsOf(c.Backup), MostParts))
+	}
+	if len(wanted) > 1 {
+		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), MostParts))
+	}
+	f.held, f.backup = wanted[0], holderOf(c.Backup, wanted[0])
+	place, placed := p.cluster.PlaceOf(c.Backup, f.held)
+	object := lists.Pointer(c.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == f.held.Object })
+	if f.held.Missing || object == nil {
+		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s was made without %s", c.Backup.ID, f.held.ID())
+	}
+	if u := cmp.Or(f.sourceRefusal(), f.placeRefusal(place, placed)); u != nil {
+		return u
+	}
+	chosen, size := lists.Pointer(p.cluster.Observed.Chosen, func(o *state.ChosenFiles) bool { return o.Backup == f.backup.ID }), ""
+	if chosen == nil { // the step finds out what the backup lacks, before it changes anything
+		chosen = &state.ChosenFiles{}
+	} else {
+		size = fmt.Sprintf(", %s in %s", words.DecimalSize(chosen.Bytes), words.Count(int(chosen.Files), "file", "files"))
+	}
+	if u := f.chosenRefusal(chosen); u != nil {
+		return u
+	}
+	n, age := p.cluster.Node(place.Node), words.Span(p.in.Now.Sub(f.backup.TakenAt))
+	id := p.Step(n, document.RestoreFiles, document.Destructive, restoreDataTimeout, document.DataRestore{ID: p.restoreID(c, "files"), Backup: f.backup.ID,
+		Kind: place.Kind, Name: place.Name, Volume: place.Volume, Path: place.Path, ObjectSHA256: object.SHA256, Paths: paths, Files: chosen.Files, Bytes: chosen.Bytes},
+		"Puts %s back into %s on %s, from backup %s (%s old%s). Nothing is stopped, and files that the backup lacks stay", quoted(paths), f.held.ID(), place.Node, f.backup.ID, age, size)
+	p.plan.Steps[id-1].Repository = c.Repository
+	p.hazard(diag.FilesReplaced, id, place.Node, "These files of %s go back to what they were %s ago (%s). Current ones that differ are moved aside, not deleted",
+		f.held.ID(), age, words.Time(f.backup.TakenAt))
+	f.mountHazards(n, place)
+	return nil
+}
+
+func quoted(paths []string) string { return words.Few(lists.Map(paths, strconv.Quote), MostParts) }
+
+func (f filesBack) refuse(code, remedy, format string, args ...any) *cluster.Unmet {
+	return &cluster.Unmet{Code: code, About: f.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
+}
+
+func (f filesBack) findCommand(name string) string {
+	return "To see which backups hold it, and under which path: requeen backup find -- " + words.Argument(path.Base(name))
+}
+
+func (f filesBack) wholeCommand() string {
+	return "requeen apply -restore=" + f.backup.ID + " -only=" + f.held.ID()
+}
+
+func (f filesBack) sourceRefusal() *cluster.Unmet {
+	if f.held.File {
+		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.wholeCommand(), "%s is a single file. Its containers see another one only when they start again", f.held.ID())
+	}
+	for _, p := range f.paths {
+		if db := databaseAt(f.held, p); db != "" {
+			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.wholeCommand(),
+				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped", p, db)
+		}
+	}
+	return nil
+}
+
+// databaseAt names the database that has files at a path or below it, "" for none. A manifest does not say which
+// files are SQLite's: here their names count, and on the host their content.
+func databaseAt(held state.BackupData, name string) string {
+	overlaps := func(dir string) bool {
+		a, b := path.Join("/", name), path.Join("/", dir)
+		return state.Within(a, b) || state.Within(b, a)
+	}
+	_, mayBeSQLite := database.MayBeSQLite(name)
+	for _, db := range held.Databases {
+		if db.Kind == state.SQLite && (mayBeSQLite || strings.HasSuffix(name, "-shm")) || db.Kind != state.SQLite && overlaps(db.Directory) {
+			return db.Words()
+		}
+	}
+	for _, instance := range held.Instances {
+		if overlaps(instance.Directory) {
+			return "a database (" + instance.Kind + ")"
+		}
+	}
+	return ""
+}
+
+func (f filesBack) placeRefusal(place *cluster.Source, placed bool) *cluster.Unmet {
+	id, n := f.held.ID(), f.cluster.Node(place.Node)
+	export := "requeen backup files -out found -- " + f.backup.ID + " " + id + " " + strings.Join(lists.Map(f.paths, words.Argument), " ")
+	isPending := func(r *cluster.PendingRestore) bool { return slices.Contains(r.Sources, id) }
+	switch {
+	case !placed:
+		return f.refuse(diag.FilesUnfit, "Get the files onto this machine: "+export, "The configuration has no place for %s of %s", id, f.held.Node)
+	case !isInReach(n):
+		return f.refuse(diag.FilesUnfit, "Bring "+place.Node+" back. Or get the files onto this machine: "+export, "%s is on %s, which can't be reached", id, place.Node)
+	case slices.ContainsFunc(f.cluster.PendingRestores(), isPending):
+		return f.refuse(diag.FilesUnfit, "Finish that first: requeen apply", "A restore of all of %s was interrupted", id)
+	case n.Content(place) == cluster.ContentMissing:
+		return f.refuse(diag.FilesUnfit, "Restore all of it: "+f.wholeCommand(), "%s is gone from %s", id, place.Node)
+	}
+	return nil
+}
+
+func (f filesBack) chosenRefusal(c *state.ChosenFiles) *cluster.Unmet {
+	switch {
+	case c.Problem != nil:
+		return f.refuse(cmp.Or(c.Problem.Code, diag.BackupUnfit), cmp.Or(c.Problem.Remedy, diag.Remedy(diag.BackupUnfit)), "Backup %s can't be read: %s", f.backup.ID, c.Problem.Text)
+	case len(c.Missing) > 0:
+		return f.refuse(diag.FilesUnfit, f.findCommand(c.Missing[0]), "Backup %s has no %s in %s. -files takes whole paths from the top of that, without wildcards",
+			f.backup.ID, quoted(c.Missing), f.held.ID())
+	case c.Link != "":
+		return f.refuse(diag.FilesUnfit, "Add: "+words.Argument("-files="+c.LinkTarget), "%q is a hard link. The archive has its content only as %q", c.Link, c.LinkTarget)
+	}
+	return nil
+}
+
+// mountHazards names the containers that mount one of the files alone. Such a mount stays with the inode.
+func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
+	storage, top := n.Host.Storage, place.Path
+	if storage == nil {
+		return
+	}
+	if v := storage.Volume(place.Volume); v != nil {
+		top = cmp.Or(v.Device, v.Mountpoint)
+	}
+	for _, c := range storage.Containers {
+		at := slices.IndexFunc(c.Mounts, func(m state.DataMount) bool {
+			isAsked := slices.ContainsFunc(f.paths, func(p string) bool { return state.Within(m.Source, path.Join(top, p)) })
+			seen := storage.Path(m.Source)
+			isDirectory := seen != nil && (seen.Kind == state.PathDirectory || seen.Kind == state.PathEmpty)
+			return m.Type == state.MountBind && isAsked && !isDirectory
+		})
+		if at < 0 || !c.Running {
+			continue
+		}
+		restart := "On " + place.Node + ", afterwards: docker restart " + c.Name
+		if c.Service != "" {
+			restart = "On a manager, afterwards: docker service update --force " + c.Service
+		}
+		f.plan.Hazards = append(f.plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: restart,
+			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)})
+	}
+}
