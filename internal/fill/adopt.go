@@ -63,5 +63,5 @@ func contentOf(p Place, isMountPoint bool) (_ string, isKnown bool) {
 	if slices.ContainsFunc(entries, isData) {
 		return wasFilled, !p.IsFile
 	}
-	return wasEmpty, err == nil && !(p.IsFile && isMountPoint)
+	return wasEmpty, err == nil && (!p.IsFile || !isMountPoint)
 }
