@@ -180,7 +180,7 @@ torture-others:
 	$(TORTURE) -run 'TestEngineFailures$$'
 	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines|TestPanelCapRover'
 	$(TORTURE) -run 'TestRecoveryOfMounts|TestVolumesOfAManagedPlugin|TestServicesComeBackOnOneHost|TestFirstHourAndWorstDayWithANAS'
-	$(TORTURE) -run 'TestSchedule(AndNewNode|Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestVerdicts|TestArchitectures|TestContainer'
+	$(TORTURE) -run 'TestSchedule(AndNewNode|Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestVerdicts|TestTimesAndTrial|TestArchitectures|TestContainer'
 	$(TORTURE) -run 'TestData$$|TestOneFile|TestRollback|TestKeptOn28|TestApplications$$'
 	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
