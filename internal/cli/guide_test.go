@@ -75,6 +75,8 @@ first
 .BR requeen\-recovery (1),
 .BR requeen\-new\-hosts (1),
 .BR requeen\-bring\-back (1),
+.BR requeen\-roll\-back (1),
+.BR requeen\-one\-file (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
 .BR requeen\-codes (1),
