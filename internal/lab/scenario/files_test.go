@@ -23,7 +23,7 @@ const filesSetup = `set -e
 	head -c 3000000 /dev/urandom >2025/old/large; chown -hR 33:34 2025 2026; chmod 2750 2026; chmod 640 2026/*/*; touch -d @1700000000 2026/*/* 2025/old
 	mkdir -p /srv/site /srv/disk /var/lib/docker/disk; mount --bind /var/lib/docker/disk /srv/disk
 	echo good | tee /srv/site/site.conf /srv/disk/page; printf 'SQLite format 3\0 rows' | tee /srv/site/app.db >/srv/site/store
-	docker service create -dq --no-resolve-image --stop-signal KILL --name web --mount src=uploads,dst=/uploads --mount type=bind,src=/srv/site,dst=/site \
+	docker service create -dq --no-resolve-image --stop-signal KILL --name gallery --mount src=uploads,dst=/uploads --mount type=bind,src=/srv/site,dst=/site \
 		--mount type=bind,src=/srv/site/site.conf,dst=/site.conf --mount type=bind,src=/srv/disk,dst=/disk localhost/box:1 sleep 9999999`
 
 type oneFile struct{ *shop }
@@ -33,8 +33,8 @@ func TestOneFile(t *testing.T) {
 	s := oneFile{&shop{swarm: newSwarm(t, lab.Options{Name: "onefile", Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}
 	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
 	s.on("m1", filesSetup)
-	s.succeeds("m1", `[ -n "$(docker ps -qf name=web)" ]`)
-	task := s.on("m1", "docker ps -qf name=web")
+	s.succeeds("m1", `[ -n "$(docker ps -qf name=gallery)" ]`)
+	task := s.on("m1", "docker ps -qf name=gallery")
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	s.edit("\n  applications {}", "\n  applications { images = \"none\" }")
@@ -57,7 +57,7 @@ func TestOneFile(t *testing.T) {
 	s.prints(s.run("status"), "uploads/_data.requeen-")
 	s.does("host", "cleanup", "-without-copy", "-auto-approve")
 	s.shows("ls -A "+uploadsDir+"/.. /srv/disk /var/lib/requeen/restores | grep -c single-files || true", "0")
-	s.shows("docker ps -qf name=web", task)
+	s.shows("docker ps -qf name=gallery", task)
 }
 
 func (s oneFile) shows(script, want string) {
@@ -87,7 +87,7 @@ func (s oneFile) putsBackWhatWasFound() {
 	if s.t.Log(found.both(), string(said)); err != nil {
 		s.t.Fatal(err)
 	}
-	s.shows(`docker exec $(docker ps -qf name=web) cat "/uploads/`+oddInvoice+`"; ls `+uploadsDir, "draft\n2026")
+	s.shows(`docker exec $(docker ps -qf name=gallery) cat "/uploads/`+oddInvoice+`"; ls `+uploadsDir, "draft\n2026")
 	s.prints(s.putsBack("volume.uploads", "-files=2025/", "-files=/2026"), "4 files are back, and 1 was as in the backup already")
 	s.shows(listing, before)
 }
@@ -126,8 +126,8 @@ func (s oneFile) continuesAfterAKill() {
 
 func (s oneFile) putsBackBesideMounts() {
 	s.on("m1", "echo bad | tee /srv/site/site.conf /srv/disk/page")
-	s.prints(s.does("plan", "-json", "-restore=latest", "-only=directory./srv/site", "-files=site.conf"), `"restore-files"`, "RQ182", "docker service update --force web")
+	s.prints(s.does("plan", "-json", "-restore=latest", "-only=directory./srv/site", "-files=site.conf"), `"restore-files"`, "RQ182", "docker service update --force gallery")
 	s.putsBack("directory./srv/site", "-files=site.conf")
 	s.prints(s.putsBack("directory./srv/disk", "-files=page"), "what was there is in /srv/disk/.requeen-")
-	s.shows("docker exec $(docker ps -qf name=web) cat /site/site.conf /site.conf /disk/page", "good\nbad\ngood")
+	s.shows("docker exec $(docker ps -qf name=gallery) cat /site/site.conf /site.conf /disk/page", "good\nbad\ngood")
 }
