@@ -129,7 +129,7 @@ func (r *reading) request(s plan.DataSource) DataRequest {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return DataRequest{ID: r.t.sequence.ID, Repository: r.t.step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.host(s.Node),
-		MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+		IsAhead: r.t.step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
 }
 
 // progress tells how far the reading has come, at most once a second, and ends it where

@@ -23,6 +23,7 @@ var dataRestoreKinds = map[plan.Kind]kind{
 	plan.Quiesce:           {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
 	plan.RestoreVolume:     {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
 	plan.RestoreFiles:      {guard: guardRestoreFiles, act: restoreFiles, wait: waitFiles},
+	plan.CopyAhead:         {guard: guardDataRestore, act: copyAhead},
 	plan.LoadImage:         {guard: guardLoad, act: loadImage},
 	plan.Adapt:             {guard: guardDataRestore, act: adaptServices},
 	plan.MakeMounts:        {guard: guardDataRestore, act: makeMounts},
@@ -102,7 +103,7 @@ func (t *task) withheld() Withheld {
 // restores its prepare step proves, where applications run until then.
 func (r *runner) readyData(ctx context.Context) error {
 	for _, s := range r.plan.Steps {
-		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.plan.Recovery == nil
+		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.plan.Recovery == nil && r.plan.Move == nil
 		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) {
 			continue
 		}

@@ -132,6 +132,9 @@ func (r *runner) run(ctx context.Context) error {
 				return err
 			}
 		}
+		if err := r.stopForMove(ctx, s); err != nil {
+			return err
+		}
 		if s.Kind == plan.Check {
 			r.awaitWoken(ctx)
 		}
@@ -355,6 +358,9 @@ type Request struct {
 	// Unprotected is asked when all steps are done. It returns a sentence for each application that the run was to
 	// back up and could not plan for; the run fails then. It may be nil.
 	Unprotected func(Result) []string
+
+	// StopForMove stops the applications in the last backup of a move.
+	StopForMove func(context.Context) error
 
 	fault journal.Fault // tests only: called around each journal write
 }

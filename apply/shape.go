@@ -99,7 +99,7 @@ func (t *task) shape() Shape {
 	s.Host = t.host(t.step.Node)
 	switch t.step.Kind {
 	case plan.Join:
-		s.Role = t.step.Join.Role
+		s.Role, s.Availability = t.step.Join.Role, t.step.Join.Availability
 	case plan.Promote:
 		s.Role = state.RoleManager
 	case plan.Start, plan.Unlock:

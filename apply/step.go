@@ -75,7 +75,7 @@ func kindOfStep(s plan.Step) (kind, bool) {
 		table = dataRestoreKinds
 	case plan.ForObjects:
 		table = objectKinds
-	case plan.ForBackup, plan.ForKeeping, plan.ForSchedule:
+	case plan.ForBackup, plan.ForKeeping, plan.ForSchedule, plan.ForMove:
 	}
 	if s.Kind == plan.Archive && s.Live {
 		return archiveLiveKind, true
@@ -107,6 +107,7 @@ func refuse(p *plan.Plan) error {
 			err = objectsPayload(s)
 		case plan.ForRecovery:
 			err = applicationsPayload(s)
+		case plan.ForMove:
 		}
 		if err != nil {
 			return err

@@ -59,6 +59,8 @@ type Input struct {
 	First bool
 	// Schedules plans these schedules, which follow a recovery (Plan.LaterSchedules), and nothing else.
 	Schedules []LaterSchedule
+	// Move is what the plan does for a move.
+	Move MoveRequest
 	// HelperSystems are the systems ("linux/amd64") for which a helper is at
 	// hand; nil says that there is one for any.
 	HelperSystems []string
@@ -132,6 +134,11 @@ func Build(in Input) (*Plan, error) {
 	}
 	before, drawn := simulation.Begin(c), simulation.Begin(c)
 	p.was = before.Margin()
+	if in.Move.CutOver { // its steps stand for plans that are simulated when they are made
+		p.cutOver()
+		p.plan.Fingerprint, p.plan.Summary = fingerprint(c, &Plan{}, nil), p.cutOverSummary()
+		return p.plan, nil
+	}
 	needs := p.decideWithHelpers()
 	if p.err != nil {
 		return nil, fmt.Errorf("plan: %w", p.err)
@@ -169,6 +176,14 @@ func (p *planner) decide() []*cluster.Need {
 		p.unmet(*p.timed.refusal)
 		return nil
 	}
+	if p.in.Move.Stage != "" {
+		p.moveStage()
+		return nil
+	}
+	if u := p.cluster.MoveInTheWay(); u != nil {
+		p.unmet(*u)
+		return nil
+	}
 	if len(p.in.Schedules) > 0 {
 		p.laterSchedules()
 		return nil
@@ -183,7 +198,10 @@ func (p *planner) decide() []*cluster.Need {
 			p.unmet(*n.Doubt)
 		}
 	}
-	needs := p.cluster.Needs(p.in.Now, func(block string) bool { return p.in.Backup && !slices.Contains(p.in.Made, block) })
+	move := p.aheadMove()
+	needs := p.cluster.Needs(p.in.Now, func(block string) bool {
+		return p.in.Backup && !slices.Contains(p.in.Made, block) || move != nil && move.Block == block
+	})
 	if p.in.First {
 		for _, n := range needs {
 			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil
@@ -241,6 +259,7 @@ func (p *planner) decide() []*cluster.Need {
 			p.backup(n)
 		}
 	}
+	p.announceMove(move)
 	p.lateData(needs)
 	p.shape()
 	p.awaitHomes()

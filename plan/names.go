@@ -55,6 +55,9 @@ type (
 	DataCommand        = document.DataCommand
 	DataRestore        = document.DataRestore
 	Rollback           = document.Rollback
+	Move               = document.Move
+	MoveStage          = document.MoveStage
+	AheadWork          = document.AheadWork
 	ObjectsBack        = document.ObjectsBack
 	ObjectBack         = document.ObjectBack
 	BackupAt           = document.BackupAt
@@ -122,6 +125,12 @@ const (
 	Resume            = document.Resume
 	RestoreVolume     = document.RestoreVolume
 	RestoreFiles      = document.RestoreFiles
+	CopyAhead         = document.CopyAhead
+	CatchUp           = document.CatchUp
+	StopOld           = document.StopOld
+	StartNew          = document.StartNew
+	RetireOld         = document.RetireOld
+	GoBack            = document.GoBack
 	LoadImage         = document.LoadImage
 	MakeMounts        = document.MakeMounts
 	StopContainers    = document.StopContainers
@@ -147,6 +156,7 @@ const (
 	ForKeeping  = document.ForKeeping
 	ForSchedule = document.ForSchedule
 	ForObjects  = document.ForObjects
+	ForMove     = document.ForMove
 )
 
 // The risks.

@@ -19,6 +19,9 @@ import (
 // wait for the services.
 func (p *recovering) restoreApplications(c *lineage.Candidate, target *cluster.Node) {
 	list, _ := p.data.Restorable(c, p.data.ComesAlong(c)) // restorable has refused the plan otherwise
+	for i := range list {
+		list[i].Fills = p.plan.Move != nil && list[i].Held.Shared // the old side may need its share again
+	}
 	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.in.Restore != "", Through: target}, c.Backup.Opening.Content(), nil)
 }
 

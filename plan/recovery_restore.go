@@ -284,7 +284,9 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.declaredAddresses(r, target)
 	p.evidence(r, b.Raft.RaftID)
 	r.FreshIdentity = b.NodeID != "" && target.NodeID() != b.NodeID && (target.Declared.Name != b.Node || hasNodeID(p.cluster, b.NodeID))
-	r.Unfenced = p.unfenced(target, b.Raft.Members)
+	if p.plan.Move == nil { // the old managers of a move answer, and have no tasks
+		r.Unfenced = p.unfenced(target, b.Raft.Members)
+	}
 	r.Expires = p.plan.PlannedAt.Add(document.Expiry)
 	why := "No declared manager has the swarm's state (" + p.gone() + ")"
 	if p.cluster.Furthest() != nil {

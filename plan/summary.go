@@ -40,6 +40,9 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if len(p.plan.LaterSchedules) > 0 && p.plan.Recovery.MakesCluster() && !p.in.NoLock {
 		parts = append(parts, "then the "+words.Plural(len(p.plan.LaterSchedules), "schedule", "schedules"))
 	}
+	if m := p.plan.Move; m != nil && m.Ahead != "" {
+		parts = append(parts, "then the copy ahead to "+words.Some(m.To))
+	}
 	if text := p.objectsSummary(); text != "" {
 		parts = append(parts, text)
 	}

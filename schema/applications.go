@@ -129,22 +129,6 @@ func (l *loader) readFilePatterns(c *content, name string) []string {
 	return f.val
 }
 
-// checkReplaced reports a lost node that has no single successor.
-func (l *loader) checkReplaced() {
-	successors := map[string]string{}
-	for _, d := range l.nodes {
-		for _, former := range d.Replaces {
-			switch {
-			case slices.ContainsFunc(l.nodes, func(o declared) bool { return o.Name == former }):
-				l.err(d.replaces, "Replaced node is still declared", fmt.Sprintf("%q replaces %q, which has a node block.", d.Name, former), fmt.Sprintf("Remove the node %q, or take it out of replaces.", former))
-			case successors[former] != "":
-				l.err(d.replaces, "Node is replaced twice", fmt.Sprintf("%q is replaced by %q already.", former, successors[former]), "Name it in one node only.")
-			}
-			successors[former] = d.Name
-		}
-	}
-}
-
 func (w *sourceWriter) applications(a *Applications, isIncremental bool) {
 	if a == nil {
 		return

@@ -13,7 +13,7 @@ import (
 func (l *loader) check() {
 	l.checkNodes()
 	l.checkManagers()
-	l.checkReplaced()
+	l.checkMoves()
 	for _, d := range l.nodes {
 		l.cfg.Nodes = append(l.cfg.Nodes, d.Node)
 	}
@@ -67,7 +67,8 @@ func (l *loader) checkNodes() {
 func (l *loader) checkManagers() {
 	var managers []declared
 	for _, d := range l.nodes {
-		if d.Role != RoleManager {
+		isLeaving := slices.ContainsFunc(l.nodes, func(o declared) bool { return o.Name != d.Name && slices.Contains(o.Replaces, d.Name) })
+		if d.Role != RoleManager || isLeaving {
 			continue
 		}
 		managers = append(managers, d)

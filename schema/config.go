@@ -17,6 +17,7 @@ type Config struct {
 	Repositories []Repository // sorted by Name
 	Backups      []Backup     // sorted by Name
 	Recovery     *Recovery    // nil without a recovery block
+	Incoming     []Node       `json:",omitempty"` // they replace declared nodes, and are not among Nodes; see move.go
 	Outside      Outside      `json:"-"`
 }
 
@@ -134,8 +135,10 @@ type Node struct {
 	// Labels are all the labels that the node is to have; nil = left as they
 	// are, empty and not nil = none.
 	Labels map[string]string
-	// Replaces are the names that lost nodes had in the configuration. This node is their successor.
-	Replaces   []string `json:",omitempty"`
+	// Replaces are the names of lost nodes, or of declared ones that move here. This node is their successor.
+	Replaces []string `json:",omitempty"`
+	// Takes are the names of the applications that move to this node.
+	Takes      []string `json:",omitempty"`
 	Connection Connection
 	Engine     Engine
 	Range      diag.Range

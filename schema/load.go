@@ -110,7 +110,7 @@ func load(dir string, opts Options) (*Config, diag.Diagnostics) {
 	l.cfg.Files = l.files
 	l.cfg.SHA256 = l.digest()
 	l.cfg.Outside = l.outsideOf()
-	return l.cfg, ds
+	return l.cfg.beforeMove(), ds
 }
 
 func (l *loader) decode() {

@@ -29,8 +29,10 @@ var nodeSpec = &blockSpec{
 			misuse: []string{"anything else"}},
 		{name: "labels", typ: "map of strings", def: asItIs, doc: "All labels of the node in the swarm. A label that is not listed here is removed; `{}` removes all.", effect: stepped + " If managers have a label `zone`, `plan` warns if the loss of one zone would lose the quorum.",
 			misuse: []string{"a key that is empty, or holds a blank, a control character or `=`", "a value with control characters other than tab and newline", "a sensitive value: labels are shown", "a private key or a token is a warning"}},
-		{name: "replaces", typ: "list of nodes' former names", def: "none", doc: "Lost nodes that this one takes the place of, by the names that they had in the configuration. A restore brings their data here, and points the placement constraints that named them to this node. A node that keeps its name needs none of this, whatever its new address and hostname.",
-			misuse: []string{"a node that is still declared, or that another one replaces too"}},
+		{name: "replaces", typ: "list of nodes' names", def: "none", doc: "Nodes that this one takes the place of. If such a node is still declared, that is a [move](move.md). Lost nodes go by the names that they had in the configuration. A restore brings their data here, and points the placement constraints that named them to this node. A node that keeps its name needs none of this, whatever its new address and hostname.",
+			misuse: []string{"a node that another one replaces too", "a declared manager, if this node is a worker", "a declared node that itself replaces a declared one, or has no connection"}},
+		{name: "takes", typ: "list of applications' names", def: "none", doc: "Applications that [move](move.md) to this node with their data.", effect: "`apply` copies their data ahead, and `apply -cut-over` moves them.",
+			misuse: []string{"an application that another node takes too"}},
 	},
 	blocks: []*blockSpec{connectionSpec, engineSpec},
 	example: `node "m1" {
@@ -51,8 +53,8 @@ node "w" {
 // declared is a node with the places that the checks over all nodes point at.
 type declared struct {
 	Node
-	name, address, target, replaces hcl.Range
-	okTarget                        bool
+	name, address, target, replaces, takes hcl.Range
+	okTarget                               bool
 }
 
 func (l *loader) readNodes() {
@@ -171,6 +173,11 @@ func (l *loader) readNode(c *content, nested nestedBlocks, name string, at hcl.R
 	d.Labels = l.readLabels(c, sc)
 	replaces := l.strs(c, "replaces", sc)
 	d.Replaces, d.replaces = replaces.val, replaces.at
+	takes := l.strs(c, "takes", sc)
+	d.takes = takes.at
+	for _, application := range takes.val {
+		d.Takes = append(d.Takes, strings.TrimPrefix(application, "application."))
+	}
 	l.readConnection(c, nested.connection, &d, sc)
 	d.Engine = l.readEngine(nested.engine, sc)
 	l.nodes = append(l.nodes, d)

@@ -134,6 +134,7 @@ func (w *sourceWriter) node(n *Node) {
 	w.text("availability", n.Availability)
 	w.labels(n.Labels)
 	w.texts("replaces", n.Replaces)
+	w.texts("takes", n.Takes)
 	conn := &sourceWriter{}
 	switch c := &n.Connection; {
 	case c.None:

@@ -8,6 +8,8 @@ type AheadCopier interface {
 	// CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup, and removes those
 	// of other sources. It touches no place, and makes no volume. All requests are of one node and one repository.
 	CopyAhead(ctx context.Context, list []DataRestore, progress func(StoreProgress)) (CopiedAhead, error)
+	// PullAhead pulls an image by its digest.
+	PullAhead(ctx context.Context, node, digest string) error
 	// DropAhead removes all of the cluster's copies from a node.
 	DropAhead(ctx context.Context, d DataRestore) error
 }

@@ -195,7 +195,7 @@ func (q *Sequence) MetBy() string {
 		return "these data were restored already"
 	case plan.ForRecovery:
 		return "this recovery was carried out already, and its swarm answers"
-	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects:
+	case plan.ForBackup, plan.ForShape, plan.ForKeeping, plan.ForSchedule, plan.ForObjects, plan.ForMove:
 	}
 	return "a backup that is young enough is in the repository"
 }

@@ -54,6 +54,7 @@ something is due but can't be done.`,
 		Annotations: map[string]string{more: applyMore},
 		Example: `  requeen apply
   requeen apply -restore=yesterday -only=application.shop
+  requeen apply -cut-over
   requeen apply tonight.plan
   requeen apply -restore=9ef34f -only=volume.shop_uploads -files=2026/invoice.pdf
   requeen apply -digest sha256:… reviewed.plan`,

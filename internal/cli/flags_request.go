@@ -16,6 +16,7 @@ import (
 func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().BoolVar(&w.Backup, "backup", false, when+"make all backups now, even if they are not due")
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; recovery.allow must permit restore")
+	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false, when+"stop the applications, and start them on the nodes that replace or take them")
 	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
 	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
 	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")

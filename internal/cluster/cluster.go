@@ -26,6 +26,7 @@ type Cluster struct {
 	Index     index
 
 	inventory *applications.Inventory // see Inventory
+	redirect  map[string]string       // see Redirect
 }
 
 // Node is a declared node with what was found of it.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,13 +26,14 @@ func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source
 	}
 	if declared != nil {
 		own := *declared
+		own.Node = cmp.Or(c.redirect[own.Node], own.Node)
 		return &own, true
 	}
 	if !held.Found {
 		return &Source{}, false
 	}
 	node, subject := "", held.Subject()
-	if found != nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
+	if found != nil && c.redirect == nil && found.origin.Unreadable == "" && !c.holdsCopyFor(b, held, found.Node) {
 		if node = found.Node; found.IsAnonymous { // its container may have been made anew, with another volume
 			subject = found.Volume
 		}

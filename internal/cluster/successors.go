@@ -11,6 +11,9 @@ import (
 // Successor returns the declared node that stands for a node of a backup's time: the one whose host still
 // has its ID, else the one that replaces it, else the one of its name. It is nil where there is none.
 func (c *Cluster) Successor(name, nodeID string) *Node {
+	if target := c.redirect[name]; target != "" {
+		return c.Node(target)
+	}
 	for _, is := range []func(*Node) bool{
 		func(n *Node) bool { return nodeID != "" && n.NodeID() == nodeID },
 		func(n *Node) bool { return slices.Contains(n.Declared.Replaces, name) },

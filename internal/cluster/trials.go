@@ -10,12 +10,10 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// isOwnAddress reports whether an address is that of a manager of the swarm that answers, or of a declared node. The
-// target of a move does not count: if the old swarm answers, that move was given up.
+// isOwnAddress reports whether an address is that of a manager of the swarm that answers, or of a declared node.
 func (c *Cluster) isOwnAddress(address string) bool {
 	isDeclared := func(n schema.Node) bool {
-		isMoveTarget := slices.ContainsFunc(n.Replaces, func(old string) bool { return c.Declared.Node(old) != nil })
-		return !isMoveTarget && Canonical(n.Address) == Canonical(address)
+		return !c.Declared.IsIncoming(n.Name) && Canonical(n.Address) == Canonical(address)
 	}
 	isManager := func(n state.SwarmNode) bool { return n.ManagerAddr != "" && SameHost(n.ManagerAddr, address) }
 	return slices.ContainsFunc(c.Declared.Nodes, isDeclared) || slices.ContainsFunc(c.Observed.Swarm.Nodes, isManager)

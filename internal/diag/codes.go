@@ -85,6 +85,10 @@ const (
 	EngineFileLost        = "RQ149"
 	LargeSnapshot         = "RQ147"
 	BackupsRemoved        = "RQ150"
+	NotMoved              = "RQ151"
+	MoveUnfit             = "RQ290"
+	MoveUnfinished        = "RQ291"
+	MoveFailed            = "RQ460"
 	ServicesStop          = "RQ160"
 	DataWhileWritten      = "RQ161"
 	GlobalStops           = "RQ162"
@@ -258,6 +262,10 @@ var codes = []Code{
 	{SwarmEnds, Destructive, "Another swarm is shut down", "The hosts are in another swarm than the one in the backup, and that swarm may be healthy. Its state is set aside on its managers, and everything that it runs stops.", "Make sure that it was created by mistake (docker swarm init over the old swarm), and that the hosts don't belong to another cluster. Then approve."},
 	{EngineFileLost, Destructive, "Docker starts without a damaged database", "Docker fails on one of its own databases. requeen renames the file, and Docker makes an empty one. The plan says what was in it.", "If you have a good copy of the file, put it in its place and plan again. Otherwise approve this code."},
 	{LargeSnapshot, Destructive, "A new manager may not get the snapshot in time", "The quorum depends on the new manager at once, and the swarm commits nothing until it has the leader's snapshot. If the link is too slow for that, the transfer starts again and again, and only a new cluster gets the swarm back to one manager.", "Check that the link between the managers is fast enough, then approve. Or remove the configs and secrets that you don't need, and wait for the next snapshot."},
+	{NotMoved, Destructive, "Something does not move", "A move takes what the backup holds. The new side starts without the data and containers that the message names.", "To take them along, let the backup hold them. Otherwise approve this code."},
+	{MoveUnfit, Refusal, "The move can't be made", "Writes would be lost, or the new side is not ready. Nothing was stopped.", "Do what the message says, then: requeen plan -cut-over"},
+	{MoveUnfinished, Refusal, "The swarm is in a move", "A cut-over is at work or was interrupted, or the applications have left this swarm. No other plan runs on it, and no backup is made.", "If no cut-over is at work, finish it with requeen apply -cut-over, or return to the old side: requeen abandon"},
+	{MoveFailed, Refusal, "The cut-over has failed", "The message says why, and which side runs now.", "Fix the cause, then: requeen apply -cut-over. To return to the old side: requeen abandon"},
 	{BackupsRemoved, Hazard, "Backups are deleted", "Your keep rules no longer cover them. Deleted backups can't be recovered. The newest verified backup always stays.", "Check the list of backups. To keep more of them, raise a number in the keep block and plan again."},
 	{ServicesStop, Hazard, "Services are down while their data is read", "requeen scales the services that use a volume or directory to 0, reads the data, and scales them up again. During that time, each service has its old scale in the label io.requeen.scale. Docker remembers only one earlier version of a service, so docker service rollback does nothing useful after the backup.", "Run the backup at a quiet time. Or declare a before command that makes a consistent copy of the data, and remove quiesce. To go back to an earlier release after a backup, deploy that release again."},
 	{DataWhileWritten, Notice, "Data is read while it may change", "Applications may write while the data is read, or did so in the backup that is restored: neither quiesce nor a before command is configured, or somebody started a service meanwhile. A database restored from such a copy may be damaged.", "List the services that use the data in quiesce, or declare a before command that makes a consistent copy. If nothing writes to the data, there is nothing to do."},

@@ -50,7 +50,7 @@ func (w *World) JoinNode(ctx context.Context, s ports.Shape) error {
 	}
 	guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: s.Host.MachineID}
 	return w.asksToJoin(ctx, s.Node, guard, port, engine.JoinRequest{RemoteAddrs: []string{m.Address}, Token: token,
-		ListenAddr: listen, DataPathAddr: w.o.DataPathAddr}, func(ctx context.Context) error { return holdsNothing(ctx, h, s) })
+		ListenAddr: listen, DataPathAddr: w.o.DataPathAddr, Availability: s.Availability}, func(ctx context.Context) error { return holdsNothing(ctx, h, s) })
 }
 
 // takesPart tells whether the host's engine is in this swarm already, or about to

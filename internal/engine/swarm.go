@@ -55,6 +55,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 		KeyUndelivered: undelivered,
 		Lock:           lock,
 		Restores:       state.RestoreRecords(cluster.Spec.Labels),
+		Move:           state.ParseMove(cluster.Spec.Labels[state.MoveLabel], cluster.Spec.Labels[state.EpochLabel]),
 
 		ID:           cluster.ID,
 		CreatedAt:    cluster.CreatedAt.UTC(),

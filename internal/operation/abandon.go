@@ -24,9 +24,13 @@ type unwanted struct {
 	stays []string
 }
 
-// Abandon gives up the interrupted runs that have replaced nothing, after a question.
-func (s *Session) Abandon(ctx context.Context) error {
+// Abandon gives up the interrupted runs that have replaced nothing, after a question. With undoesMove it also
+// gives up a move that has ended, or whose new nodes don't answer.
+func (s *Session) Abandon(ctx context.Context, undoesMove bool) error {
 	if err := s.open(); err != nil {
+		return err
+	}
+	if isMove, err := s.abandonMove(ctx, undoesMove); isMove || err != nil {
 		return err
 	}
 	runs, err := s.cutRuns()

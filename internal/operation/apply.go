@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -47,6 +48,9 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if err := s.fits(p); err != nil {
 		return err
 	}
+	if p.Move != nil && p.Move.Stage != "" {
+		return diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself", Remedy: "requeen apply -cut-over"}
+	}
 	if len(p.Steps) == 0 {
 		return s.applyNothing(opts, p, digest)
 	}
@@ -55,12 +59,18 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 
 // applied runs a plan, and tells the hooks also of what it does not reach.
 func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	if p.Move.IsCutOver() {
+		return s.runCutOver(ctx, opts, p, digest, typed)
+	}
 	if err := s.backUpBeforeRollback(ctx, opts, p, digest, typed); err != nil {
 		return err
 	}
 	began := s.Now()
 	err := s.runPlan(ctx, opts, p, digest, raw, typed)
 	s.unmadeHooks(p, began, err)
+	if p.Move != nil && (err == nil || len(s.made) > 0 && !isInterruption(err)) { // a source that is lacking keeps no other from being copied
+		err = errors.Join(err, s.copyAhead(ctx, p))
+	}
 	return err
 }
 

@@ -33,6 +33,9 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, seenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
 	o.Manifests = &s.manifests
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)
+	if err == nil && s.followMove(ctx, st) {
+		st, err = observe.Read(ctx, s.cfg, s.pool, o)
+	}
 	switch {
 	case st == nil || st.Swarm != nil:
 		s.firstLook = time.Time{}

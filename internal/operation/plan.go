@@ -175,6 +175,12 @@ func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Pla
 	if s.recorded != nil {
 		return s.planOfFile(w)
 	}
+	if w.CutOver && !s.isSide {
+		return s.planCutOver(ctx, quiet)
+	}
+	if w.CutOver {
+		w.move.Arriving = s.observeArriving(ctx).Hosts
+	}
 	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime}, quiet)
 	return p, err
 }
@@ -247,9 +253,10 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 // whether the state was just looked at or comes from a file.
 func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
 	helpers, lacks := helpersFor(st)
+	w.move.Ahead, w.move.CutOver = true, w.CutOver
 	return plan.Build(plan.Input{
 		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
-		SkipBackup: w.SkipBackup, Files: w.paths(),
+		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.move,
 	})
 }

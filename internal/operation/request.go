@@ -29,6 +29,9 @@ type Request struct {
 	SkipBackup bool
 	// Files are the paths that are put back into the one volume or directory of Only, as they were typed.
 	Files []string
+	// CutOver asks for the cut-over of the declared move, and nothing else.
+	CutOver bool
+	move    plan.MoveRequest
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
 	quick []string // the applications of a quick backup
@@ -40,7 +43,7 @@ type Request struct {
 
 // IsSet reports whether anything is asked for.
 func (w Request) IsSet() bool {
-	return w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude)+len(w.Files) > 0 || len(w.Targets) > 0
+	return w.CutOver || w.Backup || w.SkipBackup || w.Restore != "" || w.Onto != "" || len(w.Only)+len(w.Exclude)+len(w.Files) > 0 || len(w.Targets) > 0
 }
 
 // Check refuses parts of a request that do not go together, or not with a run without locks.
@@ -51,7 +54,12 @@ func (w Request) Check(noLock bool) error {
 	if err := cmp.Or(w.checkFiles(), w.checkParts()); err != nil {
 		return err
 	}
+	others := w
+	others.CutOver = false
 	switch {
+	case w.CutOver && (others.IsSet() || noLock):
+		return diag.Diagnostic{Severity: diag.Error, Summary: "-cut-over can't be used with -backup, -restore, -only, -exclude, -target or -lock=false",
+			Detail: "A cut-over moves all that is declared to move, through a backup of its own.", Remedy: "remove those flags"}
 	case w.Onto != "" && w.Restore == "":
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-onto needs -restore",
 			Detail: "It names the manager for a restore, but there is no -restore.",

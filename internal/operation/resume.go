@@ -71,6 +71,11 @@ func (s *Session) resume(ctx context.Context, opts ApplyOptions) error {
 		if !open {
 			continue // the run before it has ended it, too
 		}
+		if isSettled, err := s.settleStage(ctx, c); err != nil {
+			return err
+		} else if isSettled {
+			continue
+		}
 		if opts.meant().LeavesOut(c.cut()) {
 			s.tell("The interrupted run does not continue, because -exclude leaves out what it restores: %s\n", c.plan.Summary)
 			if err := s.abandon(ctx, opts, c); err != nil {
@@ -236,6 +241,8 @@ func (s *Session) warnUnfinished() error {
 	for _, u := range runs {
 		code, _ := diag.Lookup(diag.UnfinishedRun)
 		switch {
+		case stageOf(u) != "" && s.cfg.DeclaresMove():
+			continue // the plan says how the move stands
 		case !u.replaced():
 			code.Remedy = finishOrGiveUp
 		case u.plan.KeepsSwarm(u.Intended):

@@ -153,6 +153,9 @@ func interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 
 // endedText says what stands after a run that was ended in mid-step.
 func endedText(p *plan.Plan) string {
+	if p.Move.IsCutOver() {
+		return "\nStopped at once. The applications may be down. To continue: requeen apply -cut-over. To return to the old side: requeen abandon"
+	}
 	if p.Recovery != nil && p.Recovery.Rung != plan.RungStart {
 		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, even after a reboot. To see where: requeen status. To continue: requeen apply"
 	}

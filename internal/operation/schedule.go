@@ -222,6 +222,9 @@ func (s *Session) openGiven(opts BackupRunOptions) error {
 	if err := s.load(environ...); err != nil {
 		return err
 	}
+	if s.cfg.IsIncoming(opts.On) { // only a finished move installs a schedule there
+		s.cfg = s.cfg.AfterMove()
+	}
 	if err := opts.adapt(s.cfg); err != nil {
 		return err
 	}

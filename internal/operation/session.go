@@ -88,6 +88,9 @@ type Session struct {
 
 	rollback *plan.Rollback // the last one that was run, see showUndo
 
+	isSide     bool           // it sees one view of a move, whatever becomes of that
+	beforeMove *schema.Config // as it was loaded, where cfg has followed a move
+
 	interrupted bool // while a plan was run, see mayBegin
 }
 
@@ -117,7 +120,7 @@ func (s *Session) open() (err error) {
 	if s.State != "" {
 		return s.readRecorded()
 	}
-	s.pool, err = host.NewPool(observe.Targets(s.cfg), host.Options{
+	s.pool, err = host.NewPool(observe.Targets(s.cfg.DuringMove()), host.Options{
 		SSHConfig: os.Getenv("RQ_SSH_CONFIG"),
 		Helper:    os.Getenv("RQ_HELPER"),
 		Restic:    os.Getenv("RQ_RESTIC"),

@@ -57,6 +57,8 @@ type Swarm struct {
 	Lock *Lock `json:"lock,omitempty"`
 	// Restores are the restores of data that are not at their end, sorted by ID.
 	Restores []RestoreRecord `json:"restores,omitempty"`
+	// Move is the record of the last cut-over, absent where there was none.
+	Move *Move `json:"move,omitempty"`
 	// VersionIndex is the highest object version seen: a lower bound of the
 	// raft index at the time of the look.
 	VersionIndex uint64 `json:"version_index"`

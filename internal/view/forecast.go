@@ -60,6 +60,9 @@ func afterSteps(p *plan.Plan) string {
 	for _, l := range p.LaterSchedules {
 		text += " " + plain(l.Text)
 	}
+	if p.Move != nil {
+		text += " " + plain(p.Move.Ahead)
+	}
 	return strings.TrimSpace(text)
 }
 

@@ -119,6 +119,8 @@ type PlanSummaryLine struct {
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
 	LaterSchedules []plan.LaterSchedule `json:"later_schedules,omitempty"`
+	// Move is set where the plan is for a move to other nodes.
+	Move *plan.Move `json:"move,omitempty"`
 }
 
 // DiagnosticLine is an error that ended the command; people read the same on
@@ -160,7 +162,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules})
+		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move})
 }
 
 // DiagnosticLines are what ended a command as lines.

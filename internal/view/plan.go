@@ -26,6 +26,8 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		why := "brings back what was deleted"
 		if slices.ContainsFunc(p.Steps, plan.Step.Destroys) {
 			why = "replaces data"
+		} else if p.Move.IsCutOver() {
+			why = "stops applications"
 		}
 		s.labelled("", "Expires:", "valid until "+stamp(p.Expires)+", for one run, because it "+why)
 	}

@@ -10,6 +10,8 @@ import (
 // DataWork is what a step on the applications' data is about: of volumes and
 // directories that share a service, which are read while it has no task.
 type DataWork struct {
+	// Ahead reports that a move copies this backup ahead.
+	Ahead bool `json:"ahead,omitempty"`
 	// Services are the names of the services that a quiesce step scales to 0, and
 	// that a resume step gives their scale back.
 	Services []string `json:"services,omitempty"`

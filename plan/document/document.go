@@ -49,6 +49,8 @@ type Plan struct {
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`
+	// Move is set where the plan is for a move to other nodes.
+	Move *Move `json:"move,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.
 	Recovery *Recovery `json:"recovery,omitempty"`
 	// Expires is when a plan without a recovery that replaces data may not be begun any
@@ -144,6 +146,8 @@ type Step struct {
 	SharedVolume string `json:"shared_volume,omitempty"`
 	// Adapt says of an adapt step what it changes.
 	Adapt *Adaptation `json:"adapt,omitempty"`
+	// Ahead says of a copy-ahead step what it copies.
+	Ahead *AheadWork `json:"ahead,omitempty"`
 	// Await says of an await-services step what it waits for.
 	Await *ServiceWait `json:"await,omitempty"`
 	// Objects tells of a create or update-service step what it brings back.

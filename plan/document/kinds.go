@@ -67,6 +67,16 @@ const (
 	CreateObjects Kind = "create"         // networks, configs, secrets or services are made anew
 	UpdateService Kind = "update-service" // a service becomes what it was
 
+	// CopyAhead brings copies of a move's data to the new node, beside their places.
+	CopyAhead Kind = "copy-ahead"
+
+	// Of a cut-over. Each makes and runs the plans of its stages.
+	CatchUp   Kind = "catch-up"   // the copy ahead is renewed, and the new side checked
+	StopOld   Kind = "stop-old"   // the applications are stopped, and backed up
+	StartNew  Kind = "start-new"  // they are restored on the new side, and waited for
+	RetireOld Kind = "retire-old" // the old side loses its schedule, and its nodes leave a swarm that stays
+	GoBack    Kind = "go-back"    // the new side is stopped, and the old one started
+
 	// PruneBackups is on a repository, and on no node.
 	PruneBackups Kind = "prune" // backups that no rule keeps are removed
 	// CopyBackup is on a repository, and on no node.
@@ -92,6 +102,7 @@ const (
 	ForKeeping  Purpose = "keeping"  // backups are copied to a repository or removed from it
 	ForSchedule Purpose = "schedule" // a timer on a host is put there or taken away
 	ForObjects  Purpose = "objects"  // single objects of a backup come back into a swarm that lives
+	ForMove     Purpose = "move"     // applications go to other nodes
 )
 
 // kindRow is what holds for every step of a kind, whatever the step is for.
@@ -131,6 +142,7 @@ var (
 	forShape    = []Purpose{ForShape}
 	forKeeping  = []Purpose{ForKeeping}
 	forSchedule = []Purpose{ForSchedule}
+	forMove     = []Purpose{ForMove}
 	forAnyNode  = []Purpose{ForRecovery, ForShape}
 	forAnyData  = []Purpose{ForBackup, ForData}
 	forAnyStart = []Purpose{ForBackup, ForRecovery, ForShape}
@@ -181,6 +193,13 @@ var kinds = map[Kind]kindRow{
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
+
+	CopyAhead: {word: "copy ahead to", purposes: []Purpose{ForData}, unseen: true},
+	CatchUp:   {word: "catch up on", purposes: forMove, unseen: true},
+	StopOld:   {word: "stop the applications on", purposes: forMove, unseen: true},
+	StartNew:  {word: "start the applications on", purposes: forMove, unseen: true},
+	RetireOld: {word: "retire", purposes: forMove, unseen: true},
+	GoBack:    {word: "go back to", purposes: forMove, unseen: true},
 
 	PruneBackups: {word: "prune", purposes: forKeeping, writes: true, unseen: true, unreviewed: true},
 	CopyBackup:   {word: "copy to", purposes: forKeeping, writes: true, unseen: true, unreviewed: true},

@@ -1,0 +1,235 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// Move is a declared move as the cluster stands now.
+type Move struct {
+	state.Move
+	// Behind are the IDs of the data and containers that the new side does not get.
+	Behind []string
+	// Vanishing are the IDs of the anonymous volumes that the engine deletes with the tasks.
+	Vanishing []string
+	// Users are the applications that are stopped, or whose data move.
+	Users []string
+}
+
+// MoveBlock returns the backup block that carries the data of a move, or nil.
+func MoveBlock(cfg *schema.Config) *schema.Backup {
+	return cmp.Or(lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() && b.Incremental }),
+		lists.Pointer(cfg.Backups, func(b *schema.Backup) bool { return b.TakesAllApplications() }))
+}
+
+// MoveInTheWay returns why nothing is planned for a swarm that is in a cut-over or was left by one, or nil.
+func (c *Cluster) MoveInTheWay() *Unmet {
+	if c.Observed.Swarm == nil {
+		return nil
+	}
+	m := c.Observed.Swarm.Move
+	goal := Goal{Value: "run the applications on one side of the move"}
+	switch {
+	case m.IsOpen():
+		return &Unmet{Code: diag.MoveUnfinished, About: goal, Remedy: diag.Remedy(diag.MoveUnfinished),
+			Reason: fmt.Sprintf("The cut-over from %s to %s is at work, or was interrupted (%s). The applications may be stopped, and no backup is made.", words.Some(m.Origins()), words.Some(m.Targets()), m.Phase)}
+	case m.HasLeft():
+		return &Unmet{Code: diag.MoveUnfinished, About: goal,
+			Reason: fmt.Sprintf("This swarm has moved to %s. Its applications stay stopped here.", words.Some(m.Targets())),
+			Remedy: "Use the configuration that declares the new nodes. To return here, with the old and the new nodes declared: requeen abandon -move"}
+	}
+	return nil
+}
+
+// Redirect lets the data and containers of some nodes belong on others, by their names.
+func (c *Cluster) Redirect(successors map[string]string) { c.redirect = successors }
+
+// DeclaredMove returns what is to move, or nil. Nodes are replaced first. Then one node after the other takes its applications.
+func (c *Cluster) DeclaredMove() *Move {
+	if !c.Usable() || !c.Declared.DeclaresMove() {
+		return nil
+	}
+	m := &Move{Move: state.Move{Epoch: c.Observed.Swarm.Epoch, Whole: c.Declared.MovesWholeSwarm()}}
+	successors := c.Declared.Successors()
+	for _, n := range c.Nodes {
+		if len(successors) == 0 {
+			m.Applications, successors = c.takenBy(n)
+		}
+	}
+	if len(successors) == 0 {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(successors)) {
+		moved := state.MovedNode{Name: name, To: successors[name]}
+		if e := c.Node(name).Entry; e != nil {
+			moved.ID, moved.Hostname, moved.Availability = e.ID, e.Hostname, e.Availability
+		}
+		m.Nodes = append(m.Nodes, moved)
+	}
+	if block := MoveBlock(c.Declared); block != nil {
+		m.Block = block.Name
+		c.addMovedServices(m)
+		c.addMovedSources(m)
+		c.addMovedContainers(m, *block)
+	}
+	m.Users, m.Behind = lists.Set(m.Users), lists.Set(m.Behind)
+	return m
+}
+
+// takenBy returns the applications that a node takes and that run elsewhere, and its name by those of their nodes.
+func (c *Cluster) takenBy(target *Node) (names []string, successors map[string]string) {
+	successors = map[string]string{}
+	add := func(application string, n *Node) {
+		if n != nil && n != target && slices.Contains(target.Declared.Takes, application) {
+			names, successors[n.Declared.Name] = lists.AppendNew(names, application), target.Declared.Name
+		}
+	}
+	for _, a := range c.Observed.Swarm.Applications {
+		for _, t := range a.Tasks {
+			if a.Mode == state.ModeReplicated {
+				add(cmp.Or(a.Stack, a.Name), c.DeclaredAs(t.NodeID))
+			}
+		}
+	}
+	for _, n := range c.Nodes {
+		for _, o := range standalone(n) {
+			if o.Running {
+				add(o.Application(), n)
+			}
+		}
+	}
+	return names, successors
+}
+
+func standalone(n *Node) []state.LocalContainer {
+	if n.Host.Storage == nil {
+		return nil
+	}
+	return lists.Filter(n.Host.Storage.Containers, func(o state.LocalContainer) bool { return o.IsStandalone() })
+}
+
+// concerns reports whether the move takes one of the applications from the old nodes.
+func (m *Move) concerns(applications ...string) bool {
+	return len(m.Applications) == 0 || slices.ContainsFunc(applications, func(name string) bool { return slices.Contains(m.Applications, name) })
+}
+
+// Stops reports whether a service loses its tasks for the move.
+func (m *Move) Stops(service string) bool {
+	return slices.ContainsFunc(m.Services, func(s state.MovedService) bool { return s.Name == service && s.Scale != "" })
+}
+
+// addMovedServices stops the services that have data or all their tasks on the old nodes.
+func (c *Cluster) addMovedServices(m *Move) {
+	for _, a := range c.Observed.Swarm.Applications {
+		application := cmp.Or(a.Stack, a.Name)
+		if !m.concerns(application) || a.IsJob() || a.Finished || len(m.Applications) > 0 && a.Mode == state.ModeGlobal {
+			continue
+		}
+		s := state.MovedService{Name: a.Name, Ran: a.Ran(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image}
+		nodes := lists.Set(lists.Map(a.Tasks, func(t state.PlannedTask) string { return t.NodeID }))
+		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
+		data := lists.Filter(c.SourcesOf(m.Block), func(d *Source) bool {
+			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
+			return isLeft && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
+		})
+		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
+		if a.IsToRun() && (m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0) {
+			if s.Scale, m.Users = state.ScaleValue(a.Replicas), append(m.Users, application); a.Mode == state.ModeGlobal {
+				s.Scale = state.ScaleGlobal
+			}
+		}
+		if isAllThere && len(left) == 1 && len(data) > 0 {
+			s.Home = left[0].Name
+			for _, d := range data {
+				if d.Volume != "" && !d.IsAnonymous {
+					s.Volumes = append(s.Volumes, d.Volume)
+				}
+			}
+		}
+		elsewhere := map[string]state.SwarmNode{}
+		for _, name := range m.Targets() {
+			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
+		}
+		if namesOldNode := !slices.Equal(m.Placed(s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode && !m.Whole {
+			m.Services = append(m.Services, s)
+		}
+	}
+}
+
+// CanRead reports whether the last backup can read a source, once the services are stopped.
+func (m *Move) CanRead(d *Source) bool {
+	needsTask := d.IsAnonymous || d.Dump != nil
+	return !needsTask || !slices.ContainsFunc(d.Services, m.Stops)
+}
+
+func (c *Cluster) addMovedSources(m *Move) {
+	successors := m.Successors()
+	for _, d := range c.SourcesOf(m.Block) {
+		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
+		switch {
+		case successors[d.Node] == "" || !m.concerns(d.Applications...) || d.Image != nil || d.Dump != nil || isOnShare:
+		case !m.CanRead(d):
+			if last := c.lastCopy(d.ID(), d.Node); last.Kind == "" || !last.Empty() {
+				m.Vanishing = append(m.Vanishing, d.ID())
+			}
+		case c.DataObstacle(d).Code != "":
+			m.Behind = append(m.Behind, d.ID())
+		default:
+			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
+		}
+	}
+	need := &Need{Block: *c.Declared.Backup(m.Block), Sources: c.SourcesOf(m.Block)}
+	for _, s := range c.Inventory().Sources {
+		isMeant := successors[s.Node] != "" && s.Kind != state.DataImage && !s.Shared && m.concerns(c.ApplicationsOf(s)...)
+		if isMeant && c.takenAs(need, s) == "" {
+			m.Behind = append(m.Behind, s.ID())
+		}
+	}
+	for _, id := range c.Inventory().Uncovered() {
+		if v, isOfService := (state.BackupData{Kind: state.DataVolume, Name: id[len(state.DataVolume)+1:], Anonymous: id}).ServiceVolume(); !isOfService || m.Stops(v.Service) {
+			m.Vanishing = append(m.Vanishing, id)
+		}
+	}
+}
+
+// addMovedContainers stops the containers that backups hold, and the others that use moved data. The rest keeps
+// running: requeen may reach the host or the repository through one of them.
+func (c *Cluster) addMovedContainers(m *Move, block schema.Backup) {
+	held := c.ContainersOf(block)
+	for _, n := range m.Nodes {
+		for _, o := range standalone(c.Node(n.Name)) {
+			if !m.concerns(o.Application()) {
+				continue
+			}
+			id := state.ContainerID(o.Name, n.Name)
+			isHeld := slices.ContainsFunc(held, func(h state.BackupContainer) bool { return h.ID() == id && !h.Missing })
+			if !isHeld {
+				m.Behind = append(m.Behind, id)
+			}
+			if isHeld || c.WritesToMoved(m, n.Name, o) {
+				m.Containers = append(m.Containers, state.MovedContainer{Name: o.Name, Node: n.Name, Running: o.Running || o.Restarting,
+					IsSteady: o.Running && !o.Restarting, Unhealthy: o.Unhealthy, IsHeld: isHeld})
+				m.Users = append(m.Users, o.Application())
+			}
+		}
+	}
+}
+
+// WritesToMoved reports whether a container of a node may write to data that move.
+func (c *Cluster) WritesToMoved(m *Move, node string, o state.LocalContainer) bool {
+	return slices.ContainsFunc(c.SourcesOf(m.Block), func(d *Source) bool {
+		writes := func(mount state.DataMount) bool {
+			isSame := mount.Source == cmp.Or(d.Volume, d.Path) || d.Path != "" && state.Within(mount.Directory(), d.Path)
+			return isSame && !mount.ReadOnly
+		}
+		return d.Node == node && slices.Contains(m.Sources, d.ID()) && slices.ContainsFunc(o.Mounts, writes)
+	})
+}

@@ -1,0 +1,249 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/clusterlock"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// Side is a swarm on which a cut-over acts between its stages. The move's lock keeps other cut-overs away, and its
+// record all other plans.
+type Side struct {
+	w     *World
+	swarm ports.Shape
+}
+
+// Side returns the swarm of an ID, which is reached through the declared managers.
+func (w *World) Side(swarmID string) Side {
+	return Side{w, ports.Shape{SwarmID: swarmID, Through: lists.Map(w.managers(""), func(name string) ports.Manager { return ports.Manager{Name: name} })}}
+}
+
+// How long a swarm may be without a leader, and how often it is asked meanwhile.
+const (
+	leaderPatience = time.Minute
+	sidePoll       = 200 * time.Millisecond
+)
+
+// call calls f through a manager, again and again while none answers.
+func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) error) error {
+	for until := time.Now().Add(leaderPatience); ; {
+		err := eachManager(ctx, s.swarm, func(m ports.Manager) error {
+			return s.w.onEngineFor(ctx, m.Name, forceTimeout, func(ctx context.Context, c *engine.Client) error { return ofSwarm(ctx, c, s.swarm, f) })
+		})
+		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || pause(ctx, time.Second) != nil {
+			return err
+		}
+	}
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err()
+}
+
+type moveLock struct{ Side }
+
+func (l moveLock) Change(ctx context.Context, change func(string) (string, bool)) error {
+	return l.call(ctx, func(ctx context.Context, c *engine.Client) error {
+		return c.ChangeLabel(ctx, state.MoveLockLabel, change)
+	})
+}
+
+// Lock keeps other cut-overs away.
+func (s Side) Lock(ctx context.Context, owner string) (ports.ClusterLock, error) {
+	held, err := clusterlock.Take(ctx, moveLock{s}, clusterlock.Options{Owner: owner, Run: "cut-over", Nonce: s.w.nonce})
+	if other := (*clusterlock.HeldError)(nil); errors.As(err, &other) {
+		return nil, fmt.Errorf("another cut-over is at work: %s", other.Lock.Owner)
+	} else if err != nil {
+		return nil, err
+	}
+	return held, nil
+}
+
+// Record stores the record of a move, or removes it for nil.
+func (s Side) Record(ctx context.Context, m *state.Move) error {
+	value := ""
+	if m != nil {
+		value = m.Label()
+	}
+	return s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+		return c.ChangeLabel(ctx, state.MoveLabel, func(string) (string, bool) { return value, true })
+	})
+}
+
+// eachService calls f for the services side by side. One that the swarm does not have is passed over.
+func (s Side) eachService(ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error) error {
+	return cmp.Or(eachAtOnce(list, releasesAtOnce, func(o state.MovedService) error {
+		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) })
+		if err == nil || errors.Is(err, engine.ErrNoSuchService) {
+			return nil
+		}
+		return fmt.Errorf("service %s: %w", o.Name, err)
+	})...)
+}
+
+// stopPatience is how long tasks may take to end.
+const stopPatience = 15 * time.Minute
+
+// StopServices takes the tasks of the move's services away, and waits until they have ended. No other run gives them back.
+func (s Side) StopServices(ctx context.Context, m *state.Move) error {
+	err := s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		return c.WithholdService(ctx, o.Name, "move "+m.ID, o.Scale)
+	})
+	names := lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name })
+	for until := time.Now().Add(stopPatience); err == nil && len(names) > 0; {
+		alive := 0
+		err = s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+			standing, err := c.ServiceScale(ctx, names[0])
+			alive = standing.Alive
+			return err
+		})
+		switch {
+		case errors.Is(err, engine.ErrNoSuchService), err == nil && alive == 0:
+			names, err = names[1:], nil
+		case err == nil && time.Now().After(until):
+			err = fmt.Errorf("the tasks of %s have not ended after %s", names[0], words.Span(stopPatience))
+		case err == nil:
+			err = pause(ctx, sidePoll)
+		}
+	}
+	return err
+}
+
+// PlaceServices gives the move's services the constraints that place returns.
+func (s Side) PlaceServices(ctx context.Context, m *state.Move, place func(state.MovedService) []string) error {
+	return s.eachService(ctx, m.Services, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		return c.PlaceService(ctx, o.Name, place(o))
+	})
+}
+
+// ResetImages gives the stopped services their digests back, where a restore has given them a local tag.
+func (s Side) ResetImages(ctx context.Context, m *state.Move) error {
+	pinned := lists.Filter(m.Stopped(), func(o state.MovedService) bool { return state.IsPinned(o.Image) })
+	return s.eachService(ctx, pinned, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		_, err := c.AdaptService(ctx, o.Name, engine.Adaptation{FormerImage: state.LocalTag(o.Image), Image: o.Image})
+		return err
+	})
+}
+
+// StartServices gives the stopped services their scale back. homes has the IDs of the nodes with the data, by the
+// names of the old nodes. A second call unties the services that run.
+func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
+	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
+		return c.ReleaseService(ctx, o.Name, o.Scale, state.Home(homes[o.Home]))
+	})
+}
+
+// SetAvailability changes whether a node takes tasks. One that the swarm does not have is passed over.
+func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) error {
+	err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+		return c.UpdateNode(ctx, nodeID, engine.NodeChange{Availability: &availability})
+	})
+	if errors.Is(err, engine.ErrNoSuchNode) {
+		return nil
+	}
+	return err
+}
+
+// eachNode calls f for the containers of each old node, on the node that successors name or else on that one.
+func (s Side) eachNode(ctx context.Context, m *state.Move, successors map[string]string, f func(context.Context, *engine.Client, []state.MovedContainer) error) error {
+	return errors.Join(eachAtOnce(words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node }), nodesAtOnce, func(list []state.MovedContainer) error {
+		return s.w.onEngineFor(ctx, cmp.Or(successors[list[0].Node], list[0].Node), stopPatience, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
+	})...)
+}
+
+func containerNames(list []state.MovedContainer) []string {
+	return lists.Map(list, func(c state.MovedContainer) string { return c.Name })
+}
+
+// ReadContainers adds the restart policies of the containers to a record.
+func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
+	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+		err := c.ReadRestartPolicies(ctx, list)
+		for _, read := range list {
+			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool { return o.Node == read.Node && o.Name == read.Name })
+			m.Containers[at].Restart, m.Containers[at].Retries = read.Restart, read.Retries
+		}
+		return err
+	})
+}
+
+// StopContainers stops the containers of the old side.
+func (s Side) StopContainers(ctx context.Context, m *state.Move) error {
+	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+		return c.StopContainers(ctx, containerNames(list))
+	})
+}
+
+// HoldContainers keeps the containers of the old side from starting with their host.
+func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
+	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+		return c.SetRestartPolicies(ctx, list, false)
+	})
+}
+
+// StartContainers undoes HoldContainers and StopContainers. It leaves one that does not start to the wait that follows.
+func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
+	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+		err := c.SetRestartPolicies(ctx, list, true)
+		_, failure := c.StartContainers(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })))
+		return errors.Join(err, failure)
+	})
+}
+
+// SetContainersAside renames the containers of the old side, whose node stays in use.
+func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
+	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+		return c.SetContainersAside(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
+	})
+}
+
+// Running returns the containers that run on a node.
+func (s Side) Running(ctx context.Context, node string) (list []state.Container, err error) {
+	err = s.w.onEngineFor(ctx, node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+		list, err = c.Running(ctx)
+		return err
+	})
+	return list, err
+}
+
+// Vacate removes the move's containers from a new node. That of a new swarm also leaves, and its tasks are waited for.
+func (s Side) Vacate(ctx context.Context, m *state.Move, node string) error {
+	successors := m.Successors()
+	return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error {
+		err := c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsHeld && successors[o.Node] == node }))
+		if err != nil || !m.Whole {
+			return err
+		}
+		if err := c.Leave(ctx, true); err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
+			return err
+		}
+		for {
+			running, err := c.Running(ctx)
+			if err != nil || !slices.ContainsFunc(running, func(o state.Container) bool { return o.TaskID != "" }) {
+				return err
+			}
+			if err := pause(ctx, sidePoll); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+// PullAhead pulls an image by its digest.
+func (w *World) PullAhead(ctx context.Context, node, digest string) error {
+	return w.onEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullDigest(ctx, digest) })
+}

@@ -1,0 +1,138 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// movedApplications are a stack with a database, and a container outside the swarm. data_web refuses to start on a
+// host that has /etc/broken.
+const movedApplications = `set -e
+docker service rm data_mariadb data_redis data_queue data_sqlite
+docker service create -q --no-resolve-image --stop-signal KILL --name data_web --label com.docker.stack.namespace=data --container-label com.docker.stack.namespace=data \
+	--constraint node.hostname==m1 --mount src=data_files,dst=/files --mount type=bind,src=/etc,dst=/host,readonly localhost/box:1 sh -c '[ ! -e /host/broken ] && exec sleep 9999999'
+docker service create -q --no-resolve-image --stop-signal KILL --name agent --mode global localhost/box:1 sleep 9999999
+docker run -d --name notes-1 --restart always --stop-signal KILL -l com.docker.compose.project=notes -v notes_files:/files localhost/box:1 sleep 9999999`
+
+type moving struct{ rolledBack }
+
+var cutOver = []string{"apply", "-cut-over", "-auto-approve"}
+
+func newMove(t *testing.T, name string, workers int) moving {
+	s := moving{rolledBack{databases{&shop{swarm: newSwarm(t, lab.Options{Name: name, Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}}}
+	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
+	_, err := s.lab.DeployDatabases(s.ctx, func(line string) { t.Log(line) })
+	must(t, err)
+	s.on("m1", movedApplications)
+	s.succeeds("m1", s.in("postgres", "/sql 'create table written (n int)'"))
+	for range workers {
+		_, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
+		must(t, err)
+	}
+	return s
+}
+
+func (s moving) initialises(repository string) {
+	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+repository, "-identity", s.identity())
+	s.adopts("written/cluster.rq.hcl")
+	s.append("recovery { service_timeout = \"45s\" }\n")
+}
+
+// declaresSuccessor boots a host that replaces m1, and returns its name.
+func (s moving) declaresSuccessor() string {
+	n, err := s.lab.AddNode(s.ctx, "manager")
+	must(s.t, err)
+	s.append(fmt.Sprintf("node %q {\n address = %q\n role = \"manager\"\n replaces = [\"m1\"]\n}\n", n.Name, n.Address))
+	return n.Name
+}
+
+// TestMoveOfASwarm moves a server under load, after cut-overs that are killed, fail and are given up.
+func TestMoveOfASwarm(t *testing.T) {
+	s := newMove(t, "move", 0)
+	s.initialises(s.repository())
+	s.refuses([]string{"RQ290", "Nothing is to move"}, cutOver...)
+	next := s.declaresSuccessor()
+	client := s.writesNumbers("m1", next)
+	s.prints(s.does("apply", "-auto-approve"), "Nothing runs on the new side yet", "has copies of 3 sources")
+	if has := s.on(next, "docker ps -aq; docker volume ls -q; docker info --format '{{.Swarm.LocalNodeState}}'"); has != "inactive" {
+		t.Fatalf("after the copy ahead %s has: %s", next, has)
+	}
+
+	s.killedAt("prepare", cutOver...)
+	s.refuses([]string{"RQ291"}, "backup", "run", "state")
+	s.prints(s.run("status"), "RQ291")
+	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
+	client.servedBy("m1")
+
+	s.on(next, "touch /etc/broken")
+	s.refuses([]string{"RQ460", "the applications run on m1 again", "data_web does not run"}, cutOver...)
+	client.servedBy("m1")
+	s.on(next, "rm /etc/broken")
+
+	s.killedAt("resume", cutOver...)
+	s.prints(s.does(cutOver...), "The applications run on "+next, "DNS", "Remove the block of m1")
+	client.servedBy(next)
+	must(t, s.lab.Kill(s.ctx, "m1"))
+	s.prints(s.does("status"), "Protected as of")
+	must(t, s.lab.StartNode(s.ctx, "m1"))
+	s.succeeds("m1", "docker node ls")
+	client.servedBy(next)
+
+	s.prints(s.does("abandon", "-move", "-auto-approve"), "does not come back", "run on m1 again")
+	client.forgets(next)
+	client.servedBy("m1")
+	if policy := s.on("m1", "docker inspect --format '{{.HostConfig.RestartPolicy.Name}}' notes-1"); policy != "always" {
+		t.Errorf("notes-1 has the restart policy %q", policy)
+	}
+	s.does("backup", "run", "state")
+}
+
+// TestMoveWithinASwarm replaces the manager of a living swarm under load, and then moves the applications to a worker.
+func TestMoveWithinASwarm(t *testing.T) {
+	s := newMove(t, "movenode", 1)
+	s.initialises(s.repository())
+	next := s.declaresSuccessor()
+	client := s.writesNumbers("m1", next, "w1")
+	s.prints(s.does("apply", "-auto-approve"), "has copies of 3 sources")
+
+	s.killedAt("await-services", cutOver...)
+	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
+	client.forgets(next)
+	client.servedBy("m1")
+	s.hasNodes("m1", "m1 w1")
+
+	s.prints(s.does(cutOver...), "The applications run on "+next, "node.hostname=="+next)
+	client.servedBy(next)
+	s.hasNodes(next, next+" w1")
+	s.prints(s.does("status"), "Protected as of")
+
+	s.removesBlockOf("m1")
+	s.edit(`node "w1" {`, "node \"w1\" {\n takes = [\"data\", \"notes\"]")
+	s.prints(s.does("apply", "-auto-approve"), "w1 has copies of 3 sources")
+	s.killedAt("restore-volume", cutOver...)
+	s.prints(s.does(cutOver...), "The applications run on w1", "node.hostname==w1")
+	client.servedBy("w1")
+	s.refuses([]string{"RQ290", "Nothing is to move"}, cutOver...)
+	s.prints(s.does("status"), "Protected as of")
+}
+
+func (s moving) hasNodes(manager, want string) {
+	s.t.Helper()
+	if has := s.on(manager, "docker node ls --format '{{.Hostname}}' | sort | xargs"); has != want {
+		s.t.Fatalf("the swarm has the nodes %s, want %s", has, want)
+	}
+}
+
+func (s moving) removesBlockOf(node string) {
+	file := filepath.Join(s.dir, "cluster.rq.hcl")
+	text, err := os.ReadFile(file)
+	must(s.t, err)
+	s.configure(regexp.MustCompile(`(?s)node "`+node+`" \{.*?\n\}\n`).ReplaceAllString(string(text), ""))
+}

@@ -1,0 +1,152 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/move"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// StopNew implements move.Sides.
+func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
+	c.beginReturn(ctx, m)
+	c.hadStarted = true
+	side := c.sideOf(document.StageStart, m.Whole)
+	st, err := side.Observe(ctx)
+	if err != nil {
+		return err
+	}
+	var reached []string
+	for _, name := range m.Targets() {
+		if h := st.Host(name); h != nil && h.Engine.Answered == state.Present {
+			reached = append(reached, name)
+		} else if !c.assumesDead {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name, Summary: "Docker on " + name + " does not answer, so the applications may run there",
+				Detail: "The old side stays stopped.", Remedy: "Bring it back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
+		}
+	}
+	if !m.Whole {
+		err = errors.Join(c.old.StopServices(ctx, m), c.drainTargets(ctx, m))
+	}
+	for _, name := range reached {
+		err = errors.Join(err, effects.New(side.effects()).Side(c.swarmID).Vacate(ctx, m, name))
+	}
+	if m.Whole && err == nil {
+		err = c.unschedule(ctx, side, reached)
+	}
+	return err
+}
+
+func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
+	if !m.ReplacesNodes() {
+		return nil
+	}
+	targets, err := c.targetEntries(ctx, m)
+	for _, n := range targets {
+		err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
+	}
+	return err
+}
+
+// StartOld implements move.Sides. A service that does not run again is reported, and does not keep the move open.
+func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
+	c.beginReturn(ctx, m)
+	homes := map[string]string{}
+	for _, n := range m.Nodes {
+		if homes[n.Name] = n.ID; m.ReplacesNodes() {
+			err = errors.Join(err, c.old.SetAvailability(ctx, n.ID, n.Availability))
+		}
+	}
+	if !m.Whole {
+		err = errors.Join(err, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return s.Constraints }), c.old.ResetImages(ctx, m))
+	}
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(c.old.StartServices(ctx, m, homes), c.old.StartContainers(ctx, m)); err != nil {
+		return err
+	}
+	c.trouble = errors.Join(c.run(ctx, document.StageReturn, m), c.old.StartServices(ctx, m, homes))
+	if m.ReplacesNodes() {
+		c.trouble = errors.Join(c.trouble, c.run(ctx, document.StageExpel, m))
+	}
+	c.warnIfNotClosed(ctx, m)
+	return nil
+}
+
+// beginReturn is called before the first effect of a return. An interrupt that has caused it does not end it.
+func (c *cutOver) beginReturn(ctx context.Context, m *state.Move) {
+	if c.current == plan.GoBack {
+		return
+	}
+	if c.mayGoOn() != nil {
+		c.interrupt, c.wasInterrupted = nil, true
+	}
+	c.hasStepFailed = true
+	c.begin(plan.GoBack)
+	c.warnIfNotClosed(ctx, m)
+}
+
+// warnIfNotClosed closes the journals of the stages. One that stays open keeps no application down.
+func (c *cutOver) warnIfNotClosed(ctx context.Context, m *state.Move) {
+	if err := c.closeInterrupted(ctx, m.Whole); err != nil {
+		c.before.warnOf("An interrupted part of the move could not be cleaned up", err)
+	}
+}
+
+// abandonMove gives up the cut-over, and reports whether there was one. Without isForced it is one that has not
+// ended, and whose new nodes answer.
+func (s *Session) abandonMove(ctx context.Context, isForced bool) (bool, error) {
+	record := s.recordSide()
+	if _, err := record.Observe(ctx); err != nil {
+		return false, err
+	}
+	m := record.moveRecord()
+	switch {
+	case m.HasLeft() && isForced:
+	case m.IsOpen() && m.IsDecided():
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The applications run on " + words.Some(m.Targets()) + " already", Remedy: "to finish the move: requeen apply -cut-over"}
+	case m.IsOpen():
+	case isForced:
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "There is no move to give up",
+			Detail: "No cut-over is open, and no old swarm answers that has moved. A finished move within a swarm is undone by another move.", Remedy: "to see how the swarm stands: requeen status"}
+	default:
+		return false, nil
+	}
+	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	s.tell("The cut-over from %s to %s: requeen starts the applications on %[1]s again, with the data that they had there.\n", old, next)
+	if m.HasStarted {
+		s.tell("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
+	}
+	if !s.AutoApprove {
+		if err := s.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve"); err != nil {
+			return true, err
+		}
+	}
+	return true, s.inMove(ctx, &plan.Plan{}, func(ctx context.Context, c *cutOver, now *state.Move) error {
+		if now == nil || now.Label() != m.Label() {
+			return errors.New("the move has changed meanwhile: try again")
+		}
+		c.assumesDead = isForced
+		if err := move.GoBack(ctx, c, now); err != nil {
+			return err
+		}
+		if m.IsDecided() {
+			_, failure := c.before.putSchedules(ctx, schedulesOf(c.before.cfg))
+			c.trouble = errors.Join(c.trouble, failure)
+		}
+		if c.trouble != nil {
+			return withCause(fmt.Sprintf("The move is given up, but not all is as it was on %s", old), c.trouble, "to see how it stands: requeen status")
+		}
+		s.tell("\nThe applications run on %s again. If DNS points to %s, change it back.\n", old, next)
+		return nil
+	})
+}

@@ -1,0 +1,138 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/move"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+// finish makes the first backup and the schedules of the new side, and says what is left to the user.
+func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) error {
+	s := c.after
+	if len(m.Applications) > 0 {
+		s = c.before
+	}
+	defer s.notify()
+	c.dropCopies(ctx, s, m)
+	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
+	err := c.mayGoOn()
+	if err == nil {
+		err = s.firstBackups(ctx, ApplyOptions{}, following)
+	}
+	if due := schedulesOf(s.cfg); len(due) > 0 && !isInterruption(err) {
+		err = s.laterSchedules(ctx, following, due, err)
+	}
+	text, left := c.outcome(m)
+	c.emitStep(apply.StepDone)
+	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(left, " ")})
+	if !s.JSON {
+		s.Screen(s.Out).LeftToDo(text, left)
+	}
+	if err != nil {
+		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
+	}
+	return nil
+}
+
+func schedulesOf(cfg *schema.Config) (list []plan.LaterSchedule) {
+	for _, b := range cfg.Backups {
+		if b.Schedule != nil {
+			list = append(list, plan.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
+		}
+	}
+	return list
+}
+
+// dropCopies removes the copies that no restore has taken.
+func (c *cutOver) dropCopies(ctx context.Context, s *Session, m *state.Move) {
+	st, err := s.Observe(ctx)
+	if err != nil {
+		return
+	}
+	for _, h := range declared(st, m.Targets()) {
+		at := ports.DataRestore{Shape: ports.Shape{Cluster: s.cfg.Cluster.Name, Node: h.Name, Token: highestToken(st), Host: h}}
+		if err := effects.New(s.effects()).DropAhead(ctx, at); err != nil {
+			s.warnOf("Copies that are not needed stay on "+h.Name, err)
+		}
+	}
+}
+
+// outcome returns what the move has done, and the things that are left to the user.
+func (c *cutOver) outcome(m *state.Move) (text string, left []string) {
+	old := words.Some(m.Origins())
+	text = "The applications run on " + words.Some(m.Targets()) + "."
+	if c.downtime > 0 {
+		text += fmt.Sprintf(" They were down for at most %s.", words.Span(c.downtime))
+	}
+	for _, n := range m.Nodes {
+		if from, to := c.during.cfg.Node(n.Name), c.during.cfg.Node(n.To); from != nil && to != nil {
+			left = append(left, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
+		}
+	}
+	if len(c.changes) > 0 {
+		left = append(left, "Make these changes in your stack files or your panel, or the next deployment undoes them. "+strings.Join(lists.Set(c.changes), " "))
+	}
+	if len(m.Applications) > 0 {
+		return text, append(left, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
+	}
+	return text, append(left,
+		fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then: requeen apply", old),
+		fmt.Sprintf("Switch %s off once you trust the move. Its data are untouched. What runs there outside Docker, such as cron jobs, has not moved.", old))
+}
+
+// failure says why a cut-over has ended, and which side runs.
+func (c *cutOver) failure(m *state.Move, err error) error {
+	var failed *move.Error
+	if !errors.As(err, &failed) {
+		if isInterruption(err) {
+			return &apply.InterruptedError{Done: "nothing was stopped", Next: "to move: requeen apply -cut-over"}
+		}
+		return err
+	}
+	old, next := words.Some(m.Origins()), words.Some(m.Targets())
+	switch {
+	case failed.IsBack && c.trouble == nil && c.wasInterrupted:
+		return &apply.InterruptedError{Done: "the applications run on " + old + " again", Next: "to move: requeen apply -cut-over"}
+	case failed.IsBack && c.trouble == nil:
+		d := withCause("The cut-over has failed, and the applications run on "+old+" again", failed.Cause, "fix that, then: requeen apply -cut-over")
+		if c.hadStarted {
+			d.Detail += fmt.Sprintf(" What was written on %s meanwhile stays in its volumes.", next)
+		}
+		return d
+	case failed.IsBack:
+		return withCause("The cut-over has failed, and not all is as it was on "+old, errors.Join(failed.Cause, c.trouble), "to see how it stands: requeen status")
+	case m.IsDecided():
+		return withCause("The applications run on "+next+", but the move is not finished", failed.Cause, "fix that, then: requeen apply -cut-over")
+	}
+	return withCause("The cut-over is not finished, and the applications may be down", errors.Join(failed.Cause, failed.Return),
+		"To continue: requeen apply -cut-over. To return to "+old+": requeen abandon")
+}
+
+// withCause returns an error of a move. The remedies of its causes stay, unless they are for a run of their own.
+func withCause(summary string, cause error, remedy string) diag.Diagnostic {
+	var details []string
+	causes := terminal.Explain(cause)
+	if isInterruption(cause) {
+		causes = diag.Diagnostics{{Summary: "The run was interrupted"}}
+	}
+	for _, d := range causes {
+		details = append(details, words.Sentence(words.Capital(d.Summary)), d.Detail)
+		if isOfItsOwnRun := strings.Contains(d.Remedy, "requeen apply") || strings.Contains(d.Remedy, "requeen status"); d.Remedy != "" && !isOfItsOwnRun {
+			details = append(details, words.Sentence(words.Capital(d.Remedy)))
+		}
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: summary, Detail: strings.Join(strings.Fields(strings.Join(details, " ")), " "), Remedy: remedy}
+}

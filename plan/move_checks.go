@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+const (
+	noMoveBlock  = "A move goes through a backup of all applications, and no block makes one."
+	addMoveBlock = "Add these lines to a backup block: incremental = true, applications {}"
+)
+
+// checkMove refuses a move that would lose writes, or that the new side can't take.
+func (p *planner) checkMove(m *cluster.Move) {
+	if m.Block == "" {
+		p.refuseMove(m, noMoveBlock, addMoveBlock)
+		return
+	}
+	if resting := p.cluster.AtRest(); len(resting)+len(p.cluster.PendingRestores()) > 0 {
+		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
+	}
+	p.checkOrigins(m)
+	p.checkTargets(m)
+	for _, s := range m.Stopped() {
+		if db := p.cluster.AnonymousDatabaseOf(s.Name); db != nil {
+			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
+		}
+	}
+	for _, db := range p.cluster.Inventory().Homeless {
+		if slices.Contains(m.Users, p.cluster.ApplicationOf(db.Name)) {
+			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
+		}
+	}
+	if len(m.Applications) > 0 {
+		p.checkTaken(m)
+	}
+}
+
+func (p *planner) checkOrigins(m *cluster.Move) {
+	for _, name := range m.Origins() {
+		n := p.cluster.Node(name)
+		if n.Doubt != nil || n.Entry == nil || n.Host.Storage == nil {
+			p.refuseMove(m, name+" can't be checked, or is not in the swarm", fmt.Sprintf("Bring it back. If it is lost, remove its block. To see what is wrong with %s: requeen status", name))
+			continue
+		}
+		for _, o := range n.Host.Storage.Containers {
+			isStopped := m.Stops(o.Service) || slices.ContainsFunc(m.Containers, func(c state.MovedContainer) bool { return c.Name == o.Name && c.Node == name })
+			if o.Running && !isStopped && p.cluster.WritesToMoved(m, name, o) {
+				p.refuseMove(m, fmt.Sprintf("%s on %s writes to data that move, and the move would not stop it", cmp.Or(o.Service, o.Name), name),
+					"Wait until it ends, or stop it. If it belongs to another application, move that one too.")
+			}
+		}
+	}
+	if !m.Whole {
+		return
+	}
+	for _, e := range p.cluster.Strangers() {
+		if !e.Down() {
+			p.refuseMove(m, fmt.Sprintf("The node %s is not in the configuration, so its data would stay behind", e.Hostname), "Declare it, and name it in replaces of a new node.")
+		}
+	}
+}
+
+func (p *planner) checkTargets(m *cluster.Move) {
+	for _, name := range m.Targets() {
+		if n := p.cluster.Node(name); n != nil {
+			if n.Doubt != nil || n.Entry == nil || !n.Entry.TakesTasks() || n.Host.Storage == nil {
+				p.refuseMove(m, name+" is not in the swarm, takes no tasks, or can't be checked", "Let it join first: requeen apply")
+			}
+			continue
+		}
+		switch h := lists.Pointer(p.in.Move.Arriving, func(h *state.Host) bool { return h.Name == name }); {
+		case h == nil:
+			p.refuseMove(m, name+" was not observed", "Plan where the hosts can be reached: requeen plan -cut-over")
+		case h.Problem != nil:
+			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
+		case !h.Fresh():
+			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer", fmt.Sprintf("A new host needs Docker and nothing else. If the swarm on %s is not needed, type there: docker swarm leave --force", name))
+		}
+	}
+}
+
+// checkTaken refuses applications that would not find their place on the node that takes them.
+func (p *planner) checkTaken(m *cluster.Move) {
+	target := p.cluster.Node(m.Targets()[0])
+	if target.Entry == nil {
+		return
+	}
+	name := target.Declared.Name
+	for _, s := range m.Services {
+		placed := m.Placed(s.Constraints, map[string]state.SwarmNode{name: *target.Entry})
+		if unfulfilled := state.Unfulfilled(target.Entry, placed); len(unfulfilled) > 0 {
+			p.refuseMove(m, fmt.Sprintf("%s does not fulfil %s of the service %s", name, words.List(unfulfilled), s.Name), "Give the node that label or role, or remove the constraint.")
+		}
+	}
+	for _, c := range m.Containers {
+		if target.Host.Storage.Container(c.Name) != nil {
+			p.refuseMove(m, fmt.Sprintf("%s has a container %s already", name, c.Name), "Remove or rename it.")
+		}
+	}
+	for _, d := range p.cluster.SourcesOf(m.Block) {
+		others := lists.Filter(d.Applications, func(application string) bool { return !slices.Contains(m.Applications, application) })
+		switch {
+		case !slices.Contains(m.Sources, d.ID()):
+		case len(others) > 0:
+			p.refuseMove(m, fmt.Sprintf("%s also belongs to %s", d.ID(), words.List(others)), "Name them in takes too.")
+		case !d.Found:
+			p.refuseMove(m, fmt.Sprintf("The block of %s names the node %s, where later backups would read old data", d.ID(), d.Node), "Remove that block for the move, and declare it again with the new node.")
+		case len(p.cluster.WritersOf(name, d.Volume, d.Path)) > 0:
+			p.refuseMove(m, fmt.Sprintf("%s has other data in the place of %s, which are in use", name, d.ID()), "Stop the containers that use them, or choose another node.")
+		}
+	}
+}
+
+// moveHazards names what the new side does not get. Each needs an approval.
+func (p *planner) moveHazards(m *cluster.Move) {
+	p.plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
+	if len(m.Behind) > 0 {
+		p.hazard(diag.NotMoved, 0, "", "No backup holds %s, so %s on %s", words.Few(m.Behind, 20), words.Plural(len(m.Behind), "it stays", "they stay"), words.Some(m.Origins()))
+	}
+	if len(m.Vanishing) > 0 {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved,
+			Text:   fmt.Sprintf("Docker deletes the anonymous volumes of a service when it stops, as in a deployment. These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
+			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
+	}
+}
