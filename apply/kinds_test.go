@@ -20,6 +20,8 @@ func TestEveryKindIsRun(t *testing.T) {
 				s.DataRestore = &plan.DataRestore{}
 			case plan.ForObjects:
 				s.Objects = &plan.ObjectsBack{}
+			case plan.ForMove: // the steps of a cut-over stand for plans of their own
+				continue
 			case plan.ForShape, plan.ForKeeping, plan.ForSchedule:
 			}
 			if have := s.Purpose(); have != purpose {

@@ -8,7 +8,6 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // copyAhead brings the copies on the new node of a move to the state of a backup.
@@ -60,7 +59,7 @@ func copyAhead(ctx context.Context, t *task) error {
 
 // stopForMove stops the applications in the last backup of a move, once the swarm is copied.
 func (r *runner) stopForMove(ctx context.Context, s plan.Step) error {
-	if r.plan.Move == nil || r.plan.Move.Stage != document.StageLast || s.ID == 1 || !r.plan.Steps[s.ID-2].BeginsBackup() {
+	if r.plan.Move == nil || r.plan.Move.Stage != plan.StageLast || s.ID == 1 || !r.plan.Steps[s.ID-2].BeginsBackup() {
 		return nil
 	}
 	if r.req.StopForMove == nil || r.result.Resumed {

@@ -157,6 +157,8 @@ const (
 	ForSchedule = document.ForSchedule
 	ForObjects  = document.ForObjects
 	ForMove     = document.ForMove
+
+	StageLast = document.StageLast
 )
 
 // The risks.

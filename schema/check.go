@@ -67,7 +67,9 @@ func (l *loader) checkNodes() {
 func (l *loader) checkManagers() {
 	var managers []declared
 	for _, d := range l.nodes {
-		isLeaving := slices.ContainsFunc(l.nodes, func(o declared) bool { return o.Name != d.Name && slices.Contains(o.Replaces, d.Name) })
+		isLeaving := slices.ContainsFunc(l.nodes, func(o declared) bool {
+			return o.Name != d.Name && o.Role == RoleManager && slices.Contains(o.Replaces, d.Name)
+		})
 		if d.Role != RoleManager || isLeaving {
 			continue
 		}

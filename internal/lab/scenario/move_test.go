@@ -42,7 +42,7 @@ func newMove(t *testing.T, name string, workers int) moving {
 func (s moving) initialises(repository string) {
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+repository, "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.append("recovery { service_timeout = \"45s\" }\n")
+	s.edit("\nrecovery {", "\nrecovery {\n service_timeout = \"30s\"")
 }
 
 // declaresSuccessor boots a host that replaces m1, and returns its name.
@@ -131,7 +131,7 @@ func (s moving) hasNodes(manager, want string) {
 }
 
 func (s moving) removesBlockOf(node string) {
-	file := filepath.Join(s.dir, "cluster.rq.hcl")
+	file := filepath.Join(s.dir, "lab.rq.hcl")
 	text, err := os.ReadFile(file)
 	must(s.t, err)
 	s.configure(regexp.MustCompile(`(?s)node "`+node+`" \{.*?\n\}\n`).ReplaceAllString(string(text), ""))
