@@ -193,6 +193,8 @@ func (s Selector) admits(b *state.Backup) bool {
 	switch {
 	case b.Kind == state.KindSafety && !s.WithSafety:
 		return false
+	case b.IsUndo(): // it holds what somebody has rolled back
+		return false
 	case b.IsPartial() && (s.Partial == nil || !s.Partial(b)):
 		return false
 	}
