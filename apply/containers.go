@@ -44,11 +44,11 @@ func (t *task) stopAgain(ctx context.Context, users []string) error {
 	return nil
 }
 
-// readyContainers gets the images of the containers that a restore starts, before it replaces any data. A restore
-// that replaces none goes ahead: one container that can't be made is no reason to keep the others down.
+// readyContainers gets the images of the containers that a restore starts, before it replaces any data or
+// rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
 func (r *runner) readyContainers(ctx context.Context) error {
 	replacesData := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
-	if _, hasBegun := r.Replacing(); hasBegun || !replacesData {
+	if _, hasBegun := r.Replacing(); hasBegun || !replacesData && r.plan.Rollback == nil {
 		return nil
 	}
 	var lacks, sources []string
@@ -96,7 +96,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 	if err != nil {
 		return t.acted(ctx, "Making containers on "+t.step.Node, err)
 	}
-	var starting []string
+	starting := startedAlong(t.plan, t.step)
 	for i, c := range list {
 		if made[i].Aside != "" {
 			t.note(t.step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
@@ -190,7 +190,8 @@ func (t *task) startStopped(ctx context.Context) error {
 	for _, id := range ids {
 		name, node := state.SplitContainerID(id)
 		hasRestored := func(s plan.Step) bool {
-			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) && slices.Contains(containerNames(s.Containers), name)
+			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) &&
+				slices.Contains(append(containerNames(s.Containers), startedAlong(t.plan, s)...), name)
 		}
 		if t.staysStopped(name, node) {
 			continue

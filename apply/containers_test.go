@@ -122,3 +122,39 @@ func TestARestoreThatChangedNothingStartsItsContainersAgain(t *testing.T) {
 		t.Errorf("%v; the containers are: %s", err, containersNow(w))
 	}
 }
+
+// rollsContainersBack returns withContainers as a rollback without data. adminer is only stopped, beside edge.
+func rollsContainersBack() (*applytest.World, *plan.Plan) {
+	w, p := withContainers()
+	w.Containers["container.adminer@m2"] = &applytest.Container{Running: true}
+	p.Steps[1].Node = "m2"
+	p.Steps = slices.Delete(p.Steps, 2, 4)
+	for i := range p.Steps {
+		p.Steps[i].ID = i + 1
+	}
+	p.Rollback = &plan.Rollback{ID: p.Steps[0].DataRestore.ID, Backup: p.Steps[0].DataRestore.Backup, Applications: []string{"shop"}}
+	return w, p
+}
+
+func TestARollbackStartsTheContainersOfANodeTogether(t *testing.T) {
+	w, p := rollsContainersBack()
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "StartContainers" && c.Stage == applytest.After && !w.Containers["container.adminer@m2"].Running {
+			t.Error("edge has started without adminer")
+		}
+		return nil
+	}
+	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestARollbackStopsNothingWithoutTheOldImages(t *testing.T) {
+	w, p := rollsContainersBack()
+	w.HeldContainers[edge], w.Images = applytest.Container{Image: "edge:1"}, map[string][]string{}
+	_, err, _ := start(w.Process(), request(p, t.TempDir()))
+	var failed *apply.RunError
+	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "Nothing was stopped") || !w.Containers[edge].Running {
+		t.Errorf("%v; the containers are: %s", err, containersNow(w))
+	}
+}

@@ -73,6 +73,10 @@ func restoreRecord(p *plan.Plan, id string) (r state.RestoreRecord) {
 	r.Stopped = stoppedContainers(p, id)
 	if p.Rollback != nil {
 		r.Rollback = &state.RollbackRecord{ID: p.Rollback.ID, Parts: p.Rollback.Parts}
+		if len(r.Sources) == 0 {
+			r.ID, r.Backup = id, p.Rollback.Backup
+			r.Repository, r.Sources = updatedServices(p)
+		}
 	}
 	return r
 }
