@@ -29,6 +29,9 @@ func TestSingleFilesArePlannedOrRefused(t *testing.T) {
 		{"a b", asIs, "restore-files"},
 		{"17/main-notes", postgres, "restore-files"},
 		{"logo.png", sqlite, "restore-files"},
+		{"x", func(_ *state.State, b *state.Backup) {
+			b.Data = append(b.Data, state.BackupData{Kind: "volume", Name: "pgdata@m1", Node: "m1", Found: true})
+		}, "restore-files"},
 		{"17", postgres, "RQ287"},
 		{"17/main/base/1", postgres, "-only=volume.pgdata"},
 		{"app.db-wal", sqlite, "RQ287"},

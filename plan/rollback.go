@@ -21,6 +21,7 @@ type rollback struct {
 	only, exclude []string // as they were typed
 	names         []string // of the applications
 	added         []string // the services that they have got since
+	common        []commonDirectory
 	// continued is the interrupted rollback whose place this one takes, nil for none.
 	continued *state.RollbackRecord
 }
@@ -62,11 +63,11 @@ func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	if b.refused {
 		return
 	}
-	b.warnOfKept(r)
 	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(r.InPlaceOf) == 0 && !r.Brings() {
-		b.allThere = "all that you ask for is as in backup " + parts.Backup
+		b.changeNothing(r)
 		return
 	}
+	b.warnOfKept(r)
 	b.describe(r)
 	b.planSteps(r)
 }
@@ -148,6 +149,11 @@ func (b *rollback) describe(r data.Restore) {
 			d.BackupOnly = undone
 		}
 	}
+	if replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills }); replacesData && d.BackupBlock != "" {
+		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs,
+			Text:   "The backup that undoes this rollback is made before " + words.Some(b.names) + " " + words.Plural(len(b.names), "stops", "stop") + ". What is written in between is in no backup, only in the data that are moved aside.",
+			Remedy: "If the undo must lose no write, keep the clients away before you apply the plan."})
+	}
 	if why != "" {
 		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
 			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status"})
@@ -159,7 +165,11 @@ func (b *rollback) planSteps(r data.Restore) {
 	if r.Brings() || len(r.InPlaceOf) > 0 {
 		r.Withheld, r.Stopped = append(r.Withheld, b.runningServices()...), b.runningContainers()
 	}
-	r.RollsBack = true
+	// Else a task of the current release could pass for the old one, or the swarm could return to it.
+	updated := lists.Filter(b.runningServices(), func(name string) bool {
+		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
+	})
+	r.Withheld, r.UpdatesServices, r.RollsBack = append(r.Withheld, updated...), len(updated) > 0, true
 	servers := b.prepare(&r)
 	r.BeforeResume = func() {
 		b.stopAdded(r)

@@ -43,12 +43,12 @@ func (b *rollback) usersOfSource(d data.Restored) (names []string) {
 		services = d.Place.Dump.Clients
 	}
 	for _, name := range services {
-		if b.cluster.Application(name) != nil {
+		if a := b.cluster.Application(name); a != nil && !d.IsOnlySeenBy(a) {
 			names = append(names, b.cluster.ApplicationOf(name))
 		}
 	}
 	for _, c := range b.liveContainers() {
-		if (c.node == d.Node || d.Held.Shared) && data.Uses(&state.Application{Mounts: c.Mounts}, &d.Place) {
+		if (c.node == d.Node || d.Held.Shared) && data.UsesAsData(&state.Application{Mounts: c.Mounts}, &d.Place) {
 			names = append(names, c.Application())
 		}
 	}
@@ -79,7 +79,7 @@ func (b *rollback) refuseLacking() {
 	var ids []string
 	users := b.heldUsers()
 	for _, d := range b.cluster.Sources {
-		isMounted := slices.ContainsFunc(d.Applications, b.wantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.Uses(a, d) })
+		isMounted := slices.ContainsFunc(d.Applications, b.wantsApplication) && slices.ContainsFunc(users, func(a *state.Application) bool { return data.UsesAsData(a, d) })
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
@@ -97,7 +97,8 @@ func (b *rollback) refuseLacking() {
 func (b *objectsBack) keptData(r data.Restore, isOf func(application string) bool) (ids []string) {
 	for _, s := range b.cluster.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
-			return d.Place.Node == s.Node && slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject)
+			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
+			return d.Place.Node == s.Node && (isInside || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		if s.Kind != state.DataImage && !isBrought && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
@@ -108,19 +109,65 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 
 // warnOfKept names the data and images that do not go back with the applications.
 func (b *rollback) warnOfKept(r data.Restore) {
-	kept := b.keptData(r, b.wantsApplication)
-	for _, s := range b.asked {
-		image := s.Fields["image"].Value
-		isBrought := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool {
-			return d.Image != nil && d.Image.Reference == image && b.wantsPart(d.ID())
-		})
-		if isService(s) && !state.IsPinned(image) && !isBrought {
-			kept = lists.AppendNew(kept, "the image "+image)
-		}
+	kept := slices.DeleteFunc(b.keptData(r, b.wantsApplication), b.isInCommon)
+	excluded, unknown := b.keptImages(r)
+	for _, image := range excluded {
+		kept = append(kept, "the image "+image)
 	}
 	if len(kept) > 0 {
 		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
 			Remedy: "Check that the rest of the application can work with that."})
+	}
+	if len(unknown) > 0 {
+		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
+			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."})
+	}
+	b.warnOfCommon()
+}
+
+const oldImageRemedy = `Deploy the old image by its digest or by a tag of its own. For later backups to hold such images: applications { images = "all" }`
+
+func (b *rollback) unknownImagesWords(images []string) string {
+	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
+}
+
+// keptImages returns the tags whose images do not go back: those that -exclude names, and those that the backup lacks.
+// A container that is still there has its image.
+func (b *rollback) keptImages(r data.Restore) (excluded, unknown []string) {
+	images := lists.Map(lists.Filter(b.asked, isService), func(s state.Spec) string { return s.Fields["image"].Value })
+	for _, c := range r.Containers {
+		if !c.IsThere() {
+			images = append(images, c.Held.Image)
+		}
+	}
+	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
+		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == image })
+		switch {
+		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.wantsPart(d.ID()) }):
+		case len(held) > 0 || NamedBy(b.exclude, imagePart(image)):
+			excluded = append(excluded, image)
+		default:
+			unknown = append(unknown, image)
+		}
+	}
+	return excluded, unknown
+}
+
+func imagePart(reference string) string {
+	return state.DataImage + "." + state.SourceName(reference, "")
+}
+
+// changeNothing ends a rollback that has no step. That is no success while an image may be another one.
+func (b *rollback) changeNothing(r data.Restore) {
+	if _, unknown := b.keptImages(r); len(unknown) > 0 {
+		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+data.Flags("exclude", lists.Map(unknown, imagePart)),
+			"%s Nothing else is to be changed", b.unknownImagesWords(unknown))
+		return
+	}
+	b.warnOfKept(r)
+	b.allThere = "all that you ask for is as in backup " + b.parts.Backup
+	if len(b.common) > 0 {
+		b.allThere += ", but for " + words.Some(lists.Map(b.common, func(dir commonDirectory) string { return dir.path })) + ", which is not compared"
 	}
 }
 

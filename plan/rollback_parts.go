@@ -37,18 +37,54 @@ func (p *planner) wantsApplication(name string) bool {
 	return name != "" && p.in.request().Names(applicationPrefix+name)
 }
 
-// latestOfApplications returns the newest backup with good data of the applications. What was saved before a rollback
-// was not wanted, so it does not count.
+// latestOfApplications returns the newest backup without a doubtful copy of the applications' data, else the newest.
+// The blocks that take most of them count. What an old backup holds never makes it the better one.
 func (p *planner) latestOfApplications() (*lineage.Candidate, string) {
-	isOfThem := func(d state.BackupData) bool { return p.wantsApplication(d.Application) }
-	holds := func(b *state.Backup) bool { return !b.IsUndo() && slices.ContainsFunc(b.Data, isOfThem) }
-	holdsGood := func(b *state.Backup) bool {
-		return holds(b) && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return isOfThem(d) && (d.Missing || d.IsSuspect()) })
+	takesApplications := func(b *state.Backup) bool {
+		block := p.cluster.Declared.Backup(b.Backup)
+		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
 	}
-	if c, why := p.latest(p.selector, holdsGood, holds, func(b *state.Backup) bool { return !b.IsUndo() }); c != nil || why != "" {
-		return p.firstCopy(c), why
+	takesData := func(b *state.Backup) bool {
+		block := p.cluster.Declared.Backup(b.Backup)
+		return block != nil && len(block.Data) > 0
 	}
-	return p.newestBackup(false)
+	good := func(takes lineage.Want) lineage.Want {
+		return func(b *state.Backup) bool { return takes(b) && len(p.flawedCopies(b)) == 0 }
+	}
+	c, why := p.latest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
+	if c == nil && why == "" {
+		return p.newestBackup(false)
+	}
+	if c != nil {
+		p.warnOfPassedOver(c.Backup)
+	}
+	return p.firstCopy(c), why
+}
+
+// flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
+func (p *planner) flawedCopies(b *state.Backup) (ids []string) {
+	for _, held := range b.Data {
+		if !held.Missing && !held.IsDoubtful() || NamedBy(p.in.Exclude, held.ID()) {
+			continue
+		}
+		place, _ := p.cluster.PlaceOf(b, held) // a manifest names no application of a declared source
+		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications), p.wantsApplication) {
+			ids = append(ids, held.ID())
+		}
+	}
+	return ids
+}
+
+// warnOfPassedOver names the newest backup that latest has passed over for its data.
+func (p *planner) warnOfPassedOver(used *state.Backup) {
+	newer := lists.Pointer(p.choice.Newer, func(c *lineage.Candidate) bool { return len(p.flawedCopies(c.Backup)) > 0 })
+	if newer == nil {
+		return
+	}
+	p.plan.Hazards = lists.AppendNew(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
+		Text: fmt.Sprintf("Uses backup %s (%s old). The newer %s has no good copy of %s.",
+			used.ID, words.Span(p.in.Now.Sub(used.TakenAt)), newer.Backup.ID, words.Some(p.flawedCopies(newer.Backup))),
+		Remedy: "To use that one anyway: -restore=" + newer.Backup.ID})
 }
 
 // heldApplications returns the names of the backup's applications, sorted. A partial one has the specs of others too.
@@ -120,16 +156,21 @@ func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.App
 		case held.Dump != nil:
 			return held.Dump.Service == a.Name
 		}
-		return place.Kind != "" && data.Uses(a, place)
+		return place.Kind != "" && data.UsesAsData(a, place)
 	})
 }
 
 // expandApplications adds the applications' sources and containers to -only. Their objects are named already.
-func (b *objectsBack) expandApplications() {
+func (b *rollback) expandApplications() {
 	backup, users := b.from.Backup, b.heldUsers()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if b.isOfApplications(held, users) && !NamedBy(b.in.Exclude, held.ID()) {
+		if !b.isOfApplications(held, users) || NamedBy(b.in.Exclude, held.ID()) {
+			continue
+		}
+		if dir, isCommon := b.commonDirectory(held, users); isCommon {
+			b.common = append(b.common, dir)
+		} else {
 			own = append(own, held.ID())
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -96,6 +97,36 @@ func TestRollback(t *testing.T) {
 			Rollback: &state.RollbackRecord{ID: "r1", Parts: []string{"-only=application.shop"}}}}
 		in.State.Swarm.Services = []state.ServiceScale{{Name: "shop_web", Mode: state.ModeReplicated}}
 	}
+	specsInterrupted := func(in *plan.Input) {
+		interrupted(in)
+		in.State.Swarm.Restores[0].Sources = []string{"service.shop_web"}
+	}
+	backup := func(in *plan.Input) *state.Backup { return &in.State.Repositories[0].Backups[0] }
+	fromRegistry := func(in *plan.Input) { backup(in).Data = backup(in).Data[:2] }
+	sameSpecs := func(in *plan.Input) { fromRegistry(in); in.State.Parts[0].Held = in.State.Parts[0].Live }
+	binds := func(path string) state.DataMount { return state.DataMount{Type: state.MountBind, Source: path} }
+	// inPanel has shop_web mount a path of /etc/panel, and blog another path.
+	inPanel := func(own, blogs string, databases ...state.Database) func(*plan.Input) {
+		return func(in *plan.Input) {
+			b, web := backup(in), in.State.Swarm.Application("shop_web")
+			d := state.BackupData{Kind: "directory", Name: "/etc/panel", Node: "w1", Found: true, Files: 5, Application: "shop", Object: "panel.tar", Databases: databases}
+			b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
+			in.State.Host("w1").Storage.Paths = []state.LocalPath{{Path: "/etc/panel", Kind: state.PathDirectory}}
+			in.State.Parts[0].Held[1].Binds, web.Mounts = []state.DataMount{binds(own)}, append(web.Mounts, binds(own))
+			blog(in).Mounts = append(blog(in).Mounts, binds(blogs))
+		}
+	}
+	// withNewer adds a backup of an hour later.
+	withNewer := func(edit func(newer *state.Backup)) func(*plan.Input) {
+		return func(in *plan.Input) {
+			r, newer, parts := &in.State.Repositories[0], *backup(in), in.State.Parts[0]
+			newer.ID, newer.TakenAt, newer.Data = "newer", newer.TakenAt.Add(time.Hour), slices.Clone(newer.Data)
+			edit(&newer)
+			parts.Backup = newer.ID
+			r.Backups, in.State.Parts, in.Restore = append(r.Backups, newer), append(in.State.Parts, parts), "latest"
+		}
+	}
+	undo := withNewer(func(b *state.Backup) { b.Pinned = &state.Pin{Reason: state.UndoReason("r1")} })
 	for name, c := range map[string]struct {
 		only, exclude string
 		edit          func(*plan.Input)
@@ -105,7 +136,7 @@ func TestRollback(t *testing.T) {
 		"a pattern":        {only: "application.*", exclude: "application.blog", steps: whole, says: "back up shop, then roll it back"},
 		"the data stay":    {exclude: "volume.*", steps: "quiesce, " + image + specs + end, says: "not in the backup: volume.shop_files."},
 		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},
-		"specs alone":      {exclude: "image.* volume.*", steps: specs + "await-services", says: "Stops shop_worker"},
+		"specs alone":      {exclude: "image.* volume.*", steps: "quiesce, " + specs + end, says: "services to 0 (shop_web)."},
 		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
 		"an unknown name":  {only: "application.shopp", says: "It has blog and shop."},
 		"a pattern and a partial backup": {only: "application.*", steps: whole, says: "back up shop, then",
@@ -129,8 +160,25 @@ func TestRollback(t *testing.T) {
 			parts := &in.State.Parts[0]
 			parts.Held, parts.Live = append(parts.Held, shop()[0]), append(parts.Live, shop()[0])
 		}, says: "-only=application.shop"},
-		"an interrupted one is taken over": {edit: interrupted, steps: whole, says: "roll shop back"},
-		"no restore of data releases it":   {only: "volume.shop_files", edit: interrupted, says: "RQ282 A rollback to backup"},
+		"later writes":                 {steps: whole, says: "What is written in between is in no backup"},
+		"an unknown image":             {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not say which image was behind shop:1"},
+		"only an unknown image":        {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
+		"an unknown image is excluded": {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},
+		"a panel's directory":          {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), steps: whole, says: " -only=directory./etc/panel -files=shop/files"},
+		"a database in a panel's directory": {edit: inPanel("/etc/panel/db", "/etc/panel", state.Database{Kind: state.PostgreSQL, Directory: "./db"}),
+			says: "RQ281 blog also uses directory./etc/panel"},
+		"a shared directory": {edit: inPanel("/etc/panel", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
+		"an agent":           {edit: inPanel("/etc/panel", "/"), steps: "quiesce, " + image + volume + "directory./etc/panel on w1 replacing, " + specs + end},
+		"latest names no application": {steps: whole, says: "back to backup newer", edit: withNewer(func(b *state.Backup) {
+			b.Data[0].Application, b.Data[0].OtherApplications, b.Data[2].Application = "a", []string{"shop"}, "a"
+		})},
+		"latest is disturbed":                  {edit: withNewer(func(b *state.Backup) { b.Data[0].Disturbed = true }), steps: whole, says: "The newer newer has no good copy of volume.shop_files"},
+		"latest is no undo":                    {edit: undo, steps: whole, says: "back to backup 2"},
+		"nor for one volume":                   {only: "volume.shop_files", edit: undo, steps: "quiesce, " + volume + "resume", says: "from backup 2"},
+		"one of specs is taken over":           {exclude: "image.* volume.*", edit: specsInterrupted, steps: "quiesce, " + specs + end},
+		"one of specs is taken over with data": {edit: specsInterrupted, steps: whole},
+		"an interrupted one is taken over":     {edit: interrupted, steps: whole, says: "roll shop back"},
+		"no restore of data releases it":       {only: "volume.shop_files", edit: interrupted, says: "RQ282 A rollback to backup"},
 		"no plain plan releases it": {edit: func(in *plan.Input) { interrupted(in); in.Restore, in.Only = "", nil },
 			steps: "any", says: "RQ282 A rollback to backup"},
 	} {

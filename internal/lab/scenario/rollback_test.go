@@ -85,6 +85,14 @@ func TestRollback(t *testing.T) {
 	s.does("backup", "run", "state")
 	s.prints(s.does("status"), "Protected as of")
 
+	// Specs alone: the service waits without a task, also through an interruption.
+	s.on("m1", "docker service update -q --no-resolve-image --env-add BAD=1 data_mail")
+	s.killedAt("update-service", "apply", restore, "-only=application.data", "-exclude=volume.*,image.*", "-auto-approve", rollbackApproval)
+	s.prints(s.run("plan"), "RQ282")
+	s.undoOf(s.does("apply", "-auto-approve"))
+	s.runs("old", "200000", good)
+	s.succeeds("m1", "! docker exec $(docker ps -q --filter name=data_mail) env | grep BAD")
+
 	// The broken state can't be backed up.
 	s.edit("\n  applications {", "\n  volume \"notes_files\" {\n node = \"m1\"\n before { command = [\"false\"] }\n }\n  applications {")
 	again := []string{"apply", restore, "-only=application.notes", "-auto-approve", rollbackApproval}

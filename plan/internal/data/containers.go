@@ -29,8 +29,8 @@ func (c Container) namesake() *state.LocalContainer {
 	return c.Node.Host.Storage.Container(c.Held.Name)
 }
 
-// isThere reports whether the node has this very container.
-func (c Container) isThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
+// IsThere reports whether the node has this very container.
+func (c Container) IsThere() bool { return c.namesake() != nil && c.namesake().Origin == c.Held.Origin }
 
 func (c Container) isOnNewMachine() bool {
 	return c.Held.Machine != state.MachineMark(c.Node.Host.MachineID)
@@ -39,7 +39,7 @@ func (c Container) isOnNewMachine() bool {
 // IsLost reports whether the container was lost with its host or its swarm. A machine that has a newer one has
 // its data too.
 func (c Container) IsLost() bool {
-	return c.isOnNewMachine() || c.Node.Fresh() && (c.namesake() == nil || c.isThere())
+	return c.isOnNewMachine() || c.Node.Fresh() && (c.namesake() == nil || c.IsThere())
 }
 
 // uses reports whether the container needs a source of the same backup.
@@ -58,7 +58,7 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
-		isSettled := func() bool { return !r.Recovers && c.isThere() && (c.namesake().Running || !held.Running) }
+		isSettled := func() bool { return !r.Recovers && c.IsThere() && (c.namesake().Running || !held.Running) }
 		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
 			return slices.Contains(r.InPlaceOf, o.ID) && slices.Contains(o.Sources, held.ID())
 		})
@@ -229,13 +229,13 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	for _, c := range list {
 		work = append(work, document.ContainerWork{Name: c.Held.Name, Start: c.Held.Running, Source: c.Held.ID(),
 			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c), LoadsImage: r.loadsImageOf(c)})
-		if !c.isThere() {
+		if !c.IsThere() {
 			made = append(made, c.Held.Name)
 		}
-		if !c.isThere() && c.namesake() != nil {
+		if !c.IsThere() && c.namesake() != nil {
 			replaced = append(replaced, c.Held.Name)
 		}
-		if !c.isThere() && !c.Held.Running {
+		if !c.IsThere() && !c.Held.Running {
 			stopped = append(stopped, c.Held.Name)
 		}
 	}

@@ -36,6 +36,9 @@ func (p *Planner) FilesStep(goal cluster.Goal, c *lineage.Candidate, paths []str
 	if len(wanted) == 0 {
 		return f.refuse(diag.DataUnfit, f.findCommand(paths[0]), "Backup %s does not hold %s. It holds %s", c.Backup.ID, words.List(p.in.Only), words.Few(PartsOf(c.Backup), MostParts))
 	}
+	if exact := lists.Filter(wanted, func(d state.BackupData) bool { return slices.Contains(p.in.Only, d.ID()) }); len(exact) > 0 {
+		wanted = exact // a plain name also matches the copies on other nodes
+	}
 	if len(wanted) > 1 {
 		return f.refuse(diag.FilesUnfit, "Name one of them in -only.", "-files needs one volume or directory, and -only means %s", words.Few(lists.Map(wanted, state.BackupData.ID), MostParts))
 	}
@@ -87,7 +90,7 @@ func (f filesBack) sourceRefusal() *cluster.Unmet {
 		return f.refuse(diag.FilesUnfit, "Leave out -files: "+f.wholeCommand(), "%s is a single file. Its containers see another one only when they start again", f.held.ID())
 	}
 	for _, p := range f.paths {
-		if db := databaseAt(f.held, p); db != "" {
+		if db := DatabaseAt(f.held, p); db != "" {
 			return f.refuse(diag.DatabaseFiles, "Restore the whole database: "+f.wholeCommand(),
 				"%q belongs to %s, or holds it. A database's files can only be restored together, while it is stopped", p, db)
 		}
@@ -95,9 +98,9 @@ func (f filesBack) sourceRefusal() *cluster.Unmet {
 	return nil
 }
 
-// databaseAt names the database that has files at a path or below it, "" for none. A manifest does not say which
+// DatabaseAt names the database that has files at a path or below it, "" for none. A manifest does not say which
 // files are SQLite's: here their names count, and on the host their content.
-func databaseAt(held state.BackupData, name string) string {
+func DatabaseAt(held state.BackupData, name string) string {
 	overlaps := func(dir string) bool {
 		a, b := path.Join("/", name), path.Join("/", dir)
 		return state.Within(a, b) || state.Within(b, a)

@@ -47,6 +47,7 @@ type Restore struct {
 	BeforeContainers func()   // plans the swarm's networks, which containers may need; may be nil
 	BeforeResume     func()   // plans what else its services wait for; may be nil
 	RollsBack        bool     // whole applications wait for it, and not only the users of its data
+	UpdatesServices  bool     // withheld services get other specs, so it is recorded even if it brings nothing
 	Stopped          []string // the IDs of containers that are stopped for it, whatever they mount
 	WithoutImages    bool     // the backup can't be read for them
 }
@@ -69,7 +70,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 	slices.Sort(services)
 	services = slices.Compact(services)
 	inTheWay := p.containersInTheWay(r)
-	brings := r.Brings()
+	brings := r.Brings() || r.UpdatesServices
 	hasContainers := len(inTheWay)+len(r.Containers) > 0 || p.hasStoppedContainers(r)
 	isRecorded := len(services)+len(dumps) > 0 || hasContainers // an interrupted dump is half restored, whoever waits for it
 	if brings && !r.Recovers && isRecorded {
@@ -124,6 +125,9 @@ func (p *Planner) RestoreSteps(r Restore) {
 	isInSwarm := brings && r.Recovers || isRecorded
 	if isInSwarm || r.Continues && len(r.List) == 0 {
 		words := "Scales the services back up, now that their data are restored"
+		if r.RollsBack {
+			words = "Scales the services back up, now that they are rolled back"
+		}
 		if len(inTheWay) > 0 || p.hasStoppedContainers(r) {
 			words += ", and starts the containers that were stopped for them"
 		}
@@ -266,7 +270,8 @@ func (p *Planner) Former(goal cluster.Goal, list []Restored) (ids, withheld []st
 			return nil, nil, UnfinishedRollback(goal, r)
 		}
 		for _, source := range r.Sources {
-			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || strings.HasPrefix(source, state.DataImage+".") || strings.HasPrefix(source, state.ContainerPart+".")
+			isData := !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
+			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || !isData
 			if isDispensable || brings(list, source) {
 				continue
 			}
