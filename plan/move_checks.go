@@ -123,7 +123,7 @@ func (p *planner) checkTaken(m *cluster.Move) {
 func (p *planner) moveHazards(m *cluster.Move) {
 	p.plan.Move.Losses = slices.Concat(m.Behind, m.Vanishing)
 	if len(m.Behind) > 0 {
-		p.hazard(diag.NotMoved, 0, "", "No backup holds %s, so %s on %s", words.Few(m.Behind, 20), words.Plural(len(m.Behind), "it stays", "they stay"), words.Some(m.Origins()))
+		p.hazard(diag.NotMoved, 0, "", "Backup %q does not hold %s. That stays on %s", m.Block, words.Few(m.Behind, 20), words.Some(m.Origins()))
 	}
 	if len(m.Vanishing) > 0 {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved,

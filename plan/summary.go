@@ -14,6 +14,9 @@ import (
 
 // summary is the plan in one line.
 func (p *planner) summary(needs []*cluster.Need) string {
+	if m := p.plan.Move; m != nil && m.Stage != "" {
+		return fmt.Sprintf("move from %s to %s, stage %s: %s", words.Some(m.From), words.Some(m.To), m.Stage, words.Count(len(p.plan.Steps), "step", "steps"))
+	}
 	if p.plan.Rollback != nil {
 		return p.rollbackSummary()
 	}

@@ -16,7 +16,7 @@ import (
 // Move is a declared move as the cluster stands now.
 type Move struct {
 	state.Move
-	// Behind are the IDs of the data and containers that the new side does not get.
+	// Behind names the data and containers that the new side does not get.
 	Behind []string
 	// Vanishing are the IDs of the anonymous volumes that the engine deletes with the tasks.
 	Vanishing []string
@@ -184,6 +184,18 @@ func (c *Cluster) addMovedSources(m *Move) {
 			m.Behind = append(m.Behind, d.ID())
 		default:
 			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
+			if !d.Found && len(d.Exclude) > 0 {
+				m.Behind = append(m.Behind, words.List(d.Exclude)+" in "+d.ID())
+			}
+		}
+	}
+	if patterns := c.Declared.Backup(m.Block).Applications.ExcludeFiles; len(patterns) > 0 {
+		m.Behind = append(m.Behind, "the files "+words.List(patterns))
+	}
+	for _, d := range c.Sources { // that only other blocks declare
+		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
+		if !d.Found && d.Dump == nil && successors[d.Node] != "" && m.concerns(d.Applications...) && !slices.ContainsFunc(c.SourcesOf(m.Block), isSame) {
+			m.Behind = append(m.Behind, d.ID())
 		}
 	}
 	need := &Need{Block: *c.Declared.Backup(m.Block), Sources: c.SourcesOf(m.Block)}

@@ -317,7 +317,7 @@ const notReached = "Not reached: "
 // to. What else the plan does not reach is another's to tell.
 func notMade(p *plan.Plan, name string, asked bool) error {
 	for _, u := range p.Unmet {
-		if !u.OfBackup(name) {
+		if !u.OfBackup(name) && u.Code != diag.MoveUnfinished {
 			continue
 		}
 		err := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: notReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}

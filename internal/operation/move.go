@@ -26,7 +26,7 @@ type cutOver struct {
 	approved []string // codes
 	sink     apply.Sink
 
-	assumesDead bool // new nodes that don't answer are off
+	areOff []string // the new nodes that don't answer, and of which the user has said that they are off
 
 	current        plan.Kind // the step that is at work
 	hasStepFailed  bool

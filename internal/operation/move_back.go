@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/move"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -26,9 +28,9 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 	}
 	var reached []string
 	for _, name := range m.Targets() {
-		if h := st.Host(name); h != nil && h.Engine.Answered == state.Present {
+		if answers(st, name) {
 			reached = append(reached, name)
-		} else if !c.assumesDead {
+		} else if !slices.Contains(c.areOff, name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Node: name, Summary: "Docker on " + name + " does not answer, so the applications may run there",
 				Detail: "The old side stays stopped.", Remedy: "Bring it back, then: requeen abandon. If that host is off and stays off: requeen abandon -move"}
 		}
@@ -43,6 +45,30 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		err = c.unschedule(ctx, side, reached)
 	}
 	return err
+}
+
+// answers reports whether the engine of a node was reached.
+func answers(st *state.State, node string) bool {
+	h := st.Host(node)
+	return h != nil && h.Engine.Answered == state.Present
+}
+
+// confirmOff returns the new nodes that don't answer, once the user has said that they are off. After a finished move
+// only a person can say that, because -move is needed there in any case.
+func (s *Session) confirmOff(ctx context.Context, m *state.Move) ([]string, error) {
+	st, err := s.side(s.declared().DuringMove()).Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	silent := lists.Filter(m.Targets(), func(name string) bool { return !answers(st, name) })
+	if len(silent) == 0 {
+		return nil, nil
+	}
+	s.tell("  %s does not answer or is not declared, so requeen can't stop it. If it runs, both sides will.\n", words.List(silent))
+	if s.AutoApprove && !m.IsDecided() {
+		return silent, nil
+	}
+	return silent, s.Confirm("\nType \"off\" if it is off and stays off: ", "off", "Nothing was changed.", "the new nodes to the configuration and make them reachable, or run this on a terminal")
 }
 
 func (c *cutOver) drainTargets(ctx context.Context, m *state.Move) error {
@@ -115,6 +141,9 @@ func (s *Session) abandonMove(ctx context.Context, isForced bool) (bool, error) 
 	case m.IsOpen() && m.IsDecided():
 		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The applications run on " + words.Some(m.Targets()) + " already", Remedy: "to finish the move: requeen apply -cut-over"}
 	case m.IsOpen():
+	case isForced && record.seen.Swarm == nil:
+		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "The old swarm does not answer",
+			Detail: "It keeps the record of the move. If a new manager had joined it and is lost, it has no quorum.", Remedy: "Bring the swarm back first: requeen apply. Then: requeen abandon -move"}
 	case isForced:
 		return true, diag.Diagnostic{Severity: diag.Error, Code: diag.NotGivenUp, Summary: "There is no move to give up",
 			Detail: "No cut-over is open, and no old swarm answers that has moved. A finished move within a swarm is undone by another move.", Remedy: "to see how the swarm stands: requeen status"}
@@ -126,6 +155,13 @@ func (s *Session) abandonMove(ctx context.Context, isForced bool) (bool, error) 
 	if m.HasStarted {
 		s.tell("  It first stops them on %s. What was written there since the cut-over stays in its volumes, and does not come back.\n", next)
 	}
+	var areOff []string
+	if isForced && m.HasStarted {
+		var err error
+		if areOff, err = s.confirmOff(ctx, m); err != nil {
+			return true, err
+		}
+	}
 	if !s.AutoApprove {
 		if err := s.Confirm("\nGive this up? Type \"yes\" to do it: ", "yes", "Nothing was changed.", "-auto-approve"); err != nil {
 			return true, err
@@ -135,7 +171,7 @@ func (s *Session) abandonMove(ctx context.Context, isForced bool) (bool, error) 
 		if now == nil || now.Label() != m.Label() {
 			return errors.New("the move has changed meanwhile: try again")
 		}
-		c.assumesDead = isForced
+		c.areOff = areOff
 		if err := move.GoBack(ctx, c, now); err != nil {
 			return err
 		}

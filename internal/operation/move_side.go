@@ -2,11 +2,13 @@ package operation
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -38,6 +40,11 @@ func (s *Session) followMove(ctx context.Context, st *state.State) bool {
 		return false
 	}
 	s.beforeMove, s.cfg = s.cfg, s.cfg.AfterMove()
+	for i := range s.cfg.Nodes { // the next move waits until the configuration shows that this one is over
+		s.cfg.Nodes[i].Takes = nil
+	}
+	_, _ = fmt.Fprintf(s.Err, "The applications have moved to %s. The block of %s is ignored until you remove it, and so is takes.\n",
+		words.Some(swarm.Move.Targets()), words.Some(swarm.Move.Origins()))
 	return true
 }
 

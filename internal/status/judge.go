@@ -184,7 +184,9 @@ func (j *judge) runs() {
 			continue
 		}
 		remedy := "To finish it: requeen apply. To give it up: requeen abandon"
-		if u.Replaced {
+		if swarm := j.in.State.Swarm; swarm != nil && swarm.Move.IsOpen() {
+			remedy = diag.Remedy(diag.MoveUnfinished)
+		} else if u.Replaced {
 			remedy = "To finish it: requeen apply"
 		}
 		j.find(NeedsHand, diag.UnfinishedRun, "", fmt.Sprintf("A requeen run started %s and did not finish (journal %s).", ago(j.in.Now, u.BeganAt), u.Dir), remedy)
