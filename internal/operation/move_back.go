@@ -175,8 +175,8 @@ func (s *Session) abandonMove(ctx context.Context, isForced bool) (bool, error) 
 		if err := move.GoBack(ctx, c, now); err != nil {
 			return err
 		}
-		if m.IsDecided() {
-			_, failure := c.before.putSchedules(ctx, schedulesOf(c.before.cfg))
+		if due := schedulesOf(c.before.cfg); m.IsDecided() && len(due) > 0 {
+			_, failure := c.before.putSchedules(ctx, due)
 			c.trouble = errors.Join(c.trouble, failure)
 		}
 		if c.trouble != nil {
