@@ -77,17 +77,25 @@ func (s *Session) verdictAfter(ctx context.Context, result apply.Result) judged 
 
 // unplanned returns a sentence for each application that a run's backups lack although no step has failed.
 func (s *Session) unplanned(ctx context.Context, p *plan.Plan, result apply.Result) (texts []string) {
-	blocks := blocksOf(result)
-	if len(blocks) == 0 || p.Recovery != nil {
+	made := lists.Filter(result.Backups, func(b state.Backup) bool { return b.Kind == state.KindRegular || b.Kind == state.KindQuick })
+	if len(made) == 0 || p.Recovery != nil {
 		return nil
 	}
 	for _, f := range s.verdictAfter(ctx, result).Flaws {
 		hadNoStep := f.Kind == verdict.Undeclared || f.Kind == verdict.Homeless
-		if hadNoStep && f.State == verdict.NotProtected && slices.Contains(blocks, f.Block) {
+		if hadNoStep && f.State == verdict.NotProtected && slices.ContainsFunc(made, func(b state.Backup) bool { return concerns(f, &b) }) {
 			texts = lists.AppendNew(texts, f.Text()+". "+words.Sentence(f.Remedy()))
 		}
 	}
 	return texts
+}
+
+// concerns reports whether a flaw is of a backup's block or, for a quick one, of its applications.
+func concerns(f verdict.Flaw, b *state.Backup) bool {
+	if b.Kind == state.KindQuick {
+		return state.Includes(b.Only, f.Applications...)
+	}
+	return f.Block == b.Backup
 }
 
 // showVerdict ends the output of a run that has made a backup.
