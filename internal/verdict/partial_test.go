@@ -61,6 +61,23 @@ func TestAQuickBackupCountsForNothingInItsBlock(t *testing.T) {
 	}
 }
 
+func TestAQuickBackupStaysWhileItHasTheLastGoodCopy(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	quick := s.afterAnHour(s.backups[0].Backup, "application.shop")
+	shop.volumes[shop.node] = s.start(shop)
+	for range 17 {
+		s.night()
+	}
+	if !s.has(quick.ID) {
+		t.Fatal("the newest good copy is deleted")
+	}
+	s.accepted = []string{shop.source()}
+	s.night()
+	if s.night(); s.has(quick.ID) {
+		t.Error("it stays beside a newer good copy")
+	}
+}
+
 func TestAQuickBackupOfNoApplicationIsRefused(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
 	p := s.plan(plan.Input{Backup: true, Quick: []string{"application.shpo"}, Targets: []string{plan.TargetBackup + s.cfg.Backups[0].Name}})

@@ -80,7 +80,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 		}
 	}
 	verdicts, err := retention.Judge(rules, items)
-	return append(verdicts, judgeQuick(m, l, list)...), err
+	return append(verdicts, judgeQuick(m, l, list, rules.Forget)...), err
 }
 
 // isSuperseded reports whether the copy of a source in another branch's backup is no reason to keep that backup.

@@ -8,18 +8,20 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/retention"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // quickKept is how long a quick backup stays. It is measured up to the newest regular backup, so none goes while those fail.
 const quickKept = 14 * 24 * time.Hour
 
 // judgeQuick judges a block's quick backups. The keep rules do not see them, so they push no other backup out.
-func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup) (verdicts []retention.Verdict) {
+func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
 	for _, b := range list {
 		if b.Kind != state.KindQuick || b.Backup != m.Block || b.Cluster != m.Cluster || b.SwarmID != m.SwarmID {
 			continue
 		}
 		v := retention.Verdict{ID: b.ID, At: b.TakenAt, Keep: true}
+		last := lastCopies(m, l, list, &b, forget)
 		switch newest, _, _ := m.Newest(list); {
 		case b.Pinned != nil:
 			v.Reason = retention.Kept + "pinned"
@@ -29,10 +31,21 @@ func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup) (verd
 			v.Reason = retention.Kept + ofAnother
 		case newest == nil || newest.TakenAt.Sub(b.TakenAt) < quickKept:
 			v.Reason = retention.Kept + "a quick backup stays for 14 days"
+		case len(last) > 0:
+			v.For, v.Reason = retention.Sources(last), retention.Kept+"it has the last good copy of "+words.Some(last)
 		default:
 			v.Keep, v.Reason = false, retention.Removed+"a quick backup stays for 14 days only"
 		}
 		verdicts = append(verdicts, v)
 	}
 	return verdicts
+}
+
+// lastCopies returns the sources of a quick backup of which no newer regular one has as good a copy.
+func lastCopies(m cluster.Measure, l lineage.Lineage, list []state.Backup, quick *state.Backup, forget []string) []string {
+	return slices.DeleteFunc(cluster.HeldBy(quick, forget), func(id string) bool {
+		return slices.ContainsFunc(list, func(o state.Backup) bool {
+			return o.TakenAt.After(quick.TakenAt) && o.HoldsAsWell(id, quick) && m.Sound(&o) && l.Precedes(&o, m.Epoch)
+		})
+	})
 }
