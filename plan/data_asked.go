@@ -123,6 +123,7 @@ func (p *planner) restoreDataAsked() {
 		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.data.RestoreSteps(r)
+		p.newerPartialHazards(c.Backup, goodCopies(r.List, false))
 		p.awaitServices(r, ServiceWait{Containers: p.data.Awaited(r)})
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
 		p.allThere = "the containers are as in backup " + c.Backup.ID

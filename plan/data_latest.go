@@ -17,8 +17,7 @@ import (
 // down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that a
 // service has started anew, unless the backup is named by its ID.
 func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
-	isLatest := p.in.Restore == "latest" || p.in.Restore == ""
-	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || isLatest && d.Replaces == d.ID() }
+	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || p.meansLatest() && d.Replaces == d.ID() }
 	repository := p.cluster.Observed.Repository(c.Repository)
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {

@@ -186,6 +186,7 @@ func (p *planner) restorePartsAsked() {
 		b.nothingToDo()
 	default:
 		b.steps(r)
+		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }
 

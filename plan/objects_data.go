@@ -130,7 +130,7 @@ func (b *objectsBack) chooseData() (r data.Restore, u *Unmet) {
 		r.Why = "Data that services use are missing"
 	}
 	gone := b.gone()
-	if b.in.Restore == "latest" && slices.Contains(b.in.Only, PartMissing) {
+	if b.meansLatest() && slices.Contains(b.in.Only, PartMissing) {
 		b.deletedEarlier(b.from.Backup)
 	}
 	if r.List, u = b.data.Restorable(b.from, func(id string) bool { return b.wantsPart(id) || slices.Contains(gone, id) }); u != nil {

@@ -49,6 +49,10 @@ type objectMade struct {
 // choose decides what becomes of each object that is asked for.
 func (b *objectsBack) choose() {
 	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
+	if b.refusesPartial(b.goal, b.from.Backup, b.asked) {
+		b.refused = true
+		return
+	}
 	for _, s := range b.asked {
 		b.take(s, newName(b.in.Only, s), "")
 	}

@@ -67,6 +67,7 @@ func (p *recovering) forceApplications(survivor *cluster.Node) {
 		}
 	} else {
 		r.List = list
+		p.newerPartialHazards(c.Backup, goodCopies(list, false))
 	}
 	p.applicationSteps(r, survivor.Host.SwarmDir.Store, lacks)
 }

@@ -56,7 +56,7 @@ func (p *recovering) restoreAsked() {
 		p.unmet(p.noBackup(goal, why))
 		return
 	}
-	if p.refusesPartial(goal, c.Backup) {
+	if p.refusesPartial(goal, c.Backup, nil) {
 		return
 	}
 	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)

@@ -318,7 +318,7 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.takeOver(target, p.backupMembers(b))
 	p.restoreHazards(b, target)
 	p.data.LackingData(c, target)
-	p.newerPartialHazards(b)
+	p.newerPartialHazards(b, allApplications)
 	p.running(b.Opening.Content(), replaced)
 	p.restoreApplications(c, target)
 }

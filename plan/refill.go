@@ -47,12 +47,13 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 	if len(hosts) == 0 && !p.namesLostNode(f.to) {
 		return
 	}
-	if f.unmet = p.data.UnmountedShares(newest.Backup, p.wantsPart, hosts); f.unmet != nil {
+	all := p.withNewerSources(newest.Backup)
+	if f.unmet = p.data.UnmountedShares(all, p.wantsPart, hosts); f.unmet != nil {
 		return
 	}
 	var backups []*lineage.Candidate
 	from := map[string][]string{} // the sources by the IDs of their backups
-	for _, listed := range newest.Backup.Data {
+	for _, listed := range all.Data {
 		c := p.bestCopy(listed)
 		if c == nil || !p.wantsPart(listed.ID()) {
 			continue

@@ -50,3 +50,22 @@ func TestASwarmIsRecoveredAsOfATime(t *testing.T) {
 		t.Errorf("%s; %s", p.Summary, unmetText(p))
 	}
 }
+
+func TestATimePassesOverADatabaseThatWasStartedAnew(t *testing.T) {
+	var anew, good state.Backup
+	g := of("anew", "", func(st *state.State) {
+		anew, good = withFound(st, 5*time.Hour, "volume.pg w1"), withFound(st, 25*time.Hour, "volume.pg w1")
+		anew.Data[0].Replaces = "volume.pg"
+		lost(st)
+		for _, name := range []string{"m1", "m2", "m3"} {
+			wiped(st, name)
+		}
+		keep(st, anew, good)
+	}).with(ruled(3, allRungs, ""))
+	for restore, want := range map[string]*state.Backup{"latest": &good, "2h": &good, heldData(5 * time.Hour).ID: &anew} {
+		g.restore = restore
+		if p := protected(t, g, ""); !slices.Equal(restoredFrom(p), []string{want.ID}) {
+			t.Errorf("-restore=%s takes the data from %v; %s", restore, restoredFrom(p), unmetText(p))
+		}
+	}
+}
