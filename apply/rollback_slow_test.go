@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/apply"
@@ -112,6 +113,9 @@ func TestRollbackCutAnywhere(t *testing.T) {
 			}
 			if killed || err != nil {
 				_, _, err = resume(t, w, q)
+			}
+			if hadFinished := strings.HasPrefix(point.where, "journal finished"); hadFinished && err != nil && strings.Contains(err.Error(), "carried out already") {
+				err = nil // a rollback runs once
 			}
 			if err != nil || rolledBack(w) != 5 || runningNow(w) != "2 1 0 false" || len(w.Violations()) > 0 {
 				t.Fatalf("%s at %q: %v; %d of 5 parts are old; running: %s; %q", name, point.where, err, rolledBack(w), runningNow(w), w.Violations())

@@ -89,7 +89,7 @@ func TestRollback(t *testing.T) {
 	s.on("m1", "docker service update -q --no-resolve-image --env-add BAD=1 data_mail")
 	s.killedAt("update-service", "apply", restore, "-only=application.data", "-exclude=volume.*,image.*", "-auto-approve", rollbackApproval)
 	s.prints(s.run("plan"), "RQ282")
-	s.undoOf(s.does("apply", "-auto-approve"))
+	s.undoOf(s.does("apply", "-auto-approve", rollbackApproval))
 	s.runs("old", "200000", good)
 	s.succeeds("m1", "! docker exec $(docker ps -q --filter name=data_mail) env | grep BAD")
 
