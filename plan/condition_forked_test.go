@@ -46,7 +46,11 @@ func TestATrialOnOtherHostsForksNothing(t *testing.T) {
 		keep(st, later, own)
 		if n := c.declared; n != nil {
 			n.Name, n.Address, n.Role = "new", otherHost, schema.RoleManager
-			cfg.Nodes = append(cfg.Nodes, *n)
+			if len(n.Replaces) > 0 { // as Load returns the target of a move
+				cfg.Incoming = append(cfg.Incoming, *n)
+			} else {
+				cfg.Nodes = append(cfg.Nodes, *n)
+			}
 		}
 		if got := cluster.ConditionOf(cfg, st); (got.Name == plan.Forked) != c.isForked {
 			t.Errorf("%s: %+v", name, got)
