@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/clusterlock"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -221,26 +222,30 @@ func (s Side) Running(ctx context.Context, node string) (list []state.Container,
 }
 
 // Vacate removes the move's containers from a new node. That of a new swarm also leaves, and its tasks are waited for.
-func (s Side) Vacate(ctx context.Context, m *state.Move, node string) error {
+func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 	successors := m.Successors()
-	return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error {
-		err := c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsHeld && successors[o.Node] == node }))
-		if err != nil || !m.Whole {
-			return err
-		}
-		if err := c.Leave(ctx, true); err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
-			return err
-		}
-		for {
-			running, err := c.Running(ctx)
-			if err != nil || !slices.ContainsFunc(running, func(o state.Container) bool { return o.TaskID != "" }) {
-				return err
-			}
-			if err := pause(ctx, sidePoll); err != nil {
-				return err
-			}
-		}
+	err := s.w.onContainers(ctx, at, func(ctx context.Context, c *engine.Client) error {
+		return c.RemoveRestored(ctx, lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsHeld && successors[o.Node] == at.Node }))
 	})
+	if err != nil || !m.Whole {
+		return err
+	}
+	guard := host.Guard{Cluster: at.Cluster, Token: at.Token, MachineID: at.Host.MachineID}
+	err = s.w.guardedEngine(ctx, at.Node, guard, func(ctx context.Context, c *engine.Client) error { return c.Leave(ctx, true) })
+	if err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, stopPatience)
+	defer cancel()
+	for {
+		running, err := s.Running(ctx, at.Node)
+		if err != nil || !slices.ContainsFunc(running, func(o state.Container) bool { return o.TaskID != "" }) {
+			return err
+		}
+		if err := pause(ctx, sidePoll); err != nil {
+			return err
+		}
+	}
 }
 
 // PullAhead pulls an image by its digest.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
@@ -39,7 +40,8 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		err = errors.Join(c.old.StopServices(ctx, m), c.drainTargets(ctx, m))
 	}
 	for _, name := range reached {
-		err = errors.Join(err, effects.New(side.effects()).Side(c.swarmID).Vacate(ctx, m, name))
+		at := ports.Shape{Cluster: side.cfg.Cluster.Name, Node: name, Token: highestToken(st), Host: *st.Host(name)}
+		err = errors.Join(err, effects.New(side.effects()).Side(c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
 		err = c.unschedule(ctx, side, reached)
