@@ -40,7 +40,7 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		err = errors.Join(c.old.StopServices(ctx, m), c.drainTargets(ctx, m))
 	}
 	for _, name := range reached {
-		at := ports.Shape{Cluster: side.cfg.Cluster.Name, Node: name, Token: highestToken(st), Host: *st.Host(name)}
+		at := ports.Shape{Cluster: side.cfg.Cluster.Name, Node: name, Token: max(highestToken(st), 1), Host: *st.Host(name)}
 		err = errors.Join(err, effects.New(side.effects()).Side(c.swarmID).Vacate(ctx, m, at))
 	}
 	if m.Whole && err == nil {
