@@ -59,7 +59,9 @@ func copyAhead(ctx context.Context, t *task) error {
 
 // stopForMove stops the applications in the last backup of a move, once the swarm is copied.
 func (r *runner) stopForMove(ctx context.Context, s plan.Step) error {
-	if r.plan.Move == nil || r.plan.Move.Stage != plan.StageLast || s.ID == 1 || !r.plan.Steps[s.ID-2].BeginsBackup() {
+	isLastBackup := r.plan.Move != nil && r.plan.Move.Stage == plan.StageLast
+	followsSwarmCopy := s.ID > 1 && r.plan.Steps[s.ID-2].BeginsBackup()
+	if !isLastBackup || !followsSwarmCopy {
 		return nil
 	}
 	if r.req.StopForMove == nil || r.result.Resumed {

@@ -117,7 +117,11 @@ func (p *planner) continueCutOver(m *state.Move) {
 	from := m.Phase
 	if from == state.MoveStopping || from == state.MoveReturning {
 		from = state.MoveStopping
-		p.moveStep(GoBack, m.Origins(), Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew", words.Some(m.Origins()))
+		loss := ""
+		if m.HasStarted {
+			loss = ". What was written on " + words.Some(m.Targets()) + " does not come back, and is moved aside there"
+		}
+		p.moveStep(GoBack, m.Origins(), Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew%s", words.Some(m.Origins()), loss)
 	}
 	p.cutOverSteps(m, from)
 	p.plan.Move.Continues = m.ID
