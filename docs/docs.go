@@ -18,6 +18,7 @@ var Guides = []Guide{
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
 	{"one-file", "Find a file in the backups, and put it back", oneFile},
+	{"move", "Move to another server", move},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"codes", "What each RQ code means, and what to do", codes},
@@ -45,6 +46,8 @@ var (
 	rollBack string
 	//go:embed one-file.md
 	oneFile string
+	//go:embed move.md
+	move string
 	//go:embed import.md
 	imported string
 	//go:embed restore-by-hand.md

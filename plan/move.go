@@ -117,11 +117,15 @@ func (p *planner) continueCutOver(m *state.Move) {
 	from := m.Phase
 	if from == state.MoveStopping || from == state.MoveReturning {
 		from = state.MoveStopping
-		loss := ""
-		if m.HasStarted {
-			loss = ". What was written on " + words.Some(m.Targets()) + " does not come back, and is moved aside there"
-		}
-		p.moveStep(GoBack, m.Origins(), Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew%s", words.Some(m.Origins()), loss)
+		p.moveStep(GoBack, m.Origins(), Interrupts, "A cut-over was interrupted. Starts the applications on %s again, so that it can begin anew", words.Some(m.Origins()))
+	}
+	switch next := words.Some(m.Targets()); {
+	case from == state.MoveStopping && m.HasStarted:
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved, Text: "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
+			Remedy: "Copy what you need from the volumes there, then approve this code."})
+	case from == state.MoveStarting && m.LacksData:
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved, Text: "The last run has reported data that " + next + " did not get. This plan does not bring them.",
+			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
 	}
 	p.cutOverSteps(m, from)
 	p.plan.Move.Continues = m.ID

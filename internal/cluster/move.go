@@ -130,7 +130,8 @@ func (m *Move) Stops(service string) bool {
 func (c *Cluster) addMovedServices(m *Move) {
 	for _, a := range c.Observed.Swarm.Applications {
 		application := cmp.Or(a.Stack, a.Name)
-		if !m.concerns(application) || a.IsJob() || a.Finished || len(m.Applications) > 0 && a.Mode == state.ModeGlobal {
+		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
+		if !m.concerns(application) || a.IsJob() || a.Finished || staysEverywhere {
 			continue
 		}
 		s := state.MovedService{Name: a.Name, Ran: a.Ran(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image}
@@ -141,7 +142,8 @@ func (c *Cluster) addMovedServices(m *Move) {
 			return isLeft && d.Image == nil && !d.Shared && slices.Contains(d.Services, a.Name)
 		})
 		isAllThere := len(left) > 0 && len(left) == len(nodes) && a.Mode == state.ModeReplicated
-		if a.IsToRun() && (m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0) {
+		mustStop := m.Whole || isAllThere || len(data) > 0 || len(m.Applications) > 0
+		if a.IsToRun() && mustStop {
 			if s.Scale, m.Users = state.ScaleValue(a.Replicas), append(m.Users, application); a.Mode == state.ModeGlobal {
 				s.Scale = state.ScaleGlobal
 			}
@@ -174,8 +176,9 @@ func (c *Cluster) addMovedSources(m *Move) {
 	successors := m.Successors()
 	for _, d := range c.SourcesOf(m.Block) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
+		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
 		switch {
-		case successors[d.Node] == "" || !m.concerns(d.Applications...) || d.Image != nil || d.Dump != nil || isOnShare:
+		case !isLeaving || d.Image != nil || d.Dump != nil || isOnShare:
 		case !m.CanRead(d):
 			if last := c.lastCopy(d.ID(), d.Node); last.Kind == "" || !last.Empty() {
 				m.Vanishing = append(m.Vanishing, d.ID())
@@ -194,7 +197,8 @@ func (c *Cluster) addMovedSources(m *Move) {
 	}
 	for _, d := range c.Sources { // that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
-		if !d.Found && d.Dump == nil && successors[d.Node] != "" && m.concerns(d.Applications...) && !slices.ContainsFunc(c.SourcesOf(m.Block), isSame) {
+		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
+		if isLeaving && !d.Found && d.Dump == nil && !slices.ContainsFunc(c.SourcesOf(m.Block), isSame) {
 			m.Behind = append(m.Behind, d.ID())
 		}
 	}

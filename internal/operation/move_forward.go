@@ -163,6 +163,10 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 	side, homes := c.old, map[string]string{}
 	if m.Whole {
 		side, err = c.recoverSwarm(ctx, m)
+		if c.lacksData { // a recovery that has ended does not complain again
+			m.LacksData = true
+			err = errors.Join(err, c.Record(ctx, m))
+		}
 	} else {
 		homes, err = c.switchNodes(ctx, m)
 	}

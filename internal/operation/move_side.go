@@ -43,7 +43,7 @@ func (s *Session) followMove(ctx context.Context, st *state.State) bool {
 	for i := range s.cfg.Nodes { // the next move waits until the configuration shows that this one is over
 		s.cfg.Nodes[i].Takes = nil
 	}
-	_, _ = fmt.Fprintf(s.Err, "The applications have moved to %s. The block of %s is ignored until you remove it, and so is takes.\n",
+	_, _ = fmt.Fprintf(s.Err, "The applications have moved to %s. The block of %s is ignored while replaces names it, and so is takes. Remove that block.\n",
 		words.Some(swarm.Move.Targets()), words.Some(swarm.Move.Origins()))
 	return true
 }

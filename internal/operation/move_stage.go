@@ -16,6 +16,7 @@ import (
 type stages struct {
 	before, during, after *Session
 	interrupt             <-chan struct{}
+	lacksData             bool // a stage has ended without some of its data
 }
 
 func (s *Session) stages(interrupt <-chan struct{}) *stages {
@@ -69,6 +70,7 @@ func (g *stages) startEncoded(ctx context.Context, run cutRun, isWhole bool, sto
 		result, err = apply.Start(ctx, s.ports(run.plan), request)
 		return err
 	})
+	g.lacksData = g.lacksData || result.LacksData
 	return result, err
 }
 

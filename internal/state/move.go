@@ -39,7 +39,9 @@ type Move struct {
 	Block        string   `json:"block"`            // the backup block that carries the data
 	Backup       string   `json:"backup,omitempty"` // the ID of the backup of the stopped applications
 	// HasStarted reports that the new side may have run.
-	HasStarted bool             `json:"has_started,omitempty"`
+	HasStarted bool `json:"has_started,omitempty"`
+	// LacksData reports that the recovery of the new swarm has ended without some of its data.
+	LacksData  bool             `json:"lacks_data,omitempty"`
 	Nodes      []MovedNode      `json:"nodes"`                // that the applications leave
 	Services   []MovedService   `json:"services,omitempty"`   // that are stopped, or get other constraints
 	Containers []MovedContainer `json:"containers,omitempty"` // outside the swarm
