@@ -121,10 +121,10 @@ func (p *planner) continueCutOver(m *state.Move) {
 	}
 	switch next := words.Some(m.Targets()); {
 	case from == state.MoveStopping && m.HasStarted:
-		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved, Text: "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.MoveLoses, Text: "What was written on " + next + " since the cut-over does not come back, and is moved aside there.",
 			Remedy: "Copy what you need from the volumes there, then approve this code."})
 	case from == state.MoveStarting && m.LacksData:
-		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved, Text: "The last run has reported data that " + next + " did not get. This plan does not bring them.",
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.MoveLoses, Text: "The last run has reported data that " + next + " did not get. This plan does not bring them.",
 			Remedy: "If you can do without them, approve this code. To return to the old side: requeen abandon"})
 	}
 	p.cutOverSteps(m, from)

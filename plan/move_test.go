@@ -67,9 +67,9 @@ func TestCutOver(t *testing.T) {
 		"interrupted in the stop":  {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},
 		"interrupted in the start": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, retire-old w1", says: "stays open"},
 		"interrupted in a return": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveReturning, HasStarted: true}),
-			steps: "go-back w1, " + all, code: "RQ151", says: "What was written on w2"},
+			steps: "go-back w1, " + all, code: "RQ152", says: "What was written on w2"},
 		"a recovery without some data": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true, LacksData: true}),
-			steps: "start-new w2, retire-old w1", code: "RQ151", says: "data that w2 did not get"},
+			steps: "start-new w2, retire-old w1", code: "RQ152", says: "data that w2 did not get"},
 		"another plan in an open move": {config: replaced, code: "RQ291", edit: func(in *plan.Input) {
 			interrupted(state.Move{Phase: state.MoveRestoring})(in)
 			in.Move = plan.MoveRequest{}

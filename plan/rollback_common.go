@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,13 +28,15 @@ func (b *rollback) commonDirectory(held state.BackupData, users []*state.Applica
 	}
 	place, _ := b.cluster.PlaceOf(b.from.Backup, held)
 	dir := commonDirectory{id: held.ID(), path: place.Path}
+	hasSQLite := slices.ContainsFunc(held.Databases, func(db state.Database) bool { return db.Kind == state.SQLite })
 	for _, a := range users {
 		for _, m := range a.Mounts {
 			if !data.UsesAsData(&state.Application{Mounts: []state.DataMount{m}}, place) {
 				continue
 			}
 			inner, isPart := strings.CutPrefix(m.Directory(), place.Path+"/")
-			if !isPart || data.DatabaseAt(held, inner) != "" {
+			mayHoldSQLite := hasSQLite && !m.ReadOnly && path.Ext(inner) == "" // a manifest does not say where its files lie
+			if !isPart || mayHoldSQLite || data.DatabaseAt(held, inner) != "" {
 				return dir, false
 			}
 			dir.own = lists.AppendNew(dir.own, inner)
@@ -60,7 +63,7 @@ func (b *rollback) warnOfCommon() {
 		text, remedy := dir.path+" holds files of other applications too, so it stays as it is.", "To find a file in it: requeen backup find NAME"
 		if len(dir.own) > 0 {
 			text += " Not rolled back in it: " + words.Few(dir.own, 8) + "."
-			flags := lists.Map(dir.own, func(path string) string { return words.Argument("-files=" + path) })
+			flags := lists.Map(dir.own, func(own string) string { return words.Argument("-files=" + own) })
 			remedy = fmt.Sprintf("To put that back too: requeen apply -restore=%s -only=%s %s", b.parts.Backup, words.Argument(dir.id), strings.Join(flags, " "))
 		}
 		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: text, Remedy: remedy})

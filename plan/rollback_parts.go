@@ -120,8 +120,14 @@ func (b *objectsBack) unknownApplications() *Unmet {
 	if len(held) > 0 {
 		has = "It has " + words.Few(held, mostApplications) + "."
 	}
-	return &Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has),
-		Remedy: "Name one of those, or another backup: requeen backup list"}
+	remedy := "Name one of those, or another backup: requeen backup list"
+	isOfUnknown := func(d state.BackupData) bool {
+		return !d.Missing && d.Application != "" && NamedBy(unknown, applicationPrefix+d.Application)
+	}
+	if older := b.newestUsable(func(o *state.Backup) bool { return o.ID < b.parts.Backup && slices.ContainsFunc(o.Data, isOfUnknown) }); older != nil {
+		remedy = "An older backup has its data: -restore=" + older.Backup.ID
+	}
+	return &Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
 }
 
 // mostApplications is how many names of applications a message lists.

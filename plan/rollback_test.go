@@ -167,6 +167,12 @@ func TestRollback(t *testing.T) {
 		"a panel's directory":          {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), steps: whole, says: " -only=directory./etc/panel -files=shop/files"},
 		"a database in a panel's directory": {edit: inPanel("/etc/panel/db", "/etc/panel", state.Database{Kind: state.PostgreSQL, Directory: "./db"}),
 			says: "RQ281 blog also uses directory./etc/panel"},
+		"SQLite in a panel's directory": {edit: inPanel("/etc/panel/shop/data", "/etc/panel", state.Database{Kind: state.SQLite, Name: "blog"}),
+			says: "RQ281 blog also uses directory./etc/panel"},
+		"a removed application": {only: "application.wiki", says: "An older backup has its data: -restore=2025", edit: func(in *plan.Input) {
+			withNewer(func(*state.Backup) {})(in)
+			backup(in).Data[1].Application = "wiki"
+		}},
 		"a shared directory": {edit: inPanel("/etc/panel", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
 		"an agent":           {edit: inPanel("/etc/panel", "/"), steps: "quiesce, " + image + volume + "directory./etc/panel on w1 replacing, " + specs + end},
 		"latest names no application": {steps: whole, says: "back to backup newer", edit: withNewer(func(b *state.Backup) {

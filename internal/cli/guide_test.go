@@ -77,6 +77,7 @@ first
 .BR requeen\-bring\-back (1),
 .BR requeen\-roll\-back (1),
 .BR requeen\-one\-file (1),
+.BR requeen\-move (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
 .BR requeen\-codes (1),

@@ -86,6 +86,7 @@ const (
 	LargeSnapshot         = "RQ147"
 	BackupsRemoved        = "RQ150"
 	NotMoved              = "RQ151"
+	MoveLoses             = "RQ152"
 	MoveUnfit             = "RQ290"
 	MoveUnfinished        = "RQ291"
 	MoveFailed            = "RQ460"
@@ -263,6 +264,7 @@ var codes = []Code{
 	{EngineFileLost, Destructive, "Docker starts without a damaged database", "Docker fails on one of its own databases. requeen renames the file, and Docker makes an empty one. The plan says what was in it.", "If you have a good copy of the file, put it in its place and plan again. Otherwise approve this code."},
 	{LargeSnapshot, Destructive, "A new manager may not get the snapshot in time", "The quorum depends on the new manager at once, and the swarm commits nothing until it has the leader's snapshot. If the link is too slow for that, the transfer starts again and again, and only a new cluster gets the swarm back to one manager.", "Check that the link between the managers is fast enough, then approve. Or remove the configs and secrets that you don't need, and wait for the next snapshot."},
 	{NotMoved, Destructive, "Something does not move", "A move takes what the backup holds. The new side starts without the data and containers that the message names.", "To take them along, let the backup hold them. Otherwise approve this code."},
+	{MoveLoses, Destructive, "The interrupted cut-over goes on without some data", "The new side has not got all data, or has taken writes that the old side lacks.", "If you can do without them, approve this code. To return to the old side: requeen abandon"},
 	{MoveUnfit, Refusal, "The move can't be made", "Writes would be lost, or the new side is not ready. Nothing was stopped.", "Do what the message says, then: requeen plan -cut-over"},
 	{MoveUnfinished, Refusal, "The swarm is in a move", "A cut-over is at work or was interrupted, or the applications have left this swarm. No other plan runs on it, and no backup is made.", "If no cut-over is at work, finish it with requeen apply -cut-over, or return to the old side: requeen abandon"},
 	{MoveFailed, Refusal, "The cut-over has failed", "The message says why, and which side runs now.", "Fix the cause, then: requeen apply -cut-over. To return to the old side: requeen abandon"},
