@@ -10,18 +10,18 @@ import (
 
 const (
 	newWorker   = "node \"w2\" {\n  address  = \"10.0.0.22\"\n  role     = \"worker\"\n  replaces = [\"w1\"]\n}\n"
-	movingBlock = "  incremental = true\n  applications {}\n  swarm {"
+	movingBlock = "  applications {}\n  swarm {"
 )
 
-// shopOnWorker is a swarm whose worker w1 has the stack shop with a volume, and a plain container with another.
-func shopOnWorker() *state.State {
+// movingSwarm is a swarm whose worker w1 has the stack shop with a volume, and a plain container with another.
+func movingSwarm() *state.State {
 	st := observed(3)
 	for i := range st.Hosts {
 		st.Hosts[i].Storage = &state.Storage{}
 	}
 	volume := func(name string) []state.DataMount { return []state.DataMount{{Type: state.MountVolume, Source: name}} }
 	st.Host("w1").Storage = &state.Storage{
-		Volumes: []state.LocalVolume{{Name: "notes"}, {Name: "shop_files"}},
+		Volumes: []state.LocalVolume{{Name: "notes", Driver: "local", Mountpoint: "/volumes/notes"}, {Name: "shop_files", Driver: "local", Mountpoint: "/volumes/shop_files"}},
 		Containers: []state.LocalContainer{
 			{Name: "notes", Running: true, Image: "notes@sha256:bb", Mounts: volume("notes")},
 			{Name: "shop_web.1", Service: "shop_web", Stack: "shop", Running: true, Image: "shop@sha256:aa", Mounts: volume("shop_files")}},
@@ -76,7 +76,7 @@ func TestCutOver(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in := given(t, golden{config: c.config, state: shopOnWorker()})
+			in := given(t, golden{config: c.config, state: movingSwarm()})
 			arriving := observed(3)
 			wipedHost(arriving, "w1")
 			arriving.Host("w1").Name = "w2"
