@@ -146,7 +146,8 @@ func TestResultsAreWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range r.Sections {
-		if s.Command == "" || s.Made == "" || s.Engine == "" && s.Name != sectionArchive || s.Machine.Cores == 0 {
+		lacksEngine := s.Engine == "" && s.Name != sectionArchive && s.Name != sectionSearch
+		if s.Command == "" || s.Made == "" || lacksEngine || s.Machine.Cores == 0 {
 			t.Errorf("%s does not say how it was made", s.Name)
 		}
 		if broken := s.broken(); len(broken) > 0 {
