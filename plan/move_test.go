@@ -3,6 +3,7 @@ package plan_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -29,6 +30,34 @@ func movingSwarm() *state.State {
 	st.Swarm.Applications = []state.Application{{Name: "shop_web", Stack: "shop", Mode: state.ModeReplicated, Replicas: 1, Image: "shop@sha256:aa",
 		Mounts: volume("shop_files"), Tasks: []state.PlannedTask{{Slot: 1, NodeID: member(st, "w1").ID, Running: true}}}}
 	return st
+}
+
+func TestMovedDataAreOneHistory(t *testing.T) {
+	moved := func(phase state.MovePhase, sources ...string) *state.Move {
+		return &state.Move{Phase: phase, Nodes: []state.MovedNode{{Name: "m3", To: "w1"}}, Sources: sources}
+	}
+	for name, c := range map[string]struct {
+		move      *state.Move
+		isOffered bool
+	}{
+		"no move":           {nil, true},
+		"the volume's move": {moved(state.MoveDone, "volume.pgdata"), false},
+		"another move":      {moved(state.MoveDone, "volume.blog"), true},
+	} {
+		p := planOf(t, given(t, heldCase(name, "", []string{"volume.pgdata"}, func(st *state.State, b *state.Backup) {
+			b.Data[0].Node, st.Swarm.Move = "w1", c.move
+		}).withOlderBackup()))
+		if strings.Contains(allWords(p), "has it as it was on m3") != c.isOffered {
+			t.Errorf("%s: want the older copy offered: %v; got:\n%s", name, c.isOffered, allWords(p))
+		}
+	}
+}
+
+// withOlderBackup adds the backup of the day before, whose volume was read on m3.
+func (g golden) withOlderBackup() golden {
+	r := &g.state.Repositories[0]
+	r.Backups = append(r.Backups, heldData(29*time.Hour))
+	return g
 }
 
 func TestCutOver(t *testing.T) {

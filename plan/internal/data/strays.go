@@ -108,6 +108,9 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 	}
 	copied := other.Backup.Source(id)
 	here, there := held.Node, copied.Node
+	if swarm := p.cluster.Observed.Swarm; swarm != nil && swarm.Move.HasCarried(id, here, there) {
+		return
+	}
 	switch n := p.cluster.Node(here); {
 	case here != there:
 	case n != nil && copied.Machine == state.MachineMark(n.Host.MachineID):
