@@ -36,8 +36,12 @@ func (b *rollback) refuseShared(r data.Restore) {
 	}
 }
 
-// usersOfSource returns the applications that use the place of a source now.
+// usersOfSource returns the applications that use the place of a source now, and those with files in a directory that are down.
 func (b *rollback) usersOfSource(d data.Restored) (names []string) {
+	if d.Held.Kind == state.DataDirectory {
+		live := b.cluster.ApplicationNames()
+		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...), func(name string) bool { return name == "" || slices.Contains(live, name) })
+	}
 	services := d.Place.Quiesce
 	if d.IsDump() {
 		services = d.Place.Dump.Clients

@@ -173,6 +173,10 @@ func TestRollback(t *testing.T) {
 			withNewer(func(*state.Backup) {})(in)
 			backup(in).Data[1].Application = "wiki"
 		}},
+		"a directory of an application that is down": {says: "RQ281 wiki also uses directory./etc/panel", edit: func(in *plan.Input) {
+			inPanel("/etc/panel", "/srv/blog")(in)
+			backup(in).Source("directory./etc/panel").OtherApplications = []string{"wiki"}
+		}},
 		"a shared directory": {edit: inPanel("/etc/panel", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
 		"an agent":           {edit: inPanel("/etc/panel", "/"), steps: "quiesce, " + image + volume + "directory./etc/panel on w1 replacing, " + specs + end},
 		"latest names no application": {steps: whole, says: "back to backup newer", edit: withNewer(func(b *state.Backup) {

@@ -105,13 +105,9 @@ func (m *Move) IsDecided() bool { return m != nil && (m.Phase == MoveRetiring ||
 // HasLeft reports whether the swarm's applications have gone into another swarm. m may be nil.
 func (m *Move) HasLeft() bool { return m.IsDecided() && m.Whole && !m.IsArrival }
 
-// HasCarried reports whether a finished move has taken a source from one of two nodes to the other. m may be nil.
-func (m *Move) HasCarried(source, one, other string) bool {
-	if !m.IsDecided() {
-		return false
-	}
-	successors := m.Successors()
-	return (m.Whole || slices.Contains(m.Sources, source)) && (successors[one] == other || successors[other] == one)
+// HasCarried reports whether a finished move has taken a source from one node to another. m may be nil.
+func (m *Move) HasCarried(source, from, to string) bool {
+	return m.IsDecided() && (m.Whole || slices.Contains(m.Sources, source)) && m.Successors()[from] == to
 }
 
 // Successors returns the names of the new nodes by those of the old ones.

@@ -108,7 +108,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 	}
 	copied := other.Backup.Source(id)
 	here, there := held.Node, copied.Node
-	if swarm := p.cluster.Observed.Swarm; swarm != nil && swarm.Move.HasCarried(id, here, there) {
+	if swarm := p.cluster.Observed.Swarm; swarm != nil && swarm.Move.HasCarried(id, there, here) {
 		return
 	}
 	switch n := p.cluster.Node(here); {
