@@ -197,7 +197,7 @@ torture-databases:
 	$(TORTURE) -run 'TestDatabaseKinds$$|TestUsualDatabases$$|TestDumps$$|TestOneMoment$$'
 
 # What requeen costs, next to what one does without it; about half an
-# hour on a machine with nothing else to do. Results: docs/performance.md
+# hour on a machine with nothing else to do. Results: docs/reference/performance.md
 bench: build
 	$(GO) run ./internal/lab/bench -program $(BIN)
 

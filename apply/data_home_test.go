@@ -226,7 +226,7 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 	return st, nil
 }
 
-// TestNoBackupEndsWellWithItsDatabaseDown: docs/application-data.md: "If the node takes no tasks by then, the run fails and names
+// TestNoBackupEndsWellWithItsDatabaseDown: docs/how-to/application-data.md: "If the node takes no tasks by then, the run fails and names
 // the service". The run does write that down, and drops it at its end, where it asks ServiceResumed once more.
 func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 	w, p := withData(nil)
@@ -272,7 +272,7 @@ func (p pair) Observe(ctx context.Context) (*state.State, error) {
 	return st, nil
 }
 
-// TestEveryServiceOfARestoredVolumeFindsIt: docs/application-data.md says to name every service that uses a place in quiesce,
+// TestEveryServiceOfARestoredVolumeFindsIt: docs/how-to/application-data.md says to name every service that uses a place in quiesce,
 // so that an application and its cron job are two services of one volume.
 func TestEveryServiceOfARestoredVolumeFindsIt(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -36,24 +36,24 @@ func GuideOf(name string) (Guide, bool) {
 }
 
 var (
-	//go:embed recovery.md
+	//go:embed how-to/recovery.md
 	recovery string
-	//go:embed new-hosts.md
+	//go:embed how-to/new-hosts.md
 	newHosts string
-	//go:embed bring-back.md
+	//go:embed how-to/bring-back.md
 	bringBack string
-	//go:embed roll-back.md
+	//go:embed how-to/roll-back.md
 	rollBack string
-	//go:embed one-file.md
+	//go:embed how-to/one-file.md
 	oneFile string
-	//go:embed move.md
+	//go:embed how-to/move.md
 	move string
-	//go:embed import.md
+	//go:embed how-to/import.md
 	imported string
-	//go:embed restore-by-hand.md
+	//go:embed how-to/restore-by-hand.md
 	restoreByHand string
-	//go:embed codes.md
+	//go:embed reference/codes.md
 	codes string
-	//go:embed language.md
+	//go:embed reference/language.md
 	language string
 )

@@ -16,7 +16,7 @@
 // fits. Package apply has the same parts.
 // One planner takes the steps of all; recovering and shaping are parts with methods of their own on it.
 //
-// Why it decides as it does stands in docs/safety.md: comments all over the module cite the
+// Why it decides as it does stands in docs/background/safety.md: comments all over the module cite the
 // rules on that page by number, as in "safety rule 4".
 //
 // What can't be done is no error but an Unmet goal with its reason and remedy,

@@ -30,7 +30,7 @@ type Dump struct {
 
 var databaseSpec = &blockSpec{
 	name: "database", label: "the dump's name in this configuration", count: "any number", many: true,
-	doc:    "A dump of a database, made in the container of its service on whichever node that runs. `applications` copies the usual databases without such a block: [Databases](databases.md#dumps) says when to write one.",
+	doc:    "A dump of a database, made in the container of its service on whichever node that runs. `applications` copies the usual databases without such a block: [Databases](../how-to/databases.md#dumps) says when to write one.",
 	misuse: []string{"two databases with one label in a backup", "neither kind nor dump and restore, or both", "a label that ends in .new, or has .part. in it"},
 	attrs: []attrSpec{
 		{name: "service", typ: "a service's name", required: true, doc: "The database's service. It has one task.",

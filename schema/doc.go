@@ -5,7 +5,7 @@
 // Load tells every mistake at once, each with its place in the files, the lines
 // concerned and a remedy. The blocks and their attributes are described in one
 // table a block (cluster.go, node.go, …), which the decoder, the suggestions
-// for misspelt names and the reference page (docs/language.md) all read, so that
+// for misspelt names and the reference page (docs/reference/language.md) all read, so that
 // they can't differ.
 //
 // What it must not do: contact anything; read other files than the

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestReferenceIsCurrent(t *testing.T) { golden(t, "../docs/language.md", Reference()) }
+func TestReferenceIsCurrent(t *testing.T) { golden(t, "../docs/reference/language.md", Reference()) }
 
 func TestReferenceExamplesLoad(t *testing.T) {
 	var src []string

@@ -80,7 +80,7 @@ func (s *Schedule) Words() string {
 var scheduleSpec = &blockSpec{
 	name: "schedule", count: "at most one",
 	doc:    "A systemd timer on one of the hosts makes the backup. Nobody has to run requeen.",
-	effect: "[Schedules](schedules.md) says what a run does, and what requeen puts on that host.",
+	effect: "[Schedules](../how-to/schedules.md) says what a run does, and what requeen puts on that host.",
 	misuse: []string{"both of at and every, or neither"},
 	attrs: []attrSpec{
 		{name: "at", typ: `"HH:MM"`, doc: "The time of day, on all days or on some: `\"Sun 03:10\"`, `\"Mon,Thu 03:10\"`. If the host was down at that time, the run starts when it is up again.",

@@ -79,15 +79,15 @@ func TestReadme(t *testing.T) {
 		}
 		return string(data)
 	}
-	if !strings.Contains(page("docs/first-backup.md"), "```hcl\n"+page("examples/first/prod.rq.hcl")+"```") {
-		t.Error("the first configuration of docs/first-backup.md is not examples/first/prod.rq.hcl")
+	if !strings.Contains(page("docs/start/first-backup.md"), "```hcl\n"+page("examples/first/prod.rq.hcl")+"```") {
+		t.Error("the first configuration of docs/start/first-backup.md is not examples/first/prod.rq.hcl")
 	}
-	if !strings.Contains(page("docs/plans.md"), "```text\n"+page("examples/five-managers-three-zones/plan.txt")+"```") {
-		t.Error("the plan of docs/plans.md is not examples/five-managers-three-zones/plan.txt")
+	if !strings.Contains(page("docs/start/plans.md"), "```text\n"+page("examples/five-managers-three-zones/plan.txt")+"```") {
+		t.Error("the plan of docs/start/plans.md is not examples/five-managers-three-zones/plan.txt")
 	}
 	for _, risk := range []plan.Risk{plan.Safe, plan.Interrupts, plan.Deletes, plan.Destructive} {
-		if !strings.Contains(page("docs/plans.md"), "`"+string(risk)+"`") {
-			t.Errorf("docs/plans.md does not explain the risk %s", risk)
+		if !strings.Contains(page("docs/start/plans.md"), "`"+string(risk)+"`") {
+			t.Errorf("docs/start/plans.md does not explain the risk %s", risk)
 		}
 	}
 	for _, target := range []string{"install", "demo", "test"} {

@@ -13,7 +13,7 @@ func TestTroffGuide(t *testing.T) {
 	text := `# Title
 
 Words with ` + "`-code`" + `, **weight**, a [link](json.md) and
-[a guide](recovery.md).
+[a guide](../how-to/recovery.md).
 .rq.hcl files.
 
 <!-- run: by a test -->
@@ -112,7 +112,7 @@ func TestGuidesOnATerminal(t *testing.T) {
 // TestReadableTable: a table is as wide as the page at most, and takes from the column that can spare it.
 func TestReadableTable(t *testing.T) {
 	long := strings.TrimSpace(strings.Repeat("word ", 30))
-	have := readable(docs.Guide{Text: "| a | b |\n|---|---|\n| `x y` | " + long + " |\n| [c](recovery.md) | |\n"})
+	have := readable(docs.Guide{Text: "| a | b |\n|---|---|\n| `x y` | " + long + " |\n| [c](../how-to/recovery.md) | |\n"})
 	want := "a                             b\n" +
 		"----------------------------  " + strings.Repeat("-", 70) + "\n" +
 		"`x y`                         " + strings.TrimSpace(strings.Repeat("word ", 14)) + "\n" +

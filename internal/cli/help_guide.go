@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"path"
 	"regexp"
 	"strings"
 	"unicode/utf8"
@@ -22,7 +23,7 @@ var (
 
 // linkedGuide is the guide to which a link leads: other links lead nowhere on a terminal.
 func linkedGuide(target string) (docs.Guide, bool) {
-	return docs.GuideOf(strings.TrimSuffix(target, ".md"))
+	return docs.GuideOf(strings.TrimSuffix(path.Base(target), ".md"))
 }
 
 // guideText is a guide's Markdown without what only its web page shows.

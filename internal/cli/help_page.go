@@ -58,7 +58,7 @@ var statuses = []statusRow{
 // variableRow is an environment variable that requeen reads.
 type variableRow struct{ Name, Meaning string }
 
-// variables are the environment variables, as docs/commands.md and requeen(1) show
+// variables are the environment variables, as docs/reference/commands.md and requeen(1) show
 // them.
 var variables = []variableRow{
 	{"RQ_VAR_name", "a value for `variable \"name\"`"},
@@ -73,7 +73,7 @@ var variables = []variableRow{
 	{"NO_COLOR", "no colours"},
 }
 
-// more is the annotation of a command with what only its man page and docs/commands.md have.
+// more is the annotation of a command with what only its man page and docs/reference/commands.md have.
 const more = "more"
 
 // whole is all of a command's text.

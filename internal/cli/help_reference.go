@@ -16,7 +16,7 @@ after any command shows what stands here. The same as man pages: ` + "`requeen m
 
 `
 
-// commandsReference is docs/commands.md: every command, in the order of the help.
+// commandsReference is docs/reference/commands.md: every command, in the order of the help.
 func commandsReference(root *page) string {
 	var b strings.Builder
 	b.WriteString(referenceHead)

@@ -15,7 +15,7 @@ import (
 func rootPage() *page { return pageOf(newRootCommand(newApp(nil, io.Discard, io.Discard))) }
 
 func TestCommandsPageIsFresh(t *testing.T) {
-	golden(t, "../../docs/commands.md", commandsReference(rootPage()))
+	golden(t, "../../docs/reference/commands.md", commandsReference(rootPage()))
 }
 
 // TestCommandsAreWhole holds every command to what a person looks for in its
@@ -38,14 +38,14 @@ func TestCommandsAreWhole(t *testing.T) {
 
 // TestPageOfJSONNamesEveryCommand that writes it.
 func TestPageOfJSONNamesEveryCommand(t *testing.T) {
-	text, err := os.ReadFile("../../docs/json.md")
+	text, err := os.ReadFile("../../docs/reference/json.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rootPage().each(func(p *page) {
 		written := slices.ContainsFunc(p.Flags, func(f flagRow) bool { return f.Name == "-json" })
 		if written && !strings.Contains(string(text), "`"+p.Path+" -json") && !strings.HasPrefix(p.Path, "requeen backup ") {
-			t.Errorf("docs/json.md does not have %s -json", p.Path)
+			t.Errorf("docs/reference/json.md does not have %s -json", p.Path)
 		}
 	})
 }

@@ -9,18 +9,18 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write docs/codes.md anew")
+var update = flag.Bool("update", false, "write docs/reference/codes.md anew")
 
 func TestReferenceIsFresh(t *testing.T) {
 	want := reference()
 	if *update {
-		if err := os.WriteFile("../../docs/codes.md", []byte(want), 0o644); err != nil {
+		if err := os.WriteFile("../../docs/reference/codes.md", []byte(want), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	have, err := os.ReadFile("../../docs/codes.md")
+	have, err := os.ReadFile("../../docs/reference/codes.md")
 	if err != nil || string(have) != want {
-		t.Errorf("docs/codes.md is stale (%v): go test ./internal/diag -update", err)
+		t.Errorf("docs/reference/codes.md is stale (%v): go test ./internal/diag -update", err)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestSortPutsPlacesFirst(t *testing.T) {
 	}
 }
 
-// reference is the table of codes as the page docs/codes.md; a test
+// reference is the table of codes as the page docs/reference/codes.md; a test
 // fails when the page is stale.
 func reference() string {
 	var b strings.Builder

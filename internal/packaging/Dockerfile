@@ -1,4 +1,4 @@
-# The image of docs/container.md. It takes the programs that make package has left in dist/:
+# The image of docs/start/container.md. It takes the programs that make package has left in dist/:
 #   docker build -f internal/packaging/Dockerfile -t requeen .
 ARG BASE=debian:trixie-slim
 

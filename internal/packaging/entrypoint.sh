@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs requeen in the container of docs/container.md, as the owner of the working directory.
+# Runs requeen in the container of docs/start/container.md, as the owner of the working directory.
 set -eu
 
 uid=$(id -u) gid=$(id -g)

@@ -13,7 +13,7 @@ import (
 // TestPageFingerprint runs the command that the page on the layout of backups
 // gives for the fingerprint of an unlock key.
 func TestPageFingerprint(t *testing.T) {
-	page, err := pages.Read("../../docs/backup-format.md")
+	page, err := pages.Read("../../docs/reference/backup-format.md")
 	if err != nil {
 		t.Fatal(err)
 	}

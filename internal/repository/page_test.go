@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	formatPage  = "../../docs/backup-format.md"
-	restorePage = "../../docs/restore-by-hand.md"
+	formatPage  = "../../docs/reference/backup-format.md"
+	restorePage = "../../docs/how-to/restore-by-hand.md"
 )
 
 func readPage(t *testing.T, file string) pages.Page {
@@ -58,7 +58,7 @@ func TestPageTellsEveryKey(t *testing.T) {
 		typ := reflect.TypeOf(v)
 		for i := range typ.NumField() {
 			if key, _, _ := strings.Cut(typ.Field(i).Tag.Get("json"), ","); !told[key] {
-				t.Errorf("docs/backup-format.md does not tell %s's key %q", typ.Name(), key)
+				t.Errorf("docs/reference/backup-format.md does not tell %s's key %q", typ.Name(), key)
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func TestPageTellsEveryKey(t *testing.T) {
 		layout.StoredName("swarm.tar", false), layout.StoredName("config.tar", false)} {
 		data, err := os.ReadFile(formatPage)
 		if err != nil || !strings.Contains(string(data), name) {
-			t.Errorf("docs/backup-format.md does not tell %s (%v)", name, err)
+			t.Errorf("docs/reference/backup-format.md does not tell %s (%v)", name, err)
 		}
 	}
 }

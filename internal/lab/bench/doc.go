@@ -8,7 +8,7 @@
 // What is compared alternates within one run, on the same manager or on the
 // same nodes, and is judged by the ratios of each round, not by times of
 // different days. Results are kept beside it: results.json has every single
-// value, docs/performance.md is rendered from that alone.
+// value, docs/reference/performance.md is rendered from that alone.
 //
 // # What this program must not do
 //

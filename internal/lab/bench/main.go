@@ -64,7 +64,7 @@ func main() {
 	b := &bench{began: time.Now()}
 	flag.StringVar(&b.program, "program", "bin/requeen", "the built `FILE` to measure (make build)")
 	flag.StringVar(&b.out, "results", "internal/lab/bench", "`DIR` in which results.json is written")
-	flag.StringVar(&b.page, "page", "docs/performance.md", "`FILE` in which the results are told")
+	flag.StringVar(&b.page, "page", "docs/reference/performance.md", "`FILE` in which the results are told")
 	flag.StringVar(&b.only, "only", "", "measure only these `SECTIONS`, separated by commas, and keep the others: "+strings.Join(sections, ", "))
 	flag.BoolVar(&b.quick, "quick", false, "one round of everything, to try it; writes no results")
 	flag.IntVar(&b.number, "rounds", 0, "measure `N` rounds of everything, not as many as each section has")

@@ -22,14 +22,14 @@ The two sides take turns in one run, and all hosts share one virtual machine. It
 ratios. ` + "`" + `make bench` + "`" + ` measures everything, as root on an idle Debian 12 machine, and fails if a median ratio breaks
 its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures one section; commas separate several. ` + "`-help`" + ` lists the sizes that can be changed.
 The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
-[results.json](../internal/lab/bench/results.json) has every value.
+[results.json](../../internal/lab/bench/results.json) has every value.
 `
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
 	sectionServerRecovery: {"Recovery of an ordinary server", "The server of `requeen lab server` is one manager with 20 stacks and 20 images on two bases. Five stacks have a database:\n" +
 		"three PostgreSQL, a MariaDB and a Redis. requeen has the configuration that `requeen init` writes.\n" +
-		"[The script](../internal/lab/bench/server.sh) runs on the host: the databases' own tools, one `docker save`, and one run of restic.\n" +
+		"[The script](../../internal/lab/bench/server.sh) runs on the host: the databases' own tools, one `docker save`, and one run of restic.\n" +
 		"Both store in the same S3 server.\n\n" +
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
@@ -107,7 +107,7 @@ Memory and processor time are the sums of all processes.`},
 
 const tableHead = "| what | requeen | compared with | ratio | n | bound |\n|---|---|---|---|---|---|\n"
 
-// text is docs/performance.md: one table of all figures, then the method of each section.
+// text is docs/reference/performance.md: one table of all figures, then the method of each section.
 func (r *Results) text() string {
 	var b strings.Builder
 	b.WriteString(intro + tableHead)

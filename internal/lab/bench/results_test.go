@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-var update = flag.Bool("update", false, "write docs/performance.md from the stored results")
+var update = flag.Bool("update", false, "write docs/reference/performance.md from the stored results")
 
 func TestSpread(t *testing.T) {
 	s := spreadOf([]float64{4, 1, 3, 2})
@@ -154,7 +154,7 @@ func TestResultsAreWhole(t *testing.T) {
 			t.Errorf("the results that are kept break a bound: %q", broken)
 		}
 	}
-	const file = "../../../docs/performance.md"
+	const file = "../../../docs/reference/performance.md"
 	if *update {
 		if err := os.WriteFile(file, []byte(r.text()), 0o644); err != nil {
 			t.Fatal(err)
@@ -162,7 +162,7 @@ func TestResultsAreWhole(t *testing.T) {
 	}
 	page, err := os.ReadFile(file)
 	if err != nil || string(page) != r.text() {
-		t.Errorf("docs/performance.md is not what %s holds: go test ./internal/lab/bench -run TestResultsAreWhole -update (%v)", jsonFile, err)
+		t.Errorf("docs/reference/performance.md is not what %s holds: go test ./internal/lab/bench -run TestResultsAreWhole -update (%v)", jsonFile, err)
 	}
 	if again, err := json.Marshal(r); err != nil || strings.Contains(string(again), "null") {
 		t.Errorf("results that are not whole: %s %v", again, err)

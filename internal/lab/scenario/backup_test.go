@@ -58,7 +58,7 @@ func (s *swarm) holdsWhatTheSwarmHolds(b backup) {
 // word of its mark: what the page tells people to type is what is run here.
 func (s *swarm) pageBlock(name string) string {
 	s.t.Helper()
-	return s.blockOf("docs/restore-by-hand.md", name)
+	return s.blockOf("docs/how-to/restore-by-hand.md", name)
 }
 
 func (s *swarm) blockOf(file, name string) string {

@@ -80,7 +80,7 @@ func (d desk) buildsImage() {
 		docker build --network none --build-arg BASE=base --build-arg TARGETARCH=`+runtime.GOARCH+` -f context/internal/packaging/Dockerfile -t requeen context
 		docker save -o requeen_0_image_any.tar.gz requeen
 		docker rmi requeen
-		`+d.blockOf("docs/container.md", "load"))
+		`+d.blockOf("docs/start/container.md", "load"))
 }
 
 // here runs a script on this machine.
@@ -104,7 +104,7 @@ func (d desk) copiesSSH() {
 // function returns the start of a script that has the manual's function, with other flags in the place of -it.
 func (d desk) function(flags string) string {
 	d.t.Helper()
-	return "export HOME=" + deskHome + " USER=me; cd ~/prod\n" + strings.Replace(d.blockOf("docs/container.md", "function"), "-it", flags, 1)
+	return "export HOME=" + deskHome + " USER=me; cd ~/prod\n" + strings.Replace(d.blockOf("docs/start/container.md", "function"), "-it", flags, 1)
 }
 
 // types runs commands without a terminal, and expects an exit status.

@@ -44,7 +44,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	alertURL, own := "ntfy://"+phone+"/swarm?scheme=http", s.on(nas.Name, "cat "+nasKeys)
 	home, login := t.TempDir(), "nas@"+nas.Address
 
-	s.typesBlock("first-backup.md", "first hour", 5, home, "apt install ./requeen_*.deb", ":", "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'",
+	s.typesBlock("start/first-backup.md", "first hour", 5, home, "apt install ./requeen_*.deb", ":", "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'",
 		"ubuntu@m1", "ops@"+s.address("m1"), "backup@nas", login, "requeen apply", "requeen apply -auto-approve")
 	s.env = append(s.env, "ALERT_URL="+alertURL)
 	s.hasOnlyKeyOf("m1", nas.Name, own)
@@ -62,7 +62,7 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	newHome := t.TempDir()
 	must(t, os.Rename(filepath.Join(home, "requeen-identity.txt"), filepath.Join(newHome, "requeen-identity.txt")))
 	must(t, os.RemoveAll(s.journal))
-	s.typesBlock("new-hosts.md", "worst day", 2, newHome, "backup@nas", login, "ubuntu@10.0.0.21", "ops@"+server.Address,
+	s.typesBlock("how-to/new-hosts.md", "worst day", 2, newHome, "backup@nas", login, "ubuntu@10.0.0.21", "ops@"+server.Address,
 		"ssh://ubuntu@10.0.0.22", "m1", "prod apply", "prod apply -auto-approve -approve=RQ121,RQ125")
 	if have, err := s.lab.WaitPanel(s.ctx, server.Name, lab.PanelRows); err != nil || have != notes {
 		t.Errorf("the notes were %q and are %q: %v", notes, have, err)

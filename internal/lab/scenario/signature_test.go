@@ -32,7 +32,7 @@ func TestPageSignature(t *testing.T) {
 	defer r.Close()
 	must(t, r.RecordOpened(t.Context(), id, time.Now())) // which is not signed
 
-	script := s.blockOf("docs/backup-format.md", "signature")
+	script := s.blockOf("docs/reference/backup-format.md", "signature")
 	manifest := filepath.Join(s.repository(), "prod", id, "manifest.json")
 	byHand := func() (string, error) {
 		cmd := exec.CommandContext(s.ctx, "bash", "-euo", "pipefail", "-c", script)
