@@ -107,11 +107,18 @@ Memory and processor time are the sums of all processes.`},
 
 const tableHead = "| what | requeen | compared with | ratio | n | bound |\n|---|---|---|---|---|---|\n"
 
-// text is docs/reference/performance.md: one table of all figures, then the method of each section.
+// text is docs/reference/performance.md: the key figures, all others, then the method of each section.
 func (r *Results) text() string {
 	var b strings.Builder
-	b.WriteString(intro + tableHead)
+	b.WriteString(intro + "## Key figures\n\n" + tableHead)
+	key := r.keyRows()
+	key.writeRows(&b)
+	b.WriteString("\n## All other figures\n\n" + tableHead)
 	for _, s := range r.Sections {
+		s.Rows = s.otherRows()
+		if len(s.Rows) == 0 {
+			continue
+		}
 		title := about[s.Name].title
 		fmt.Fprintf(&b, "| **[%s](#%s)** ||||||\n", title, anchor(title))
 		s.writeRows(&b)

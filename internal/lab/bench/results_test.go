@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -166,6 +167,27 @@ func TestResultsAreWhole(t *testing.T) {
 	}
 	if again, err := json.Marshal(r); err != nil || strings.Contains(string(again), "null") {
 		t.Errorf("results that are not whole: %s %v", again, err)
+	}
+}
+
+func TestKeyFiguresOpenThePageAndStandOnce(t *testing.T) {
+	r, err := load(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := r.text()
+	top, _, _ := strings.Cut(page, "## All other figures")
+	for _, k := range keyFigures {
+		if !strings.Contains(top, "| ["+k.label+"]") {
+			t.Errorf("the key figures lack %q of %s", k.what, k.section)
+		}
+	}
+	rows := 0
+	for _, s := range r.Sections {
+		rows += len(s.Rows)
+	}
+	if ratios := len(regexp.MustCompile(`\| \*\*\d+\.\d\d\*\*`).FindAllString(page, -1)); ratios != rows {
+		t.Errorf("the page has %d ratios for %d rows", ratios, rows)
 	}
 }
 
