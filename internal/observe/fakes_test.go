@@ -288,6 +288,10 @@ func (r *fakeRepository) ReadLock(context.Context) (*state.Lock, error) { return
 
 func (r *fakeRepository) Room(context.Context) *state.Room { return nil }
 
+func (r *fakeRepository) Usage(context.Context, time.Time) (*state.Usage, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (r *fakeRepository) FirstUse() (*state.FirstUse, error) { return r.first, nil }
 
 func (r *fakeRepository) NoConditionalWrites(context.Context) (bool, error) {

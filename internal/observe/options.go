@@ -41,6 +41,8 @@ type Options struct {
 	// it may then take to measure those that no backup lists; 0 measures nothing.
 	Storage  bool
 	SizeTime time.Duration
+	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
+	Usage bool
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
 	// Manifests is repository.Options.Manifests.

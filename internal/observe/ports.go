@@ -93,6 +93,8 @@ type repositoryAPI interface {
 	FirstUse() (*state.FirstUse, error)
 	// Room returns the size and the free space of its file system, nil where they are unknown.
 	Room(ctx context.Context) *state.Room
+	// Usage lists all objects of the cluster, and adds up their sizes.
+	Usage(ctx context.Context, now time.Time) (*state.Usage, error)
 	// NoConditionalWrites tells of a storage that can't hold the lock.
 	NoConditionalWrites(ctx context.Context) (bool, error)
 	Close() error

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/url"
 	"sync"
+	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
@@ -36,7 +37,29 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		}
 		r.Problem = repositoryProblem(err)
 	}
+	if err == nil && l.o.Usage {
+		r.Usage = l.usage(parent, d)
+	}
 	return r
+}
+
+// usageTime is how long it may take to measure a repository.
+const usageTime = 10 * time.Second
+
+// usage measures a repository, and returns nil where that fails. It opens the repository
+// on its own, so that a long or failed listing costs nothing but the size.
+func (l *look) usage(parent context.Context, d schema.Repository) *state.Usage {
+	ctx, cancel := bounded(parent, min(usageTime, l.o.RepositoryTimeout))
+	defer cancel()
+	usage, _ := within(ctx, func(ctx context.Context) (*state.Usage, error) {
+		repository, err := l.ports.repository(ctx, l.cfg.Cluster.Name, d, l.o)
+		if err != nil {
+			return nil, err
+		}
+		defer repository.Close()
+		return repository.Usage(ctx, l.o.Now())
+	})
+	return usage
 }
 
 // list gives what it got to know even where it fails: backups whose lock can't

@@ -135,3 +135,15 @@ func TestRepositoryIsCutShort(t *testing.T) {
 		}
 	})
 }
+
+// A repository that can't be measured is listed all the same.
+func TestAFailedMeasurementIsNoProblem(t *testing.T) {
+	cfg, w := withRepository(&fakeRepository{backups: []state.Backup{{ID: "a"}}})
+	s, err := read(t.Context(), cfg, w.ports(), Options{Usage: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := s.Repository("offsite"); r.Problem != nil || r.Usage != nil || len(r.Backups) != 1 {
+		t.Errorf("%+v", r)
+	}
+}

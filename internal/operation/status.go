@@ -75,7 +75,7 @@ func (s *Session) judge(ctx context.Context, t status.Thresholds) (*status.Repor
 	if err != nil {
 		return nil, err
 	}
-	st, err := s.look(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime})
+	st, err := s.look(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime, Usage: s.only == ""})
 	if err != nil {
 		return nil, err
 	}

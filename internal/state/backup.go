@@ -21,7 +21,18 @@ type Repository struct {
 	NoConditionalWrites bool `json:"no_conditional_writes,omitempty"`
 	// Room is that of its file system. It is absent for a bucket, and where an SFTP server does not report it.
 	Room *Room `json:"room,omitempty"`
+	// Usage is nil where it was not measured. No plan needs it, so it is in no file.
+	Usage *Usage `json:"-"`
 }
+
+// Usage is what the storage of a repository holds for one cluster.
+type Usage struct {
+	Bytes       int64
+	RecentBytes int64 // of them, those that were stored in the last RecentDays
+}
+
+// RecentDays is the time over which the growth of a repository is reported.
+const RecentDays = 7
 
 // Lock is the lock of a repository, or of the cluster, that is held.
 type Lock struct {

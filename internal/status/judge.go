@@ -259,6 +259,12 @@ func (j *judge) lock(which string, l *state.Lock) {
 func (j *judge) repositories() {
 	for _, r := range j.in.State.Repositories {
 		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock}
+		if u := r.Usage; u != nil {
+			out.Bytes, out.RecentBytes = &u.Bytes, u.RecentBytes
+		}
+		if r.Room != nil {
+			out.FreeBytes = &r.Room.FreeBytes
+		}
 		if r.Problem != nil {
 			out.Problem = r.Problem.Text
 			j.cause(cluster.Cause{Of: cluster.StorageProblem, Name: r.Name}, CannotTell, cmp.Or(r.Problem.Code, diag.RepositoryUnusable), "", fmt.Sprintf("Repository %q can't be read: %s", r.Name, words.Sentence(r.Problem.Text)), r.Problem.Remedy)

@@ -176,6 +176,12 @@ type Repository struct {
 	Looked  bool        `json:"looked"`
 	Problem string      `json:"problem,omitempty"`
 	Lock    *state.Lock `json:"lock,omitempty"`
+	// Bytes is what its storage holds for this cluster. It is absent where that was not measured.
+	Bytes *int64 `json:"bytes,omitempty"`
+	// RecentBytes is the part of that which was stored in the last 7 days.
+	RecentBytes int64 `json:"recent_bytes,omitempty"`
+	// FreeBytes is the free space of its file system. It is absent where that is unknown, as for a bucket.
+	FreeBytes *int64 `json:"free_bytes,omitempty"`
 }
 
 // Finding is one thing to know, with what to type.

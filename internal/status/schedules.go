@@ -21,6 +21,8 @@ type Schedule struct {
 	LastEndedAt time.Time `json:"last_ended_at,omitzero"`
 	LastOK      bool      `json:"last_ok"`
 	LastSeconds float64   `json:"last_duration_seconds,omitempty"`
+	// Next says in words when its next run starts. It is absent where the timer does not run, or is not declared.
+	Next string `json:"next,omitempty"`
 }
 
 // schedules judges the timers on the hosts, and how their last runs ended.
@@ -52,7 +54,7 @@ func (j *judge) schedules() {
 }
 
 func (j *judge) schedule(node string, s state.HostSchedule) {
-	r := Schedule{Backup: s.Backup, Node: node, Timer: s.Timer}
+	r := Schedule{Backup: s.Backup, Node: node, Timer: s.Timer, Next: j.nextRun(node, s)}
 	unit := fmt.Sprintf("requeen-schedule-%s:%s", s.Cluster, s.Backup)
 	if !s.Sound() {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The schedule of backup %q on %s is broken: %s.", s.Backup, node, cmp.Or(s.Damage, "its timer is "+cmp.Or(s.Timer, "not known"))), "To repair it: requeen apply")
@@ -71,6 +73,25 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 		}
 	}
 	j.r.Schedules = append(j.r.Schedules, r)
+}
+
+// nextRun says when the next run of a schedule starts, "" where none is expected.
+func (j *judge) nextRun(node string, s state.HostSchedule) string {
+	block := j.in.Config.Backup(s.Backup)
+	if block == nil || block.Schedule == nil || block.Schedule.On != node || !s.Sound() {
+		return ""
+	}
+	declared := block.Schedule
+	if declared.Every == 0 {
+		return fmt.Sprintf("%s (%s)", declared.At, cmp.Or(declared.TimeZone, "the host's time"))
+	}
+	if s.Last != nil { // the timer counts from the start of a run
+		began := s.Last.EndedAt.Add(-s.Last.Took - j.in.State.Host(node).ClockSkew)
+		if left := began.Add(declared.Every).Sub(j.in.Now); left > 0 {
+			return "in " + words.ShortSpan(left)
+		}
+	}
+	return "within " + words.ShortSpan(declared.Every)
 }
 
 // lacksLast returns the repositories of a backup if all of them hold neither the backup of a schedule's last run

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/schema"
 )
 
 // A schedule on a host that is not declared any more needs a hand, with what to type.
@@ -47,6 +48,30 @@ func TestLastRunNotInRepository(t *testing.T) {
 		isAlarm := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return strings.Contains(f.Text, "is not in repository") })
 		if isAlarm != c.isAlarm {
 			t.Errorf("%s: found %+v", name, r.Findings)
+		}
+	}
+}
+
+func TestNextRun(t *testing.T) {
+	for want, c := range map[string]struct {
+		declared schema.Schedule
+		timer    string
+		endedAgo time.Duration
+	}{
+		"03:10 (the host's time)":      {schema.Schedule{At: "03:10"}, "active", time.Hour},
+		"Sun 03:10 (Europe/Amsterdam)": {schema.Schedule{At: "Sun 03:10", TimeZone: "Europe/Amsterdam"}, "active", time.Hour},
+		"in 40 min":                    {schema.Schedule{Every: time.Hour}, "active", 15 * time.Minute},
+		"within 10 min":                {schema.Schedule{Every: 10 * time.Minute}, "active", time.Hour},
+		"":                             {schema.Schedule{At: "03:10"}, "inactive", time.Hour},
+	} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			host := &in.State.Hosts[0]
+			c.declared.On, in.Config.Backups[0].Schedule = host.Name, &c.declared
+			host.Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: "state", Timer: c.timer,
+				Last: &state.ScheduledRun{OK: true, EndedAt: in.Now.Add(-c.endedAgo), Took: 5 * time.Minute}}}
+		})
+		if have := r.Schedules[0].Next; have != want {
+			t.Errorf("the next run is %q, want %q", have, want)
 		}
 	}
 }

@@ -31,6 +31,8 @@ type Application struct {
 	State State  `json:"state"` // protected, at-risk, not-protected or left-out
 	// AsOf is the time of the oldest of its parts' last good copies. It is absent where a part has no good copy.
 	AsOf time.Time `json:"as_of,omitzero"`
+	// Bytes is the size of its sources in their last good copies, before compression. A shared source counts for each user.
+	Bytes int64 `json:"bytes,omitempty"`
 	// Sources are its volumes, directories, images and dumps that a backup takes.
 	Sources []Copy `json:"sources,omitempty"`
 	// LeftOut are its volumes and directories that are in no backup on purpose.
@@ -50,6 +52,7 @@ type Copy struct {
 	BackupID string `json:"backup_id,omitempty"` // absent where no backup has a good copy
 
 	takenAt time.Time
+	bytes   int64
 }
 
 // Input is all that is judged.
@@ -131,6 +134,9 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	held := Copy{Source: source}
 	if good != nil {
 		held.BackupID, held.takenAt = good.ID, good.TakenAt
+		if d := good.Source(source); d != nil {
+			held.bytes = d.Bytes
+		}
 	}
 	for _, name := range names {
 		a := j.application(name)
@@ -159,6 +165,7 @@ func (j *judge) report() (r Report) {
 	for _, a := range j.applications {
 		for _, held := range a.Sources {
 			a.count(held)
+			a.Bytes += held.bytes
 		}
 	}
 	j.swarmObjects()

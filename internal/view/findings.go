@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -27,8 +28,9 @@ func eachOnce(r *status.Report) []found {
 	return list
 }
 
-func (s Screen) findings(r *status.Report) {
-	list := eachOnce(r)
+func (s Screen) findings(r *status.Report, all bool) {
+	// The advice to run three managers holds for ever, so it is not given every day.
+	list := slices.DeleteFunc(eachOnce(r), func(f found) bool { return !all && f.Severity == status.Note && f.Code == diag.SingleManager })
 	count := map[status.Severity]int{}
 	for _, f := range list {
 		count[f.Severity]++

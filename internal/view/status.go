@@ -17,22 +17,29 @@ import (
 // line.
 const manyNodes = 12
 
-// Status writes a report: a line with the verdict, the nodes, the backups, and
-// what to do. It fits 80 columns; a screen of 110 and more gets further columns.
-// Colours repeat what the words say. all shows every node and source of a large swarm.
+// Status writes a report: the applications, the repositories and backups, the swarm, and what to do.
+// Backups and nodes get their tables where one has a problem, or with all.
+// It fits 80 columns; a screen of 110 and more gets further columns. Colours repeat what the words say.
 func (s Screen) Status(r *status.Report, all bool) {
-	s.statusHead(r)
-	s.statusNodes(r, all)
-	s.statusBackups(r, all)
 	s.statusVerdict(r.ObservedAt, r.Protection, all)
 	s.statusApplications(r.Applications, all)
-	s.findings(r)
+	s.statusStorage(r)
+	if all || slices.ContainsFunc(r.Backups, needsDetails) {
+		s.printf("\n")
+		s.statusBackups(r, all)
+	}
+	showsNodes := all || r.Condition.Name != plan.Healthy || slices.ContainsFunc(r.Nodes, func(n status.Node) bool { return !n.Fine || n.Unseen() })
+	s.statusHead(r, showsNodes)
+	if showsNodes {
+		s.statusNodes(r, all)
+	}
+	s.findings(r, all)
 	if r.Condition.Name != plan.Healthy && r.Condition.Name != plan.Degraded {
 		s.printf("\n%s\n", s.paint(bold, "Step by step: requeen explain recovery"))
 	}
 }
 
-func (s Screen) statusHead(r *status.Report) {
+func (s Screen) statusHead(r *status.Report, inDetail bool) {
 	q := r.Quorum
 	head := fmt.Sprintf("%s is %s", r.Cluster, r.Condition.Name)
 	st := green
@@ -56,7 +63,14 @@ func (s Screen) statusHead(r *status.Report) {
 		end = ""
 	}
 	margin := fmt.Sprintf("%d of %s %s, quorum %d%s", q.Up, words.Count(q.Managers, "manager", "managers"), up, q.Quorum, end)
+	if !inDetail && q.Managers == 1 {
+		margin = "1 of 1 manager up"
+	}
 	s.printf("%s: %s; %s\n", s.paint(st, head), margin, leader)
+	if !inDetail {
+		s.printf("%s\n\n", s.paint(dim, "Checked "+stamp(r.ObservedAt)+"; to see nodes and backups: -all"))
+		return
+	}
 	lock := "not auto-locked"
 	if r.AutolockUnknown {
 		lock = "auto-lock unknown"
@@ -162,6 +176,23 @@ func dash(s string) string {
 	return cmp.Or(s, "-")
 }
 
+func backupMark(b status.Backup) string {
+	switch {
+	case !b.Looked:
+		return "?"
+	case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing || source.Suspect != "" }):
+		return "!"
+	}
+	return "ok"
+}
+
+// needsDetails reports whether there is more to know of a backup than its age and its next run.
+func needsDetails(b status.Backup) bool {
+	lacksCopy := slices.ContainsFunc(b.Copies, func(c status.Copy) bool { return !c.Holds })
+	hasUntried := slices.ContainsFunc(b.Databases, func(d status.Database) bool { return d.Untried != "" })
+	return backupMark(b) != "ok" || b.NoUse > 0 || lacksCopy || hasUntried
+}
+
 func (s Screen) statusBackups(r *status.Report, all bool) {
 	if len(r.Backups) == 0 {
 		return
@@ -171,13 +202,6 @@ func (s Screen) statusBackups(r *status.Report, all bool) {
 		rows[0] = append(rows[0], "SIZE", "REPOSITORY", "WHY")
 	}
 	for _, b := range r.Backups {
-		mark := "ok"
-		switch {
-		case !b.Looked:
-			mark = "?"
-		case b.Due || slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing || source.Suspect != "" }):
-			mark = "!"
-		}
 		newest, kept := dash(b.NewestID), fmt.Sprint(b.Stored)
 		if !b.Looked {
 			kept = "-"
@@ -192,7 +216,7 @@ func (s Screen) statusBackups(r *status.Report, all bool) {
 		case b.NewestID != "" && b.OpenedAt.IsZero():
 			opened = "never"
 		}
-		row := []string{mark, b.Name, newest, s.since(r, b.TakenAt), s.since(r, b.UploadedAt), opened, kept}
+		row := []string{backupMark(b), b.Name, newest, s.since(r, b.TakenAt), s.since(r, b.UploadedAt), opened, kept}
 		if s.wide() {
 			row = append(row, words.Size(b.Bytes), b.Repository, clip(b.Reason, max(20, s.Width-120)))
 		}

@@ -80,7 +80,7 @@ func TestStatusOfTheUnseen(t *testing.T) {
 			*st.Host("w1") = state.Host{Name: "w1", Address: "10.0.0.21", Target: "none", Looked: state.Absent}
 		})
 		var out bytes.Buffer
-		view.Screen{Out: &out, Width: 80}.Status(r, false)
+		view.Screen{Out: &out, Width: 80}.Status(r, !unseen)
 		mark := map[bool]string{true: "?  w1 ", false: "ok  w1 "}[unseen]
 		if !strings.Contains(out.String(), "\n"+mark) || r.AutolockUnknown != unseen {
 			t.Errorf("%s: auto-lock unknown: %v\n%s", name, r.AutolockUnknown, out.String())

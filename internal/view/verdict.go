@@ -1,10 +1,12 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/verdict"
@@ -30,7 +32,7 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	}
 }
 
-// statusVerdict writes a row for each application that is not protected, and a line for the others. all gives each a row.
+// statusVerdict writes a row for each application that is not protected, and the others side by side. all gives each a row.
 func (s Screen) statusVerdict(now time.Time, list []verdict.Application, all bool) {
 	if len(list) == 0 {
 		return
@@ -38,7 +40,7 @@ func (s Screen) statusVerdict(now time.Time, list []verdict.Application, all boo
 	isFlawed := func(a verdict.Application) bool {
 		return !a.IsExpected && (a.State == verdict.AtRisk || a.State == verdict.NotProtected)
 	}
-	rows := [][]string{{"", "APPLICATION", "VERDICT", "AS OF", "WHY"}}
+	rows := [][]string{{"", "APPLICATION", "VERDICT", "AS OF", "SIZE", "WHY"}}
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b verdict.Application) int {
 		return slices.Index(verdict.States, a.State) - slices.Index(verdict.States, b.State)
@@ -57,19 +59,48 @@ func (s Screen) statusVerdict(now time.Time, list []verdict.Application, all boo
 		if !a.AsOf.IsZero() {
 			age = words.ShortSpan(now.Sub(a.AsOf)) + " ago"
 		}
-		rows = append(rows, []string{mark, plain(a.Name), stateWords(a.State), age, plain(a.Reason)})
+		rows = append(rows, []string{mark, plain(a.Name), stateWords(a.State), age, dash(applicationSize(a)), plain(a.Reason)})
 	}
 	if len(shown) > 0 {
 		s.fittedTable("", rows)
 		s.more("", rest, "-all")
 	}
 	others := lists.Filter(list, func(a verdict.Application) bool { return !all && !isFlawed(a) })
-	for _, group := range words.Alike(others, func(a verdict.Application) string { return fmt.Sprint(a.State, words.ShortSpan(now.Sub(a.AsOf))) }) {
-		head := words.Capital(stateWords(group[0].State))
-		if group[0].State == verdict.Protected {
-			head = "Protected as of " + words.ShortSpan(now.Sub(group[0].AsOf)) + " ago"
+	heading := func(a verdict.Application) string {
+		if a.State == verdict.Protected {
+			return "Protected as of " + words.ShortSpan(now.Sub(a.AsOf)) + " ago:"
 		}
-		s.hanging("", head+": "+words.Few(lists.Map(group, func(a verdict.Application) string { return plain(a.Name) }), 3*mostRows))
+		return words.Capital(stateWords(a.State)) + ":"
+	}
+	for _, group := range words.Alike(others, heading) {
+		s.printf("%s\n", s.paint(bold, heading(group[0])))
+		s.applicationColumns(group)
 	}
 	s.printf("\n")
+}
+
+// applicationColumns writes names and sizes side by side, in as many columns as fit.
+func (s Screen) applicationColumns(list []verdict.Application) {
+	const indent, gap = "  ", "    "
+	list, rest := largestBy(list, 3*mostRows, func(a verdict.Application) int64 { return a.Bytes })
+	nameWidth, sizeWidth := 0, 0
+	for _, a := range list {
+		nameWidth, sizeWidth = max(nameWidth, utf8.RuneCountInString(plain(a.Name))), max(sizeWidth, len(applicationSize(a)))
+	}
+	cells := lists.Map(list, func(a verdict.Application) string {
+		return fmt.Sprintf("%-*s  %*s", nameWidth, plain(a.Name), sizeWidth, applicationSize(a))
+	})
+	columns := (cmp.Or(s.Width, 80) - len(indent) + len(gap)) / (utf8.RuneCountInString(cells[0]) + len(gap))
+	for row := range slices.Chunk(cells, max(columns, 1)) {
+		s.printf("%s%s\n", indent, strings.TrimRight(strings.Join(row, gap), " "))
+	}
+	s.more(indent, rest, "-all")
+}
+
+// applicationSize is empty for an application of which no backup holds data.
+func applicationSize(a verdict.Application) string {
+	if a.Bytes == 0 {
+		return ""
+	}
+	return words.Size(a.Bytes)
 }

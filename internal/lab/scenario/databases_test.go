@@ -29,7 +29,7 @@ func TestDatabases(t *testing.T) {
 		"Redis of data_queue in volume.data_queue was copied in a short pause", "SQLite of data_sqlite in volume.data_sqlite was copied in a short pause")
 	s.prints(s.does("backup", "drill", "-on", s.manager), "PostgreSQL of data_postgres has started", "MariaDB of data_mariadb has started",
 		"Redis of data_redis has started", "Redis of data_queue has started")
-	s.prints(s.does("status"), "PostgreSQL of data_postgres: copied by pg_basebackup, last started in a drill", "SQLite of data_sqlite: copied in a short pause, last checked in a drill")
+	s.prints(s.does("status", "-all"), "PostgreSQL of data_postgres: copied by pg_basebackup, last started in a drill", "SQLite of data_sqlite: copied in a short pause, last checked in a drill")
 	s.dumps(acknowledged)
 	if left := s.on(s.worker, "docker ps -aq --filter name=requeen; docker volume ls -q --filter dangling=true"); left != "" {
 		t.Errorf("the drill has left %s", left)

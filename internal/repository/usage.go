@@ -1,0 +1,26 @@
+package repository
+
+import (
+	"context"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Usage adds up what the storage holds for the cluster, restic's directory included. It lists every object.
+func (r *Repository) Usage(ctx context.Context, now time.Time) (*state.Usage, error) {
+	usage, recent := &state.Usage{}, now.AddDate(0, 0, -state.RecentDays)
+	for _, prefix := range []string{r.clusterPrefix(), r.resticPrefix()} {
+		objects, err := r.store.List(ctx, prefix)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range objects {
+			usage.Bytes += o.Size
+			if o.Modified.After(recent) {
+				usage.RecentBytes += o.Size
+			}
+		}
+	}
+	return usage, nil
+}
