@@ -21,7 +21,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed browser-test bench fmt clean go-version restic
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -158,7 +158,7 @@ torture: go-version
 	@mkdir -p bin && touch bin/torture.report
 	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' bin/torture.report | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
 	  echo "# RQ_SEED=$$RQ_SEED" | tee -a bin/torture.report; \
-	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed; status=$$?; \
+	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed browser-test; status=$$?; \
 	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
 
 TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab,torture -count=1 -timeout 8h -v ./internal/lab/scenario
@@ -188,6 +188,10 @@ torture-others:
 torture-seed:
 	GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
 	for n in 1 2 3; do RQ_SEED=$$(($${RQ_SEED:-0} + n)) $(GO) test -tags slow -count=1 -timeout 1h -run 'TestEveryEmergency$$' ./plan || exit; done
+# The page of requeen ui in Debian's Chromium.
+browser-test: go-version restic
+	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
+	$(GO) test -tags torture -count=1 -run 'TestPageInChromium' ./internal/operation
 torture-live:
 	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
 # These need micromamba: Traefik, Compose, MySQL, MongoDB and Valkey are conda-forge's.

@@ -27,6 +27,7 @@ type Schedule struct {
 	On          string        // the name of a declared node
 	Environment []string      // names of environment variables that its runs need beside those of env(), sorted
 	Textfile    string        // absolute; where a run leaves its metrics, "" = nowhere
+	HTML        string        `json:",omitempty"` // absolute; where a run leaves the overview, "" = nowhere
 	Authorize   bool          `json:",omitempty"` // the schedule has an ssh key of its own, which the nodes that it needs accept
 	Range       diag.Range
 }
@@ -96,6 +97,8 @@ var scheduleSpec = &blockSpec{
 			misuse: []string{"what can't be such a name", "a name that stands twice"}},
 		{name: "textfile", typ: "path", def: "none", doc: "A file for node_exporter's textfile collector on that host. Each run writes the metrics of `requeen status -textfile FILE` to it. If several schedules on one host have different files, each writes the metrics of its own backup. The one that runs most often also writes those of the cluster.",
 			misuse: []string{"a path that is not absolute, or does not end in .prom"}},
+		{name: "html", typ: "path", def: "none", doc: "A file on that host, for any web server. Each run writes the overview of `requeen status -html FILE` to it. Its directory has to exist.",
+			misuse: []string{"a path that is not absolute, or does not end in .html"}},
 	},
 }
 
@@ -145,6 +148,12 @@ func (l *loader) readSchedule(c *content, at *schedulePlaces) *Schedule {
 			l.err(f.at, "Not a path for metrics", fmt.Sprintf("%q is not the absolute path of a .prom file.", f.val), `Write for instance "/var/lib/prometheus/node-exporter/requeen.prom".`)
 		}
 	}
+	if f := l.str(c, "html", scope{}); f.ok {
+		s.HTML = f.val
+		if !path.IsAbs(f.val) || !strings.HasSuffix(f.val, ".html") {
+			l.err(f.at, "Not a path for the overview", fmt.Sprintf("%q is not the absolute path of an .html file.", f.val), `Write for instance "/var/www/html/backups.html".`)
+		}
+	}
 	if len(l.diags) > before {
 		return nil
 	}
@@ -186,5 +195,6 @@ func (w *sourceWriter) schedule(s *Schedule) {
 	}
 	in.texts("environment", s.Environment)
 	in.text("textfile", s.Textfile)
+	in.text("html", s.HTML)
 	w.nested("schedule", in)
 }

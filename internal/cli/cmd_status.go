@@ -39,6 +39,7 @@ not be checked, 2 problems.`,
 	flags.BoolVar(&opts.Watch, "watch", false, "check again and again, until you press Ctrl-C")
 	flags.BoolVar(&opts.All, "all", false, "show every node and every source, also in a large swarm")
 	flags.StringVar(&opts.Textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
+	flags.StringVar(&opts.HTML, "html", "", "also write the overview to `FILE`, as one page without file names or secrets")
 	durationVar(flags, &opts.Interval, "interval", 5*time.Second, "time between two checks of -watch")
 	durationVar(flags, &t.OpenedAge, "opened-age", t.OpenedAge, "report a problem if no backup was test-decrypted for so long")
 	durationVar(flags, &t.Certificate, "certificate", t.Certificate, "report certificates that expire within this time, or within a sixth of cert_expiry")

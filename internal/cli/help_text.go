@@ -19,7 +19,7 @@ func singleDash(text string) string { return doubleDash.ReplaceAllString(text, "
 const helpWidth = 80
 
 // mainCommands are those that most days take, in the order in which people need them.
-var mainCommands = []string{"init", "status", "plan", "apply", "backup", "explain"}
+var mainCommands = []string{"init", "status", "ui", "plan", "apply", "backup", "explain"}
 
 // helpText has what people look for first; the text comes after it, and what is longer is in the
 // man page.

@@ -112,7 +112,7 @@ If the swarm is lost: requeen explain recovery`,
 	root.Flags().BoolP("version", "v", false, "print the version")
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.SetFlagErrorFunc(flagError)
-	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
+	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newUICommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
 		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
 	finishHelp(root)
 	finishCompletion(root)

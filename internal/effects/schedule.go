@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/systemd"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 var _ ports.Scheduler = (*World)(nil)
@@ -26,6 +27,7 @@ type Schedule struct {
 	StoresIn     string        // the location of the repository in which its runs make backups
 	Repositories []string      // labels of those that its runs store in
 	Directories  []string      // that its runs read on the host
+	Overview     string        // the file that its runs write on the host, or ""
 	Commands     bool          // whether commands of the backup run on the host
 	DataTime     time.Duration // that its data and copies may take
 	Incremental  bool          // its runs need restic
@@ -118,10 +120,7 @@ func openTo(with Schedule, written []string) systemd.ScheduleOpen {
 
 // writes are the paths on the host that a run writes to.
 func (w *World) writes(with Schedule, textfile string) []string {
-	var list []string
-	if textfile != "" {
-		list = append(list, textfile)
-	}
+	list := lists.Filter([]string{textfile, with.Overview}, func(file string) bool { return file != "" })
 	for _, label := range with.Repositories {
 		if u, err := url.Parse(w.o.Repositories[label].URL); err == nil && u.Scheme == "file" {
 			list = append(list, u.Path)

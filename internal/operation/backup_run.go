@@ -104,8 +104,9 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	return err
 }
 
-// leaveMetrics writes the textfile, where there is to be one.
+// leaveMetrics writes the textfile and the overview, where there are to be any.
 func (s *Session) leaveMetrics(ctx context.Context, opts BackupRunOptions) {
+	s.leaveOverview(ctx, opts)
 	if opts.Textfile != "" {
 		series := func(string) bool { return true }
 		if opts.On != "" {

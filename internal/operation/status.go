@@ -24,6 +24,7 @@ type StatusOptions struct {
 	Watch      bool // again after each Interval, until an interrupt
 	Interval   time.Duration
 	Textfile   string // for the metrics
+	HTML       string // for the overview
 }
 
 // Status shows the state of the cluster and its backups. Its exit status is for monitoring.
@@ -49,6 +50,11 @@ func (s *Session) Status(ctx context.Context, opts StatusOptions) error {
 		last = r.Verdict
 		if opts.Textfile != "" {
 			if err := metricsFile(opts.Textfile, view.Metrics(r)); err != nil {
+				return err
+			}
+		}
+		if opts.HTML != "" {
+			if err := s.writeOverview(opts.HTML, r); err != nil {
 				return err
 			}
 		}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"path"
+	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -28,9 +30,30 @@ func (r *Repository) NewSearch(accepts func(name string) bool) *Search {
 
 // In returns the matches in a volume or directory of a backup that was listed. An archive is read to its end.
 func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([]Match, error) {
+	return s.read(ctx, b, d, func(name string) bool { return s.accepts(path.Base(name)) },
+		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
+			return search.In(ctx, at.ID, at.Folder)
+		})
+}
+
+// Directory returns the entries of one directory of such a source, sorted by their own names. The directory "" is its top.
+func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupData, dir string) ([]Match, error) {
+	list, err := s.read(ctx, b, d, func(name string) bool { return path.Dir(name) == path.Clean(dir) },
+		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
+			return search.Directory(ctx, at.ID, at.Folder, dir)
+		})
+	for i := range list {
+		list[i].Path = path.Base(list[i].Path)
+	}
+	slices.SortFunc(list, func(a, b Match) int { return strings.Compare(a.Path, b.Path) })
+	return list, err
+}
+
+// read returns the paths that are wanted of an archive, or what inSnapshot finds.
+func (s *Search) read(ctx context.Context, b *state.Backup, d state.BackupData, wants func(string) bool, inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error)) ([]Match, error) {
 	snapshot := b.SnapshotOf(d)
 	if snapshot.ID == "" || snapshot.Stream {
-		return s.inArchive(ctx, b.ID, d)
+		return s.inArchive(ctx, b.ID, d, wants)
 	}
 	doing := "reading " + snapshot.Repository + " for backup " + b.ID
 	if s.byRestic[snapshot.Repository] == nil {
@@ -48,14 +71,14 @@ func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([
 		}
 		s.byRestic[snapshot.Repository] = search
 	}
-	list, err := s.byRestic[snapshot.Repository].In(ctx, snapshot.ID, snapshot.Folder)
+	list, err := inSnapshot(s.byRestic[snapshot.Repository], snapshot)
 	if err != nil {
 		return nil, s.repo.resticFailed(doing, err)
 	}
 	return list, nil
 }
 
-func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData) (list []Match, err error) {
+func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData, wants func(string) bool) (list []Match, err error) {
 	stream, err := s.repo.OpenSource(ctx, id, d)
 	if err != nil {
 		return nil, err
@@ -69,8 +92,9 @@ func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData) (
 		if err != nil {
 			return nil, err
 		}
-		if e.Name != "." && s.accepts(path.Base(e.Name)) {
-			list = append(list, Match{Path: e.Name, IsDirectory: e.Kind == archive.EntryDirectory, Size: e.Size, Modified: e.ModTime})
+		if e.Name != "." && wants(e.Name) {
+			list = append(list, Match{Path: e.Name, IsDirectory: e.Kind == archive.EntryDirectory, IsSpecial: e.Kind != archive.EntryDirectory && e.Kind != archive.EntryFile,
+				Size: e.Size, Modified: e.ModTime})
 		}
 	}
 }

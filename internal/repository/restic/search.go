@@ -16,6 +16,7 @@ import (
 type Match struct {
 	Path        string // relative to its source
 	IsDirectory bool
+	IsSpecial   bool // a link or a device; only a directory's entries report that
 	Size        int64
 	Modified    time.Time
 }

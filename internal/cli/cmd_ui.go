@@ -1,0 +1,36 @@
+package cli
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
+
+func newUICommand(a *app) *cobra.Command {
+	var opts operation.UIOptions
+	cmd := &cobra.Command{
+		Use:   "ui",
+		Short: "Open a page with the applications, their backups and their files",
+		Long: `Serves a page on this machine, and opens the browser. It shows the applications, the
+nights and the nodes. You can browse, search and download files, and copy the command that
+restores them. Run it where the identity is.
+
+Nothing is changed in the repository or in the swarm. Only the dump of a database server
+starts a temporary container, as requeen backup dump does.
+
+The page is served on loopback only, under a random address. From another machine, use
+an ssh tunnel.
+
+Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
+		Example: `  requeen ui
+  requeen ui -listen 127.0.0.1:8642 -browser=false`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.ServeUI(cmd.Context(), opts) },
+	}
+	a.varFlags(cmd)
+	a.journalFlag(cmd)
+	a.timeoutFlag(cmd)
+	cmd.Flags().StringVar(&opts.Listen, "listen", "127.0.0.1:0", "serve on `ADDRESS`, which has to be on loopback; port 0 is any free one")
+	offFlag(cmd, &opts.NoBrowser, "browser", "open the page in the browser")
+	return cmd
+}

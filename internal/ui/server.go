@@ -1,0 +1,64 @@
+package ui
+
+import (
+	"crypto/rand"
+	"crypto/subtle"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+)
+
+// Server serves the page below a random path, and only under the names of the loopback interface.
+type Server struct {
+	store  Store
+	token  string
+	ticket atomic.Pointer[string]
+}
+
+// NewServer returns a server with a new token.
+func NewServer(store Store) *Server { return &Server{store: store, token: rand.Text()} }
+
+// Path returns the path of the overview. It is a secret.
+func (s *Server) Path() string { return "/" + s.token + "/" }
+
+// Ticket returns a path that leads to the overview once. It may stand on a command line, which other users can read.
+func (s *Server) Ticket() string {
+	ticket := rand.Text()
+	s.ticket.Store(&ticket)
+	return "/" + ticket
+}
+
+// IsLoopback reports whether a host, with a port or without, is this machine whatever DNS says.
+func IsLoopback(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	ip, err := netip.ParseAddr(strings.Trim(host, "[]"))
+	return host == "localhost" || err == nil && ip.IsLoopback()
+}
+
+func isSame(secret, given string) bool {
+	return subtle.ConstantTimeCompare([]byte(secret), []byte(given)) == 1
+}
+
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	for name, value := range map[string]string{"Content-Security-Policy": policy() + "; frame-ancestors 'none'", "X-Content-Type-Options": "nosniff",
+		"Referrer-Policy": "no-referrer", "Cache-Control": "no-store", "Cross-Origin-Resource-Policy": "same-origin"} {
+		w.Header().Set(name, value)
+	}
+	token, name, hasSlash := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	ticket := s.ticket.Load()
+	switch {
+	case !IsLoopback(r.Host):
+		http.Error(w, fmt.Sprintf("This page is served only as localhost, not as %q.", r.Host), http.StatusForbidden)
+	case isSame(s.token, token) && hasSlash:
+		(&request{store: s.store, w: w, Request: r}).serve(name)
+	case isSame(s.token, token), ticket != nil && isSame(*ticket, token) && s.ticket.CompareAndSwap(ticket, nil):
+		http.Redirect(w, r, s.Path(), http.StatusSeeOther)
+	default:
+		http.Error(w, "This address is not valid any more. Open the one that requeen ui has printed.", http.StatusForbidden)
+	}
+}

@@ -1,0 +1,143 @@
+package ui
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/schema"
+)
+
+const hostile = `<img src=x onerror="alert(1)">`
+
+var today = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
+
+func backupOf(daysAgo int) state.Backup {
+	at := today.AddDate(0, 0, -daysAgo).Add(-9 * time.Hour)
+	return state.Backup{ID: at.Format(state.IDTime) + "-c0ffee", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: at, UploadedAt: at.Add(time.Minute),
+		Data: []state.BackupData{{Kind: state.DataVolume, Name: "uploads", Node: "m1", Application: "shop", Bytes: 1 << 20}}}
+}
+
+// fakeStore has one backup, in which every directory has 50,000 files. A download fails after its first bytes.
+type fakeStore struct{ Store }
+
+func (fakeStore) Overview(context.Context, bool) Overview {
+	return Overview{Now: today, Program: "requeen",
+		Config: &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Backups: []schema.Backup{{Name: "state", Repository: "nas"}},
+			Repositories: []schema.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place"}}},
+		Repositories: []state.Repository{{Name: "nas", URL: "sftp://me@nas/secret-place", Looked: state.Present, Backups: []state.Backup{backupOf(0)}}},
+		Report: &status.Report{Verdict: status.Attention, ObservedAt: today,
+			Findings: []status.Finding{{Severity: status.NeedsHand, Text: "/srv/secret-place " + hostile, Remedy: "/srv/secret-place"}},
+			Protection: []verdict.Application{{Name: "shop", State: verdict.AtRisk, Reason: "/srv/secret-place has shrunk"},
+				{Name: "directory./srv/secret-place", State: verdict.Protected}, {Name: hostile, State: verdict.Protected}}}}
+}
+
+func (fakeStore) List(context.Context, Place) ([]File, error) {
+	files := []File{{Name: hostile}}
+	for i := 1; i < 50_000; i++ {
+		files = append(files, File{Name: fmt.Sprintf("file-%05d", i)})
+	}
+	return files, nil
+}
+
+func (fakeStore) WriteFile(_ context.Context, _ Place, to io.Writer) error {
+	_, err := to.Write(make([]byte, 1<<16))
+	return errors.Join(err, errors.New("a blob is damaged"))
+}
+
+func get(t *testing.T, s *Server, host, target string) *httptest.ResponseRecorder {
+	t.Helper()
+	w := httptest.NewRecorder()
+	s.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+host+target, nil))
+	return w
+}
+
+func TestGuards(t *testing.T) {
+	s := NewServer(fakeStore{})
+	ticket := s.Ticket()
+	for _, c := range []struct {
+		host, target string
+		code         int
+	}{
+		{"127.0.0.1:8642", s.Path(), http.StatusOK},
+		{"localhost:9000", s.Path(), http.StatusOK},
+		{"localhost.example:8642", s.Path(), http.StatusForbidden},
+		{"127.0.0.1:8642", "/", http.StatusForbidden},
+		{"127.0.0.1:8642", NewServer(nil).Path(), http.StatusForbidden},
+		{"127.0.0.1:8642", ticket, http.StatusSeeOther},
+		{"127.0.0.1:8642", ticket, http.StatusForbidden},
+		{"127.0.0.1:8642", s.Path() + "dump", http.StatusMethodNotAllowed},
+	} {
+		if w := get(t, s, c.host, c.target); w.Code != c.code {
+			t.Errorf("%s%s: status %d, want %d", c.host, c.target, w.Code, c.code)
+		}
+	}
+}
+
+func TestNamesStayText(t *testing.T) {
+	s, at := NewServer(fakeStore{}), Place{backupOf(0).ID, "volume.uploads", hostile}
+	for _, target := range []string{"", link("application", "name", hostile), at.link("files"), at.link("file")} {
+		if text := get(t, s, "localhost", s.Path()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
+			t.Errorf("%q does not show the name as text", target)
+		}
+	}
+}
+
+func TestLargeFolderIsPaged(t *testing.T) {
+	s := NewServer(fakeStore{})
+	text := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.link("files")+"&page=9999").Body.String()
+	if rows := strings.Count(text, "<tr><td>"); rows != pageSize || !strings.Contains(text, ">file-49999<") {
+		t.Errorf("the last page has %d rows, or lacks the last file", rows)
+	}
+}
+
+func TestFailedDownloadIsNoFile(t *testing.T) {
+	s := NewServer(fakeStore{})
+	server := httptest.NewServer(s)
+	defer server.Close()
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+s.Path()+Place{backupOf(0).ID, "volume.uploads", "a.html"}.link("download"), nil)
+	answer, err := server.Client().Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = answer.Body.Close() }()
+	if _, err := io.ReadAll(answer.Body); err == nil || answer.Header.Get("Content-Disposition") != "attachment; filename=a.html" {
+		t.Errorf("read with the error %v, and the header %v", err, answer.Header)
+	}
+}
+
+func TestPublicPageNamesNoPlace(t *testing.T) {
+	text := Public(fakeStore{}.Overview(t.Context(), false))
+	if strings.Contains(text, "secret-place") || strings.Contains(text, "<a ") || !strings.Contains(text, "<td>shop</td>") || !strings.Contains(text, "Needs attention") {
+		t.Error(text)
+	}
+}
+
+func TestNights(t *testing.T) {
+	partial, damaged := backupOf(3), backupOf(4)
+	partial.Data[0].Missing, damaged.Problem = true, &state.Problem{}
+	backups := []*state.Backup{new(backupOf(1)), &partial, &damaged, new(backupOf(7))}
+	for want, block := range map[string]schema.Backup{
+		"none kept, good, failed, partial, failed, failed, failed, good, none kept":          {Schedule: &schema.Schedule{At: "03:00"}},
+		"none kept, good, failed, partial, failed, none kept, none kept, good, none kept":    {Schedule: &schema.Schedule{At: "03:00"}, Keep: &schema.Keep{Daily: 3, Weekly: 4}},
+		"none kept, good, none kept, partial, failed, none kept, none kept, good, none kept": {Schedule: &schema.Schedule{At: "Mon,Thu 03:00"}},
+	} {
+		nights := nightsOf(block, backups, today)
+		var got []string
+		for ago := range 9 {
+			got = append(got, nights[today.AddDate(0, 0, -ago).Format(time.DateOnly)].word())
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("got %q, want %s", got, want)
+		}
+	}
+}
