@@ -104,7 +104,11 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	if p.put("</div>"); len(d.Databases) > 0 {
 		p.put(`<small>To dump a server, requeen starts a temporary copy of it on {}. The live database is not touched.</small>`, d.Node)
 	}
-	p.command("Restore only this", "apply", "-restore="+b.ID, "-only="+d.ID())
+	purpose := "Restore only this"
+	if len(d.OtherApplications) > 0 {
+		purpose = "Restore it for " + words.Few(append([]string{d.Application}, d.OtherApplications...), 6)
+	}
+	p.command(purpose, "apply", "-restore="+b.ID, "-only="+d.ID())
 	p.put("</section>\n")
 }
 

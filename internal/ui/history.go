@@ -73,7 +73,7 @@ func (p *page) month(nights map[string]night, first time.Time) {
 	for range (int(first.Weekday()) + 6) % 7 {
 		p.put("<i></i>")
 	}
-	for at := first; at.Month() == first.Month(); at = at.AddDate(0, 0, 1) {
+	for at := first; at.Month() == first.Month() && at.Format(time.DateOnly) <= p.Now.Format(time.DateOnly); at = at.AddDate(0, 0, 1) {
 		n := nights[at.Format(time.DateOnly)]
 		p.put(`<i class="day {}" role="img" title="{}">{}</i>`, n.class(), at.Format("2 Jan 2006: ")+n.word(), strconv.Itoa(at.Day()))
 	}
@@ -91,5 +91,5 @@ func (p *page) plot(title string, backups []*state.Backup, value func(*state.Bac
 		bar := max(1, int(float64(v)/float64(most)*height))
 		p.put(`<rect x="{}" y="{}" width="0.85" height="{}"><title>{}</title></rect>`, strconv.Itoa(i), strconv.Itoa(height-bar), strconv.Itoa(bar), p.when(backups[i].Taken())+": "+inWords(v))
 	}
-	p.put(`</svg><small>{} since {}; at most {}</small></figure>`, words.Count(len(values), "backup", "backups"), backups[0].Taken().In(p.Now.Location()).Format("2 Jan 2006"), inWords(most))
+	p.put(`</svg><small>since {}; at most {}</small></figure>`, backups[0].Taken().In(p.Now.Location()).Format("2 Jan 2006"), inWords(most))
 }
