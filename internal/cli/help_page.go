@@ -70,6 +70,7 @@ var variables = []variableRow{
 	{"RQ_CONTAINER", "set by the container image: a repository or a new key that is on no mount is refused"},
 	{"AWS_name, AZURE_name, GOOGLE_name", "credentials of a repository in an object storage, as its service's own tools read them"},
 	{"XDG_STATE_HOME", "where journals are kept (`-journal DIR` overrides)"},
+	{"DISPLAY, WAYLAND_DISPLAY", "on Linux, `requeen ui` opens the browser only if one is set"},
 	{"NO_COLOR", "no colours"},
 }
 

@@ -119,6 +119,10 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err err
 		accepts = func(name string) bool { return name == path.Base(q.Path) }
 	}
 	backups, err := u.open.searched(ctx, accepts)
+	shown := &state.State{Repositories: u.Overview(ctx, false).Repositories}
+	backups = lists.Filter(backups, func(b searchedBackup) bool { // a later one has no pages yet
+		return slices.ContainsFunc(shown.Repositories, func(r state.Repository) bool { return backupIn(shown, backupAt{r.Name, b.ID}) != nil })
+	})
 	for i := range backups {
 		backups[i].Data = lists.Filter(backups[i].Data, func(d state.BackupData) bool { return slices.Contains(q.Sources, d.ID()) })
 		if f.searchIn(ctx, &backups[i]); ctx.Err() != nil {

@@ -3,11 +3,13 @@ package ui
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
 
 // application returns the verdict on an application, or just its name.
@@ -43,7 +45,7 @@ func (p *page) applicationPage(name, id string) string {
 	if p.put("</h1>"); a.Reason != "" {
 		p.put(`<p class="note warn">{} <span class="soft">{}</span></p>`, words.Sentence(words.Capital(a.Reason)), a.Remedy)
 	}
-	if len(backups) == 0 {
+	if p.warnOfUnassigned(); len(backups) == 0 {
 		p.put(`<p class="note">No backup that can be read holds it.</p>`)
 		return p.end()
 	}
@@ -72,7 +74,7 @@ func doubtAbout(a verdict.Application, b *state.Backup) string {
 	switch {
 	case b.IsUndo():
 		return " (before a rollback)"
-	case len(b.Suspect) > 0 || slices.ContainsFunc(dataOf(a, b), func(d state.BackupData) bool { return d.Missing || d.IsDoubtful() }):
+	case nightOf(b) == nightFailed || slices.ContainsFunc(dataOf(a, b), isFlawed):
 		return " (in doubt)"
 	}
 	return ""
@@ -108,8 +110,27 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	if len(d.OtherApplications) > 0 {
 		purpose = "Restore it for " + words.Few(append([]string{d.Application}, d.OtherApplications...), 6)
 	}
-	p.command(purpose, "apply", "-restore="+b.ID, "-only="+d.ID())
+	p.restoreSource(purpose, b, d.ID())
 	p.put("</section>\n")
+}
+
+// restoreSource writes the command for one source. A plain name also stands for the copies of other nodes.
+func (p *page) restoreSource(purpose string, b *state.Backup, id string) {
+	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
+	for _, other := range b.Data {
+		if strings.HasPrefix(other.ID(), id+"@") {
+			arguments = append(arguments, "-exclude="+other.ID())
+		}
+	}
+	p.command(purpose, arguments...)
+}
+
+// warnOfUnassigned says that an application may have more data than a page shows.
+func (p *page) warnOfUnassigned() {
+	isDeclared := func(b schema.Backup) bool { return len(b.Data) > 0 }
+	if p.Report == nil && slices.ContainsFunc(p.Config.Backups, isDeclared) {
+		p.put(`<p class="note warn">The hosts are not checked, so data that the configuration declares by name are missing here. <a href=".">The overview</a> lists them.</p>`)
+	}
 }
 
 // doubt warns of a copy that may not be the one that a person wants.

@@ -24,7 +24,9 @@ func (p *page) trail(at Place, d *state.BackupData) {
 		p.put(`<a href="{}">{}</a> / `, above.link("files"), name)
 		above.Path, name = path.Join(above.Path, part), part
 	}
-	p.put("{}</h1>", name)
+	if p.put("{}</h1>", name); nightOf(p.backup(at.Backup)) == nightFailed {
+		p.put(`<p class="note warn">This backup is suspect, or was not verified.</p>`)
+	}
 	p.doubt(d)
 }
 
@@ -35,7 +37,7 @@ func (p *page) putBack(at Place, d *state.BackupData) {
 		return db.Kind != state.SQLite && (state.Within(own, dir) || state.Within(dir, own))
 	}
 	if at.Path == "" || d.File || slices.ContainsFunc(d.Databases, isInServer) {
-		p.command("Restore all of "+d.ID(), "apply", "-restore="+at.Backup, "-only="+at.Source)
+		p.restoreSource("Restore all of "+d.ID(), p.backup(at.Backup), at.Source)
 		return
 	}
 	p.command("Put it back", "apply", "-restore="+at.Backup, "-only="+at.Source, "-files="+at.Path)
@@ -87,9 +89,13 @@ func (p *page) pager(at Place, number, pages int) {
 }
 
 // filePage shows one file. Its versions have a page of their own, because they are searched in all backups.
-func (p *page) filePage(at Place, d *state.BackupData, f File) string {
+func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File) string {
 	p.begin(f.Name, false)
 	p.trail(at, d)
+	isLog := func(o File) bool { return o.Size > 0 && (o.Name == f.Name+"-wal" || o.Name == f.Name+"-journal") }
+	if slices.ContainsFunc(neighbours, isLog) {
+		p.put(`<p class="note warn">This database is not complete without the log beside it. <a href="{}">Download the whole folder</a>.</p>`, Place{at.Backup, at.Source, path.Dir(at.Path)}.link("folder"))
+	}
 	p.put(`<div class="actions"><span>{}, changed {}</span><a class="button main" href="{}">Download</a><a class="button" href="{}">All versions</a></div>`,
 		words.Size(f.Size), p.when(f.Modified), at.link("download"), at.link("versions"))
 	p.putBack(at, d)

@@ -23,10 +23,11 @@ func (n night) word() string { return [...]string{"none kept", "failed", "partia
 
 func (n night) class() string { return [...]string{"", "bad", "warn", "good"}[n] }
 
+func isFlawed(d state.BackupData) bool {
+	return d.Missing || d.IsDoubtful() || slices.ContainsFunc(d.Databases, state.Database.IsFlawed)
+}
+
 func nightOf(b *state.Backup) night {
-	isFlawed := func(d state.BackupData) bool {
-		return d.Missing || d.IsDoubtful() || slices.ContainsFunc(d.Databases, state.Database.IsFlawed)
-	}
 	switch {
 	case isDamaged(b) || len(b.Suspect) > 0 || b.Verified == "":
 		return nightFailed
@@ -37,7 +38,7 @@ func nightOf(b *state.Backup) night {
 }
 
 // nightsOf returns the best backup of each day, by time.DateOnly. A past day without one has failed if the block is
-// made daily, and retention would have kept it.
+// made daily, and retention would have kept it. The oldest backup comes first.
 func nightsOf(block schema.Backup, backups []*state.Backup, now time.Time) map[string]night {
 	nights := map[string]night{}
 	for _, b := range backups {
@@ -49,8 +50,10 @@ func nightsOf(block schema.Backup, backups []*state.Backup, now time.Time) map[s
 		return nights
 	}
 	allKeptSince := days[0]
-	if block.Keep != nil {
-		allKeptSince = days[max(0, len(days)-max(1, block.Keep.Daily))]
+	if keep := block.Keep; keep != nil {
+		byCount := days[max(0, len(days)-max(1, keep.Daily))]
+		byLast := backups[max(0, len(backups)-max(1, keep.Last))].Taken().In(now.Location()).Format(time.DateOnly)
+		allKeptSince = max(days[0], min(byCount, byLast, now.Add(-keep.Within).Format(time.DateOnly)))
 	}
 	for at := now.AddDate(0, 0, -1); at.Format(time.DateOnly) > allKeptSince; at = at.AddDate(0, 0, -1) {
 		day := at.Format(time.DateOnly)

@@ -101,7 +101,7 @@ func (r *request) file(at Place, d *state.BackupData) {
 	case f == nil:
 		r.fail(http.StatusNotFound, fmt.Errorf("this backup has no file %q", at.Path))
 	default:
-		r.show(http.StatusOK, r.page.filePage(at, d, *f))
+		r.show(http.StatusOK, r.page.filePage(at, d, *f, files))
 	}
 }
 
@@ -117,6 +117,7 @@ func (r *request) search() {
 	p.put(`<h1>Search in all backups of <a href="{}">{}</a></h1><div class="forms">`, link("application", "name", name), name)
 	p.searchForm(name, q.Text)
 	p.put("</div>")
+	p.warnOfUnassigned()
 	p.versions(r.store.Find(r.Context(), q))
 	r.show(http.StatusOK, p.end())
 }

@@ -122,11 +122,21 @@ func TestPublicPageNamesNoPlace(t *testing.T) {
 	}
 }
 
+func TestCommandLeavesOtherNodesAlone(t *testing.T) {
+	o := fakeStore{}.Overview(t.Context(), false)
+	b := &o.Repositories[0].Backups[0]
+	b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: "uploads@w1", Node: "w1", Application: "shop"})
+	if text := (&page{Overview: o}).applicationPage("shop", ""); !strings.Contains(text, "-only=volume.uploads -exclude=volume.uploads@w1<") {
+		t.Error(text)
+	}
+}
+
 func TestNights(t *testing.T) {
 	partial, damaged := backupOf(3), backupOf(4)
 	partial.Data[0].Missing, damaged.Problem = true, &state.Problem{}
-	backups := []*state.Backup{new(backupOf(1)), &partial, &damaged, new(backupOf(7))}
+	backups := []*state.Backup{new(backupOf(7)), &damaged, &partial, new(backupOf(1))}
 	for want, block := range map[string]schema.Backup{
+		"none kept, good, failed, partial, failed, failed, none kept, good, none kept":       {Schedule: &schema.Schedule{At: "03:00"}, Keep: &schema.Keep{Within: 6 * 24 * time.Hour}},
 		"none kept, good, failed, partial, failed, failed, failed, good, none kept":          {Schedule: &schema.Schedule{At: "03:00"}},
 		"none kept, good, failed, partial, failed, none kept, none kept, good, none kept":    {Schedule: &schema.Schedule{At: "03:00"}, Keep: &schema.Keep{Daily: 3, Weekly: 4}},
 		"none kept, good, none kept, partial, failed, none kept, none kept, good, none kept": {Schedule: &schema.Schedule{At: "Mon,Thu 03:00"}},
