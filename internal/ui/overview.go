@@ -41,12 +41,8 @@ func (p *page) headline() {
 		}
 		return
 	}
-	class, text := "good", "No problems"
-	if p.Report.Verdict == status.Attention {
-		class, text = "bad", "Needs attention"
-	} else if p.Report.Verdict == status.Unsure {
-		class, text = "warn", "Not all could be checked"
-	}
+	class := map[status.Verdict]string{status.Fine: "good", status.Unsure: "warn", status.Attention: "bad"}[p.Report.Verdict]
+	text := map[status.Verdict]string{status.Fine: "No problems", status.Unsure: "Not all could be checked", status.Attention: "Needs attention"}[p.Report.Verdict]
 	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
 	p.put(`<h1>{} <span class="badge {}">{}</span></h1><p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`, name, class, text, strconv.Itoa(len(protected)),
 		words.Count(len(p.Report.Protection), "application", "applications"), string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
