@@ -73,7 +73,11 @@ func openBrowser(ctx context.Context, address string) {
 
 // writeOverview writes the overview of the last observation as a whole: a web server reads it at any time, as another user.
 func (s *Session) writeOverview(file string, r *status.Report) error {
-	return atomicfile.WriteMode(file, []byte(ui.Public(ui.Overview{Config: s.cfg, Repositories: s.seen.Repositories, Report: r, Now: s.Now().Local()})), 0o644)
+	text := ui.Public(ui.Overview{Config: s.cfg, Repositories: s.seen.Repositories, Report: r, Now: s.Now().Local()})
+	if err := atomicfile.WriteMode(file, []byte(text), 0o644); err != nil {
+		return diag.Diagnostic{Severity: diag.Error, Summary: file + " can't be written", Detail: err.Error() + ".", Remedy: "name a file in a directory that exists, and that you may write to"}
+	}
+	return nil
 }
 
 // leaveOverview writes the file that a schedule's html names, on the schedule's host.

@@ -63,7 +63,10 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	u.mu.Lock()
 	if isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt); u.checked == nil || isOld && mayRenew {
 		found := observe.Repositories(context.WithoutCancel(ctx), s.cfg, observe.Options{Now: s.Now, SeenRepositories: seenRepositories(s.journal), Manifests: &s.manifests})
-		u.overview = ui.Overview{Config: s.cfg, Repositories: found, Program: strings.TrimSpace(view.Typed(s.Chdir, ""))}
+		u.overview = ui.Overview{Config: s.cfg, Repositories: found, Program: "requeen"}
+		if s.Chdir != "" { // the command may be pasted in any directory
+			u.overview.Program = strings.TrimSpace(view.Typed(s.cfg.Dir, ""))
+		}
 		u.checked, u.renewAt, u.browsing = make(chan struct{}), time.Time{}, map[*repository.Repository]*repository.Search{}
 		go u.check()
 	}

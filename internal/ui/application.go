@@ -56,7 +56,7 @@ func (p *page) applicationPage(name, id string) string {
 		if p.put(`<option value="{}"`, o.ID); o == b {
 			p.put(" selected")
 		}
-		p.put(">{}</option>", p.when(o.Taken())+doubtAbout(a, o))
+		p.put(">{}</option>", p.when(o.Taken())+" · "+o.ID[strings.LastIndex(o.ID, "-")+1:]+doubtAbout(a, o))
 	}
 	p.put(`</select></label><button>Show</button></form>`)
 	p.searchForm(name, "")
@@ -87,7 +87,11 @@ func (p *page) searchForm(application, text string) {
 
 func (p *page) source(b *state.Backup, d state.BackupData) {
 	top := Place{Backup: b.ID, Source: d.ID()}
-	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`, state.SourceSubject(d.Name), d.Kind, d.Node)
+	kind := d.Kind
+	if d.File {
+		kind = "file"
+	}
+	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`, state.SourceSubject(d.Name), kind, d.Node)
 	if d.Missing {
 		p.put(`<p class="note bad">This backup was made without it.</p></section>`)
 		return

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -149,11 +150,16 @@ func (a *attachment) Write(p []byte) (int, error) {
 	return a.w.Write(p)
 }
 
+// heldBytes is how much of a download waits. A dump writes its first lines before it can fail.
+const heldBytes = 64 << 10
+
 func (r *request) download(name string, write func(io.Writer) error) {
 	to := &attachment{w: r.w, name: name}
-	switch err := write(to); {
+	held := bufio.NewWriterSize(to, heldBytes)
+	switch err := write(held); {
 	case err == nil:
 		_, _ = to.Write(nil) // an empty file has its header too
+		_ = held.Flush()     // the browser has gone
 	case to.hasBegun:
 		panic(http.ErrAbortHandler) // the browser must not take a part for the whole
 	default:

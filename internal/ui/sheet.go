@@ -22,7 +22,7 @@ var logins = map[string]string{
 func (p *page) sheet() string {
 	cfg := p.Config
 	p.begin("If everything is lost", false)
-	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret: keep it away from the servers. <button type="button" class="print">Print</button></p>`, cfg.Cluster.Name, p.when(p.Now))
+	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`, cfg.Cluster.Name, p.when(p.Now))
 	p.put("<h2>What you need</h2>")
 	p.table("What", "Which", "Where it is kept")
 	need := func(what, which string) {
@@ -68,7 +68,7 @@ func (p *page) sheetSteps(gets []string) {
 		hosts, names = hosts+" -host "+n.Name+"=ssh://root@NEW_ADDRESS", append(names, n.Name+" ("+n.Role+", now "+n.Address+")")
 	}
 	p.put(`<h2>What to do</h2><ol><li><p>Get new hosts with Docker and ssh for {}. Don't run <code>docker swarm init</code> there, and install no panel.</p></li>
-<li><p>Install requeen and restic on a Linux machine that reaches them. Set the variables above, and any values that you pass with <code>-var</code>.</p></li><li>`, words.List(names))
+<li><p>Install requeen and restic on a Linux machine that reaches them. Set the environment variables and <code>-var</code> values that your configuration uses, if any.</p></li><li>`, words.List(names))
 	for i, get := range gets {
 		p.line([]string{"Get the configuration from the backup", "Or from this repository"}[min(i, 1)], get+hosts)
 	}

@@ -50,8 +50,13 @@ func (fakeStore) List(context.Context, Place) ([]File, error) {
 }
 
 func (fakeStore) WriteFile(_ context.Context, _ Place, to io.Writer) error {
-	_, err := to.Write(make([]byte, 1<<16))
+	_, err := to.Write(make([]byte, 2*heldBytes))
 	return errors.Join(err, errors.New("a blob is damaged"))
+}
+
+func (fakeStore) WriteFolder(_ context.Context, _ Place, to io.Writer) error {
+	_, err := io.WriteString(to, "a header")
+	return errors.Join(err, errors.New("its key is missing"))
 }
 
 func get(t *testing.T, s *Server, host, target string) *httptest.ResponseRecorder {
@@ -112,6 +117,13 @@ func TestFailedDownloadIsNoFile(t *testing.T) {
 	defer func() { _ = answer.Body.Close() }()
 	if _, err := io.ReadAll(answer.Body); err == nil || answer.Header.Get("Content-Disposition") != "attachment; filename=a.html" {
 		t.Errorf("read with the error %v, and the header %v", err, answer.Header)
+	}
+}
+
+func TestEarlyFailureOfADownloadIsShown(t *testing.T) {
+	s := NewServer(fakeStore{})
+	if w := get(t, s, "localhost", s.Path()+Place{backupOf(0).ID, "volume.uploads", ""}.link("folder")); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "key is missing") {
+		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 }
 
