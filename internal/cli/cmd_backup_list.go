@@ -3,6 +3,7 @@ package cli
 import "github.com/spf13/cobra"
 
 func newBackupListCommand(a *app) *cobra.Command {
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:     "list",
 		Aliases: []string{"ls"},
@@ -12,9 +13,10 @@ volumes and directories in a backup, and its images. If a repository can't be re
 others are still listed, and the exit status is 1.`,
 		Example: "  requeen backup list\n  requeen backup list -repository offsite -json",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.ListBackups(cmd.Context()) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.ListBackups(cmd.Context(), verbose) },
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
+	cmd.Flags().BoolVar(&verbose, "verbose", false, "also show the node, the raft position, the swarm's objects and the levels of checks")
 	return cmd
 }

@@ -11,7 +11,7 @@ func newBackupShowCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show ID|latest",
 		Short: "Show what a backup contains",
-		Long: `Shows which swarm a backup is from, what it contains and what it does not, and what a
+		Long: `Shows when a backup was made, what it contains and what it does not, and what a
 restore needs. ID may be shortened.
 
 If this machine has the key (identity) and, for an auto-locked swarm, the unlock key,
@@ -29,6 +29,7 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 	a.jsonFlag(cmd)
 	cmd.Flags().BoolVar(&opts.Contents, "contents", true, "decrypt the backup and list the names in it, if the keys are available")
 	cmd.Flags().BoolVar(&opts.All, "all", false, "list every volume, directory and image that was found, not only the largest")
+	cmd.Flags().BoolVar(&opts.Verbose, "verbose", false, "also show identifiers, raft positions, snapshots and hashes")
 	cmd.Flags().StringArrayVar(&opts.Reveal, "reveal", nil, "show the value of the secret `NAME`; may be repeated")
 	return cmd
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // ListBackups shows the backups of each repository.
-func (s *Session) ListBackups(ctx context.Context) error {
+func (s *Session) ListBackups(ctx context.Context, verbose bool) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	open, err := s.openRepositories(ctx, s.Repository, "")
@@ -46,7 +46,9 @@ func (s *Session) ListBackups(ctx context.Context) error {
 	if s.JSON {
 		return errors.Join(terminal.WriteLines(s.Out, list), errors.Join(unlisted...))
 	}
-	terminal.ScreenOf(s.Out).Backups(list, s.Now())
+	screen := terminal.ScreenOf(s.Out)
+	screen.Verbose = verbose
+	screen.Backups(list, s.Now())
 	return errors.Join(unlisted...)
 }
 
@@ -63,6 +65,7 @@ func unlistedFor(err error) *state.Problem {
 type ShowOptions struct {
 	Contents bool     // decrypt the backup and list its objects, if the keys are here
 	All      bool     // every source, not only the largest
+	Verbose  bool     // also identifiers, raft positions and hashes
 	Reveal   []string // the secrets whose values are shown
 }
 
@@ -81,7 +84,7 @@ func (s *Session) ShowBackup(ctx context.Context, opts ShowOptions, id string) e
 	shown := shownBackup{Backup: b}
 	var secrets map[string][]byte
 	screen := terminal.ScreenOf(s.Out)
-	screen.All = opts.All
+	screen.All, screen.Verbose = opts.All, opts.Verbose
 	if opts.Contents || len(opts.Reveal) > 0 {
 		list, values, why, err := s.contents(ctx, repo, b, opts.Reveal)
 		if err == nil {

@@ -138,7 +138,7 @@ func TestBackupsOfApplications(t *testing.T) {
 	whole.ID, whole.Omitted = "20260301T031000Z-0a1b2c", nil
 	whole.Data = []state.BackupData{{Kind: state.DataImage, Name: "app:1", Node: "m1", Found: true, Bytes: 900 << 20}}
 	for i := range 200 {
-		d := state.BackupData{Kind: state.DataVolume, Name: fmt.Sprintf("app%03d", i), Node: "w1", Found: true, Files: 12, Bytes: int64(i+1) << 20, Missing: i%10 == 5}
+		d := state.BackupData{Kind: state.DataVolume, Name: fmt.Sprintf("app%03d", i), Node: "w1", Found: true, Application: "shop", Files: 12, Bytes: int64(i+1) << 20, Missing: i%10 == 5}
 		d.Object = d.Name + ".tar"
 		whole.Data, whole.Stored = append(whole.Data, d), append(whole.Stored, state.StoredObject{Name: d.Object, Size: 1000})
 	}
@@ -148,7 +148,7 @@ func TestBackupsOfApplications(t *testing.T) {
 		s.Backup(whole, "nas", at)
 		s.Backup(alone, "nas", at)
 	}))
-	if all := shown(view.Screen{All: true}, func(s view.Screen) { s.Backup(whole, "nas", at) }); strings.Count(all, "\n    volume.app") != 180 {
+	if all := shown(view.Screen{All: true}, func(s view.Screen) { s.Backup(whole, "nas", at) }); strings.Count(all, "\n    shop         volume.app") != 180 {
 		t.Errorf("-all does not list every volume:\n%s", all)
 	}
 	if lines := view.DrilledSources(alone, nil, false); len(lines) != 1 || !strings.Contains(lines[0], "the swarm alone") {

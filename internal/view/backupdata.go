@@ -111,28 +111,35 @@ func (s Screen) foundData(b state.Backup, row func(label, text string)) {
 		}
 		return d.Bytes
 	})
-	rows := [][]string{{"SOURCE", "NODE", "SIZE", "FILES", "NOTE"}}
-	isIncremental := slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
-	if isIncremental {
-		rows[0] = slices.Insert(rows[0], 4, "ADDED", "SNAPSHOT")
+	rows := [][]string{{"APPLICATION", "SOURCE", "NODE", "SIZE", "FILES", "NOTE"}}
+	showsSnapshots := s.Verbose && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
+	if showsSnapshots {
+		rows[0] = slices.Insert(rows[0], 5, "ADDED", "SNAPSHOT")
 	}
+	slices.SortStableFunc(shown, func(a, b state.BackupData) int { return strings.Compare(a.Application, b.Application) })
 	for _, d := range shown {
 		files := fmt.Sprint(d.Files)
 		if d.Kind == state.DataImage {
 			files = "-"
 		}
-		cells := []string{plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files}
-		if snapshot := b.SnapshotOf(d); snapshot.Folder != "" { // restic counts what all sources of the snapshot have added
-			cells = append(cells, "-", plain(fmt.Sprintf("%.8s", snapshot.ID)))
-		} else if snapshot.ID != "" {
-			cells = append(cells, words.Size(snapshot.Added), plain(fmt.Sprintf("%.8s", snapshot.ID)))
-		} else if isIncremental {
-			cells = append(cells, "-", "-")
+		cells := []string{plain(dash(d.Application)), plain(d.ID()), plain(d.Node), words.Size(d.Bytes), files}
+		if showsSnapshots {
+			cells = append(cells, snapshotCells(b, d)...)
 		}
 		rows = append(rows, append(cells, plain(foundNote(d))))
 	}
 	s.table("    ", rows)
 	s.more("    ", rest, "-all")
+}
+
+// snapshotCells returns what a source has added, and its snapshot.
+func snapshotCells(b state.Backup, d state.BackupData) []string {
+	snapshot := b.SnapshotOf(d)
+	id := plain(dash(fmt.Sprintf("%.8s", snapshot.ID)))
+	if snapshot.ID == "" || snapshot.Folder != "" { // restic counts what all sources of the snapshot have added
+		return []string{"-", id}
+	}
+	return []string{words.Size(snapshot.Added), id}
 }
 
 // foundNote says what else there is to know of a found source, "" for nothing.

@@ -28,18 +28,26 @@ func (s Screen) Backups(repositories []state.Repository, now time.Time) {
 			s.printf("  no backup of this cluster\n")
 			continue
 		}
-		rows := [][]string{{"ID", "BACKUP", "NODE", "AGE", "SIZE", "DATA", "INDEX", "SERVICES", "SECRETS", "CONFIGS", "STATE"}}
+		head := []string{"ID", "AGE", "BACKUP", "DATA", "SIZE"}
+		if s.Verbose {
+			head = append(head, "NODE", "INDEX", "SERVICES", "SECRETS", "CONFIGS")
+		}
+		rows := [][]string{append(head, "STATE")}
 		for _, b := range r.Backups {
-			if b.Problem != nil && len(b.Stored) == 0 { // nothing is known of it but its name
-				rows = append(rows, []string{b.ID, "-", "-", words.Age(now, b.Taken()), "-", "-", "-", "-", "-", "-", plain(pinnedState(b))})
-				continue
-			}
-			rows = append(rows, []string{b.ID, plain(b.Backup), plain(b.Node), words.Age(now, b.TakenAt), sizeCell(b), dataCell(b),
-				fmt.Sprintf("%d.%d", b.Raft.Term, b.Raft.Index), fmt.Sprint(b.Raft.Objects.Services),
-				fmt.Sprint(b.Raft.Objects.Secrets), fmt.Sprint(b.Raft.Objects.Configs), plain(pinnedState(b))})
+			rows = append(rows, append(backupCells(b, now)[:len(head)], plain(pinnedState(b, s.Verbose))))
 		}
 		s.table("  ", rows)
 	}
+}
+
+// backupCells returns the cells of a backup's row before its state, the verbose ones last.
+func backupCells(b state.Backup, now time.Time) []string {
+	if b.Problem != nil && len(b.Stored) == 0 { // nothing is known of it but its name
+		return []string{b.ID, words.Age(now, b.Taken()), "-", "-", "-", "-", "-", "-", "-", "-"}
+	}
+	objects := b.Raft.Objects
+	return []string{b.ID, words.Age(now, b.TakenAt), plain(b.Backup), dataCell(b), sizeCell(b),
+		plain(b.Node), fmt.Sprintf("%d.%d", b.Raft.Term, b.Raft.Index), fmt.Sprint(objects.Services), fmt.Sprint(objects.Secrets), fmt.Sprint(objects.Configs)}
 }
 
 // sizeCell is the size of a backup. That of an incremental one is what it has added, and has a plus sign.
@@ -50,7 +58,7 @@ func sizeCell(b state.Backup) string {
 	return words.Size(b.Added())
 }
 
-func backupState(b state.Backup) string {
+func backupState(b state.Backup, verbose bool) string {
 	switch {
 	case b.Problem != nil && b.Problem.Code == diag.BackupNotSigned:
 		return "suspect: " + b.Problem.Text
@@ -63,13 +71,11 @@ func backupState(b state.Backup) string {
 	case b.Verified == "":
 		return "not verified"
 	}
-	words := "verified (" + b.Verified + ")"
-	if c := b.Checked; c != nil && !c.Boot.IsZero() {
-		words += ", checked (" + state.LevelBoot + ")"
-	} else if c != nil && !c.Plan.IsZero() {
-		words += ", checked (" + state.LevelPlan + ")"
-	} else if c != nil && !c.Raft.IsZero() {
-		words += ", checked (" + state.LevelRaft + ")"
+	words := "verified"
+	if verbose {
+		words = verifiedLevels(b)
+	} else if b.Checked != nil && !b.Checked.Boot.IsZero() {
+		words += ", restored in a drill"
 	}
 	if list := missing(b); len(list) > 0 {
 		words += ", without " + someOf(list)
@@ -87,6 +93,21 @@ func backupState(b state.Backup) string {
 		return b.Kind + ", " + words
 	}
 	return words
+}
+
+// verifiedLevels returns the level at which a backup was verified, and the highest one at which it was checked since.
+func verifiedLevels(b state.Backup) string {
+	text := "verified (" + b.Verified + ")"
+	switch c := b.Checked; {
+	case c == nil:
+	case !c.Boot.IsZero():
+		text += ", checked (" + state.LevelBoot + ")"
+	case !c.Plan.IsZero():
+		text += ", checked (" + state.LevelPlan + ")"
+	case !c.Raft.IsZero():
+		text += ", checked (" + state.LevelRaft + ")"
+	}
+	return text
 }
 
 // originWords tell whose a backup is, and why there is one.
@@ -151,8 +172,8 @@ func DrilledData(d state.DrillData) string {
 	return text + "; " + words.Clause(d.Problem+d.Untried)
 }
 
-// Backup writes all that a manifest says. Whoever can write to the repository may have
-// written it: each text is kept to its line.
+// Backup writes what a manifest says: the data first, then what a restore needs. Whoever can write
+// to the repository may have written it: each text is kept to its line.
 func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 	row := func(label, text string) {
 		if text != "" {
@@ -160,27 +181,25 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 		}
 	}
 	s.printf("%s\n", s.paint(bold, "Backup "+b.ID))
-	row("state", backupState(b))
+	row("state", backupState(b, s.Verbose))
 	row("pinned", pinWords(b.Pinned, now))
 	row("repository", repository)
 	row("of", originWords(b))
 	row("taken", fmt.Sprintf("%s (%s ago) from %s, engine %s, %s", stamp(b.TakenAt), words.Age(now, b.TakenAt), b.Node, cmp.Or(b.EngineVersion, "unknown"), b.Consistency))
-	row("uploaded", stamp(b.UploadedAt))
-	row("swarm", fmt.Sprintf("%s, created %s", b.SwarmID, stamp(b.Raft.ClusterCreated)))
-	row("epoch", b.Epoch)
-	row("node", fmt.Sprintf("%s at %s", b.NodeID, b.Address))
-	row("raft", fmt.Sprintf("term %d, index %d, commit %d, snapshot %d", b.Raft.Term, b.Raft.Index, b.Raft.Commit, b.Raft.SnapshotIndex))
-	for i, m := range b.Raft.Members {
-		label := ""
-		if i == 0 {
-			label = "members"
+	for _, d := range b.Data {
+		if !d.Found {
+			row("data", dataWords(d))
 		}
-		s.printf("  %s %s\n", s.paint(bold, fmt.Sprintf("%-14s", label)), plain(m.NodeID+" "+m.Addr))
 	}
+	s.foundData(b, row)
+	s.containers(b, row)
 	row("holds", b.Raft.Objects.All()+", "+words.Count(b.Raft.Objects.Tasks, "task", "tasks"))
-	row("certificate", "of the node expires "+stamp(b.Raft.CertExpiry))
+	for _, text := range notHeld(b) {
+		row("does NOT hold", text)
+	}
+	row("incremental", b.IncrementWords())
 	if b.KeyEscrowed() {
-		row("unlock key", "stored with the backup, encrypted; fingerprint "+b.KeySHA256)
+		row("unlock key", "stored with the backup, encrypted")
 	} else if b.Autolocked {
 		row("unlock key", "needed for a restore, not in the backup; fingerprint "+b.KeySHA256)
 	} else {
@@ -200,24 +219,39 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 		}
 		row("opened", opened)
 	}
-	if b.Signature != nil {
-		row("signature", b.Signature.Key)
-	}
 	row("recipients", strings.Join(b.Recipients, ", "))
 	if b.PlainStored {
 		row("encryption", "none (not encrypted)")
 	}
-	row("incremental", b.IncrementWords())
+	if s.Verbose {
+		s.backupInternals(b, row)
+	}
+}
+
+// backupInternals writes the identifiers, raft positions and hashes of a backup.
+func (s Screen) backupInternals(b state.Backup, row func(label, text string)) {
+	row("uploaded", stamp(b.UploadedAt))
+	row("swarm", fmt.Sprintf("%s, created %s", b.SwarmID, stamp(b.Raft.ClusterCreated)))
+	row("epoch", b.Epoch)
+	row("node", fmt.Sprintf("%s at %s", b.NodeID, b.Address))
+	row("raft", fmt.Sprintf("term %d, index %d, commit %d, snapshot %d", b.Raft.Term, b.Raft.Index, b.Raft.Commit, b.Raft.SnapshotIndex))
+	for i, m := range b.Raft.Members {
+		label := ""
+		if i == 0 {
+			label = "members"
+		}
+		s.printf("  %s %s\n", s.paint(bold, fmt.Sprintf("%-14s", label)), plain(m.NodeID+" "+m.Addr))
+	}
+	row("certificate", "of the node expires "+stamp(b.Raft.CertExpiry))
+	if b.Signature != nil {
+		row("signature", b.Signature.Key)
+	}
+	if b.KeyEscrowed() {
+		row("fingerprint", b.KeySHA256+" (of the unlock key)")
+	}
 	ofFound := map[string]bool{}
 	for _, d := range b.Data {
-		if ofFound[d.Object] = d.Found; !d.Found {
-			row("data", dataWords(d))
-		}
-	}
-	s.foundData(b, row)
-	s.containers(b, row)
-	for _, text := range notHeld(b) {
-		row("does NOT hold", text)
+		ofFound[d.Object] = d.Found
 	}
 	for _, o := range b.Stored {
 		if o.InRestic() && (s.All || !ofFound[o.Name] || b.FormatVersion > 3) {

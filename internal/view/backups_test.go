@@ -22,8 +22,8 @@ func TestAManifestStaysOnItsLines(t *testing.T) {
 		Problem: &state.Problem{Code: diag.BackupNotSigned, Text: "its manifest is not signed"}}
 	for _, colour := range []bool{false, true} {
 		var one, all bytes.Buffer
-		view.Screen{Out: &one, Width: 80, Color: colour}.Backup(b, "nas", time.Now())
-		view.Screen{Out: &all, Width: 80, Color: colour}.Backups([]state.Repository{{Name: "nas", Backups: []state.Backup{b}}}, time.Now())
+		view.Screen{Out: &one, Width: 80, Color: colour, Verbose: true}.Backup(b, "nas", time.Now())
+		view.Screen{Out: &all, Width: 80, Color: colour, Verbose: true}.Backups([]state.Repository{{Name: "nas", Backups: []state.Backup{b}}}, time.Now())
 		for line := range strings.Lines(one.String() + all.String()) {
 			if strings.HasPrefix(line, "  state ") && strings.Contains(line, "verified") {
 				t.Errorf("it says of itself: %s", line)
@@ -51,7 +51,7 @@ func TestADamagedManifestTellsNothing(t *testing.T) {
 	var out bytes.Buffer
 	b := state.Backup{ID: "20260301T031000Z-0a1b2c", Cluster: "prod", Problem: &state.Problem{Code: diag.BackupDamaged, Text: "its manifest can't be read"}}
 	view.Screen{Out: &out}.Backups([]state.Repository{{Name: "nas", Backups: []state.Backup{b}}}, time.Date(2026, 3, 4, 5, 10, 0, 0, time.UTC))
-	if !strings.Contains(out.String(), "20260301T031000Z-0a1b2c  -       -     3 d 2 h  -     -     -      -         -        -        damaged: its manifest can't be read") {
+	if !strings.Contains(out.String(), "20260301T031000Z-0a1b2c  3 d 2 h  -       -     -     damaged: its manifest can't be read") {
 		t.Errorf("it says\n%s", out.String())
 	}
 }

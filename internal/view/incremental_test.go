@@ -16,7 +16,7 @@ func TestAnIncrementalBackupShowsWhatItAdded(t *testing.T) {
 		Stored: []state.StoredObject{{Name: "swarm.tar.zst.age", Size: 1 << 20},
 			{Name: "password-db", Size: 333, Snapshot: state.Snapshot{Repository: "db.1.2", ID: declared, Added: 4 << 20}},
 			{Name: "password-uploads", Size: 333, Snapshot: state.Snapshot{Repository: "uploads.1.2", ID: found, Added: 2 << 20}}}}
-	text := shown(view.Screen{Width: 200}, func(s view.Screen) {
+	text := shown(view.Screen{Width: 200, Verbose: true}, func(s view.Screen) {
 		s.Backups([]state.Repository{{Name: "nas", Backups: []state.Backup{b}}}, time.Now())
 		s.Backup(b, "nas", time.Now())
 	})

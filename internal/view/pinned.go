@@ -9,11 +9,11 @@ import (
 )
 
 // pinnedState is a backup's state in a list, with whether it is pinned.
-func pinnedState(b state.Backup) string {
+func pinnedState(b state.Backup, verbose bool) string {
 	if b.Pinned == nil {
-		return backupState(b)
+		return backupState(b, verbose)
 	}
-	return "pinned, " + backupState(b)
+	return "pinned, " + backupState(b, verbose)
 }
 
 // pinWords tell since when a backup is pinned, and why; "" where it is not.

@@ -71,7 +71,7 @@ func (s *swarm) firstExample() {
 	s.configure(config)
 	s.does("plan")
 	s.does("apply", "-auto-approve")
-	if r := s.does("backup", "list"); !strings.Contains(r.stdout, "verified (raft)") {
+	if r := s.does("backup", "list", "-verbose"); !strings.Contains(r.stdout, "verified (raft)") {
 		s.t.Errorf("backup list says:\n%s", r.stdout)
 	}
 	if r := s.does("backup", "verify", "latest"); !strings.Contains(r.stdout, "verified: raft") {
