@@ -84,7 +84,7 @@ func (m moved) Observe(ctx context.Context) (*state.State, error) {
 }
 
 // TestAMovedServiceStartsWhereItsDataCameTo: db works on m3, and is moved to m1 as
-// docs/how-to/application-data.md says: its volume is backed up, declared on m1 and restored there. The run is
+// docs/how-to/restore-data.md says: its volume is backed up, declared on m1 and restored there. The run is
 // killed once that is done. A colleague's plan has one step, which lets db start, on m1.
 func TestAMovedServiceStartsWhereItsDataCameTo(t *testing.T) {
 	w := withPlaces()

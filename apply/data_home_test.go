@@ -226,7 +226,7 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 	return st, nil
 }
 
-// TestNoBackupEndsWellWithItsDatabaseDown: docs/how-to/application-data.md: "If the node takes no tasks by then, the run fails and names
+// TestNoBackupEndsWellWithItsDatabaseDown: docs/reference/consistency.md: "If the node takes no tasks by then, the run fails and names
 // the service". The run does write that down, and drops it at its end, where it asks ServiceResumed once more.
 func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
 	w, p := withData(nil)

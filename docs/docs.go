@@ -16,6 +16,7 @@ var Guides = []Guide{
 	{"recovery", "Bring back a swarm that is down, has no leader, or lost managers", recovery},
 	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
+	{"restore-data", "Restore a volume, a directory or a database", restoreData},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
 	{"one-file", "Find a file in the backups, and put it back", oneFile},
 	{"move", "Move to another server", move},
@@ -42,6 +43,8 @@ var (
 	newHosts string
 	//go:embed how-to/bring-back.md
 	bringBack string
+	//go:embed how-to/restore-data.md
+	restoreData string
 	//go:embed how-to/roll-back.md
 	rollBack string
 	//go:embed how-to/one-file.md

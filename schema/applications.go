@@ -58,7 +58,7 @@ var applicationsSpec = &blockSpec{
 			misuse: []string{"a pattern that begins with none of these kinds"}},
 		{name: "exclude_files", typ: "list of patterns", def: "none", doc: "Files to leave out of every volume and directory that is found. " + filePatterns,
 			misuse: []string{badFilePattern}},
-		{name: "may_shrink", typ: "list of patterns", def: "none", doc: "Volumes and directories that are [logs or caches](../how-to/application-data.md#logs-and-caches), whose shrinking is no loss. The patterns are as in `exclude`.",
+		{name: "may_shrink", typ: "list of patterns", def: "none", doc: "Volumes and directories that are [logs or caches](sources.md#logs-and-caches), whose shrinking is no loss. The patterns are as in `exclude`.",
 			misuse: []string{"a pattern that begins with neither `volume.` nor `directory.`"}},
 		{name: "may_shrink_files", typ: "list of patterns", def: "none", doc: "Files in every volume and directory that are logs or caches, beside the usual ones. The patterns are as in `exclude_files`.",
 			misuse: []string{badFilePattern}},

@@ -37,7 +37,7 @@ func dataAttrs(own ...attrSpec) []attrSpec {
 			misuse: []string{"an empty list", "a service that stands twice"}},
 		attrSpec{name: "exclude", typ: "list of patterns", def: "none", doc: "Files to leave out. " + filePatterns,
 			misuse: []string{badFilePattern}},
-		attrSpec{name: "may_shrink", typ: "bool", def: "false", doc: "Whether all of it is a [log or a cache](../how-to/application-data.md#logs-and-caches), whose shrinking is no loss."},
+		attrSpec{name: "may_shrink", typ: "bool", def: "false", doc: "Whether all of it is a [log or a cache](sources.md#logs-and-caches), whose shrinking is no loss."},
 		attrSpec{name: "may_shrink_files", typ: "list of patterns", def: "none", doc: "Files that are logs or caches, beside the usual ones. The patterns are as in `exclude`.",
 			misuse: []string{badFilePattern}},
 		attrSpec{name: "timeout", typ: "duration", def: `"1h"`, doc: "How long each command, and the reading, may take. If reading takes longer, the services are started again. Their tasks always have the service's `stop_grace_period` and two more minutes to end.",

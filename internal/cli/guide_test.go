@@ -75,6 +75,7 @@ first
 .BR requeen\-recovery (1),
 .BR requeen\-new\-hosts (1),
 .BR requeen\-bring\-back (1),
+.BR requeen\-restore\-data (1),
 .BR requeen\-roll\-back (1),
 .BR requeen\-one\-file (1),
 .BR requeen\-move (1),

@@ -46,7 +46,7 @@ func TestMetrics(t *testing.T) {
 
 // TestMetricsPage: the manual says of each metric what its help says.
 func TestMetricsPage(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "how-to", "monitoring.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "status.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func TestMetricsPage(t *testing.T) {
 		help, is := strings.CutPrefix(line, "# HELP ")
 		name, means, _ := strings.Cut(help, " ")
 		if row := "| `" + name + "` | " + strings.TrimSuffix(means, ".\n") + " |"; is && !strings.Contains(string(page), row) {
-			t.Errorf("docs/how-to/monitoring.md lacks the row\n%s", row)
+			t.Errorf("docs/reference/status.md lacks the row\n%s", row)
 		}
 	}
 }
