@@ -37,7 +37,7 @@ not be checked, 2 problems.`,
 	flags := cmd.Flags()
 	flags.BoolVar(&a.JSON, "json", false, "print JSON (with -watch one line per check)")
 	flags.BoolVar(&opts.Watch, "watch", false, "check again and again, until you press Ctrl-C")
-	flags.BoolVar(&opts.All, "all", false, "show every node and every source, also in a large swarm")
+	flags.BoolVar(&opts.All, "all", false, "show every application, node, backup and source, also without a problem")
 	flags.StringVar(&opts.Textfile, "textfile", "", "also write metrics to `FILE` (*.prom), for node_exporter's textfile collector")
 	flags.StringVar(&opts.HTML, "html", "", "also write the overview to `FILE`, as one page without file names or secrets")
 	durationVar(flags, &opts.Interval, "interval", 5*time.Second, "time between two checks of -watch")
