@@ -83,7 +83,8 @@ func (s *Session) writeOverview(file string, r *status.Report) error {
 // leaveOverview writes the file that a schedule's html names, on the schedule's host.
 func (s *Session) leaveOverview(ctx context.Context, opts BackupRunOptions) {
 	b := s.cfg.Backup(opts.Name)
-	if opts.On == "" || b == nil || b.Schedule == nil || b.Schedule.HTML == "" {
+	declaresOverview := b != nil && b.Schedule != nil && b.Schedule.HTML != ""
+	if isScheduledRun := opts.On != ""; !isScheduledRun || !declaresOverview {
 		return
 	}
 	r, err := s.judge(ctx, status.Defaults())

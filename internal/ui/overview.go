@@ -97,7 +97,7 @@ func (p *page) applications() {
 	if len(list) > 0 {
 		p.table("Application", "Verdict", "Last good backup", "Size#")
 		for _, a := range list {
-			p.applicationRow(a, backups)
+			p.applicationRow(a)
 		}
 		p.endTable()
 	}
@@ -113,7 +113,7 @@ func (p *page) applications() {
 	}
 }
 
-func (p *page) applicationRow(a verdict.Application, backups []*state.Backup) {
+func (p *page) applicationRow(a verdict.Application) {
 	switch {
 	case !p.isPublic:
 		p.put(`<tr><td><a href="{}">{}</a></td><td>`, link("application", "name", a.Name), a.Name)
@@ -125,19 +125,13 @@ func (p *page) applicationRow(a verdict.Application, backups []*state.Backup) {
 	if p.verdictBadge(a); a.Reason != "" && !p.isPublic {
 		p.put(`<small>{}</small>`, a.Reason)
 	}
-	var size int64
-	for _, c := range a.Sources {
-		if b := lists.Find(backups, func(b *state.Backup) bool { return b.ID == c.BackupID }); b != nil && b.Source(c.Source) != nil {
-			size += b.Source(c.Source).Bytes
-		}
-	}
 	age := "none"
 	if !a.AsOf.IsZero() && p.isPublic { // the file is read later
 		age = p.when(a.AsOf)
 	} else if !a.AsOf.IsZero() {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
 	}
-	p.put(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(size))
+	p.put(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
 }
 
 // ownersIn returns the applications with data in the backups, and the sources that belong to none.
