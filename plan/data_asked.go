@@ -149,7 +149,7 @@ func (p *planner) dataSummary() string {
 			}
 			parts = append(parts, sources[len(sources)-1])
 		case Quiesce:
-			parts = append(parts, strings.TrimSpace("quiesce "+words.List(r.Services)))
+			parts = append(parts, strings.TrimSpace("quiesce "+words.Few(r.Services, 5)))
 		case MakeMounts, StopContainers, RestoreContainers:
 			parts = append(parts, s.Kind.Word()+" "+s.Node)
 		case RestoreFiles:

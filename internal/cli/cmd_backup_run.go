@@ -42,6 +42,7 @@ is suspect, or if copying it or deleting old ones failed.`,
 	}
 	a.varFlags(cmd)
 	a.journalFlag(cmd)
+	a.verboseFlag(cmd)
 	flags := cmd.Flags()
 	durationVar(flags, &opts.Fresh, "fresh", 0, "make none if the newest verified backup is younger than this")
 	durationVar(flags, &opts.Wait, "wait", 0, "wait at most this long for another run; 0 tries once (default one hour, longer if other backups need more time)")

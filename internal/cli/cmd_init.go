@@ -308,7 +308,8 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 	fmt.Fprintf(a.Out, "Wrote %s: the swarm %s with %s and %s.\n\n", path, made.Config.Cluster.ID, words.Count(managers, "manager", "managers"), words.Count(len(made.Config.Nodes)-managers, "worker", "workers"))
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
-		_, _ = fmt.Fprintf(a.Out, "%s\n\n", retentionSummary(made.Config.Backups[0].Keep))
+		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
+		_, _ = fmt.Fprintf(a.Out, "%s\n\n", strings.Join(notes, "\n"))
 	}
 	chdir := ""
 	if filepath.Clean(f.out) != "." {

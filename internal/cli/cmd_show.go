@@ -50,6 +50,7 @@ file. Nothing is contacted, and no configuration is needed.
 	}
 	cmd.Flags().StringVar(&format, "format", formatHuman, "print as `FORMAT`: human, json, markdown or html")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "short for -format=json")
+	a.verboseFlag(cmd)
 	mayBe(cmd, "format", cobra.CompletionWithDesc(formatHuman, "as plan prints it"), cobra.CompletionWithDesc(formatMarkdown, "for a pull request"),
 		cobra.CompletionWithDesc(formatHTML, "one page that loads nothing"), cobra.CompletionWithDesc(formatJSON, "the plan document"))
 	return cmd

@@ -82,8 +82,8 @@ func TestReadme(t *testing.T) {
 	if !strings.Contains(page("docs/start/first-backup.md"), "```hcl\n"+page("examples/first/prod.rq.hcl")+"```") {
 		t.Error("the first configuration of docs/start/first-backup.md is not examples/first/prod.rq.hcl")
 	}
-	if !strings.Contains(page("docs/start/plans.md"), "```text\n"+page("examples/five-managers-three-zones/plan.txt")+"```") {
-		t.Error("the plan of docs/start/plans.md is not examples/five-managers-three-zones/plan.txt")
+	if !strings.Contains(page("docs/start/plans.md"), "```text\n"+page("examples/first/plan.txt")+"```") {
+		t.Error("the plan of docs/start/plans.md is not examples/first/plan.txt")
 	}
 	for _, risk := range []plan.Risk{plan.Safe, plan.Interrupts, plan.Deletes, plan.Destructive} {
 		if !strings.Contains(page("docs/start/plans.md"), "`"+string(risk)+"`") {

@@ -49,6 +49,12 @@ func (a *app) stateFlag(cmd *cobra.Command, when string) {
 // compactFlag is for the commands that show a plan.
 func (a *app) compactFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Compact, "compact-warnings", false, "show each warning in one line, unless it needs approval")
+	a.verboseFlag(cmd)
+}
+
+// verboseFlag is for the commands that show a plan.
+func (a *app) verboseFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&a.Verbose, "verbose", false, "show each step of the plan with its risk and the quorum, and each hazard")
 }
 
 // questionsFlag is for the commands that other tools ask questions in.

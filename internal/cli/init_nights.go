@@ -12,6 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/adopt"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -108,4 +109,16 @@ func repositoryNote(cfg *schema.Config) string {
 		return fmt.Sprintf("%s needs the same share mounted at %s, or its schedule can't store anything.", on, path)
 	}
 	return ""
+}
+
+// lastingAdvice returns the advice that holds for ever. Plans and status don't repeat it.
+func lastingAdvice(cfg *schema.Config, managers int) (advice []string) {
+	if b := cfg.Backups[0]; b.Incremental {
+		advice = append(advice, fmt.Sprintf(`A container whose files change while they are read is paused, for %s at most. To never pause: applications { consistency = "live" }`,
+			words.Span(b.Applications.PauseMax)))
+	}
+	if managers == 1 {
+		advice = append(advice, "The swarm has one manager. If that host dies, only the backups are left. Three managers survive the loss of one.")
+	}
+	return advice
 }

@@ -31,6 +31,7 @@ type Terminal struct {
 	Out, Err io.Writer
 	NoInput  bool // questions fail and are not asked
 	Compact  bool // warnings and hazards take a line each
+	Verbose  bool // a plan lists each step
 	// Reasons is the command that shows the very plan that is shown, with the reason for each backup;
 	// "" where none would, since it would plan anew, and otherwise.
 	Reasons string
@@ -56,7 +57,7 @@ func ScreenOf(w io.Writer) view.Screen {
 // Screen is a stream's screen with what the command's flags say of it.
 func (t *Terminal) Screen(w io.Writer) view.Screen {
 	s := ScreenOf(w)
-	s.Compact, s.Reasons = t.Compact, t.Reasons
+	s.Compact, s.Verbose, s.Reasons = t.Compact, t.Verbose, t.Reasons
 	return s
 }
 

@@ -13,7 +13,7 @@ import (
 // read in full before it is approved.
 func TestCompactHazards(t *testing.T) {
 	var b bytes.Buffer
-	view.Screen{Out: &b, Width: 60, Compact: true}.Plan(reviewed(t, "force", "RQ120").Plan, "sha256:0")
+	view.Screen{Out: &b, Width: 60, Compact: true, Verbose: true}.Plan(reviewed(t, "force", "RQ120").Plan, "sha256:0")
 	text := b.String()
 	for _, want := range []string{"  RQ120 (step 6) needs approval\n      The new cluster is made from the state of m2 alone.", "  RQ103 (step 12) No other manager may fail meanwhile\n\nSummary:"} {
 		if !strings.Contains(text, want) {

@@ -88,12 +88,14 @@ func (s Screen) forecast(p *plan.Plan) {
 	for _, t := range f.troubles {
 		s.hanging("  ", "! "+t.services+": "+t.problems)
 	}
-	if len(f.rows) > 0 && !s.Compact {
+	if len(f.rows) > 0 && s.Verbose && !s.Compact {
 		shown, rest := firstRows(f.rows)
 		s.fittedTable("  ", slices.Concat([][]string{slices.Clone(forecastHead)}, shown))
 		s.more("  ", rest, s.wholePlan())
 	}
-	s.printf("\n")
+	if s.Verbose || len(f.troubles) > 0 {
+		s.printf("\n")
+	}
 }
 
 // firstRows returns the rows that a table has room for, and a clause about the others.

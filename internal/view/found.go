@@ -28,10 +28,16 @@ const compactRows = 3
 // foundSources writes what a step reads of the applications.
 func (s Screen) foundSources(step plan.Step) {
 	most := mostRows
-	if s.Compact {
+	switch {
+	case s.Compact:
 		most = compactRows
+	case s.Verbose && step.Data != nil:
+		most = len(step.Data.Sources)
 	}
-	if list := foundBy(step); len(list) > 0 {
+	switch list := foundBy(step); {
+	case len(list) > mostApplications+1 && !s.Verbose:
+		s.readApplications(step)
+	case len(list) > 0:
 		s.sourceTable("      ", list, most, s.wholePlan())
 	}
 }

@@ -92,6 +92,7 @@ func isHarmless(t rapid.TB, text string) {
 	for _, colour := range []bool{false, true} {
 		b.Reset()
 		view.Screen{Out: &b, Width: 80, Color: colour}.Plan(r.Plan, "sha256:0")
+		view.Screen{Out: &b, Width: 80, Color: colour, Verbose: true}.Plan(r.Plan, "sha256:0")
 		safeScreen(t, text, b.String())
 	}
 }

@@ -48,7 +48,7 @@ func TestPartialPlanScreens(t *testing.T) {
 	for name, p := range map[string]*plan.Plan{"partial": p, "partial-done": done} {
 		for _, width := range []int{80, 200} {
 			var out bytes.Buffer
-			view.Screen{Out: &out, Width: width}.Plan(p, "sha256:0")
+			view.Screen{Out: &out, Width: width, Verbose: true}.Plan(p, "sha256:0")
 			fits(t, name, out.String(), width)
 			golden(t, filepath.Join("testdata", "plan", fmt.Sprintf("%s-%d.txt", name, width)), out.String())
 		}

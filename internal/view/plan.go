@@ -12,9 +12,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// Plan writes a plan as a person reviews it: the condition, every step with
-// its reason, risk and the quorum's margin after it, the hazards, what can't be
-// reached, and, as the last line, the digest to approve.
+// Plan writes a plan as a person reviews it. The digest to approve is the last line.
 func (s Screen) Plan(p *plan.Plan, digest string) {
 	s.printf("%s %s\n", s.paint(bold, "Cluster "+p.Cluster), s.paint(dim, "planned "+stamp(p.PlannedAt)))
 	s.labelled("", "Condition:", fmt.Sprintf("%s. %s", p.Condition.Name, p.Condition.Reason))
@@ -33,6 +31,17 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 	}
 	s.printf("\n")
 	s.partial(p)
+	if s.Verbose {
+		s.verbosePlan(p)
+	} else {
+		s.shortPlan(p)
+	}
+	s.printf("Digest: %s\n", digest)
+}
+
+// verbosePlan writes every step with its reason, its risk and the quorum's margin after it, and every hazard.
+func (s Screen) verbosePlan(p *plan.Plan) {
+	s.noSteps(p)
 	s.steps(p)
 	s.forecast(p)
 	s.hazards(p)
@@ -41,18 +50,22 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		s.partial(p)
 	}
 	s.labelled("", "Summary:", p.Summary)
-	s.printf("Digest: %s\n", digest)
+}
+
+// noSteps says that a whole plan has nothing to do, if that is so.
+func (s Screen) noSteps(p *plan.Plan) {
+	if len(p.Steps)+len(p.Unmet)+len(p.Targets) > 0 {
+		return
+	}
+	color := green
+	if len(p.Away) > 0 || dataGap(p) != "" {
+		color = yellow
+	}
+	s.printf("%s\n\n", s.paint(color, nothingToDo(p)))
 }
 
 func (s Screen) steps(p *plan.Plan) {
 	if len(p.Steps) == 0 {
-		if len(p.Unmet) == 0 && len(p.Targets) == 0 {
-			color := green
-			if len(p.Away) > 0 || dataGap(p) != "" {
-				color = yellow
-			}
-			s.printf("%s\n\n", s.paint(color, nothingToDo(p)))
-		}
 		return
 	}
 	s.printf("%s\n", s.paint(bold, "Steps:"))
@@ -186,22 +199,29 @@ func (s Screen) hazards(p *plan.Plan) {
 	}
 	s.printf("%s\n", s.paint(bold, "Hazards:"))
 	for _, h := range warnings(p, func(h plan.Hazard) bool { return approvalNeeded(p, h) }) {
-		head, where := s.paint(yellow, h.Code), ""
-		if len(h.steps) > 0 {
-			where = fmt.Sprintf(" (%s %s)", words.Plural(len(h.steps), "step", "steps"), h.numbers())
-		}
-		if h.asked {
-			head, where = s.paint(red, h.Code), where+" needs approval"
-		}
-		if s.Compact && !h.asked {
-			s.printf("  %s%s %s\n", head, where, s.oneLine(len("   ")+len(h.Code)+len(where), cmp.Or(title(h.Code), h.Text)))
-			continue
-		}
-		s.printf("  %s%s\n", head, where)
-		s.paragraph("      ", h.text())
-		s.labelled("      ", "What to do:", h.Remedy)
+		s.hazard(h)
 	}
 	s.printf("\n")
+}
+
+func (s Screen) hazard(h warned) {
+	head, where := s.paint(yellow, h.Code), ""
+	switch {
+	case len(h.steps) > mostRows && !s.Verbose:
+		where = fmt.Sprintf(" (%d steps)", len(h.steps))
+	case len(h.steps) > 0:
+		where = fmt.Sprintf(" (%s %s)", words.Plural(len(h.steps), "step", "steps"), h.numbers())
+	}
+	if h.asked {
+		head, where = s.paint(red, h.Code), where+" needs approval"
+	}
+	if s.Compact && !h.asked {
+		s.printf("  %s%s %s\n", head, where, s.oneLine(len("   ")+len(h.Code)+len(where), cmp.Or(title(h.Code), h.Text)))
+		return
+	}
+	s.printf("  %s%s\n", head, where)
+	s.paragraph("      ", h.text())
+	s.labelled("      ", "What to do:", h.Remedy)
 }
 
 // approvalNeeded tells whether a plan runs only where this hazard was approved: it is

@@ -41,7 +41,7 @@ func TestRecoveryPlanScreens(t *testing.T) {
 	for name, p := range map[string]*plan.Plan{"forced": forced(), "undecided": undecided, "restored": restored, "prune": reviewed(t, "prune").Plan, "unreachable": reviewed(t, "force-unreachable").Plan} {
 		for _, width := range []int{80, 200} {
 			var out bytes.Buffer
-			view.Screen{Out: &out, Width: width, Reasons: "requeen show -json tonight.plan"}.Plan(p, "sha256:0")
+			view.Screen{Out: &out, Width: width, Verbose: true, Reasons: "requeen show -json tonight.plan"}.Plan(p, "sha256:0")
 			fits(t, name, out.String(), width)
 			golden(t, filepath.Join("testdata", "plan", fmt.Sprintf("%s-%d.txt", name, width)), out.String())
 		}
@@ -59,7 +59,7 @@ func TestHazardsOfOneKindShareTheirRemedy(t *testing.T) {
 	asked.Text = "The manager at 10.0.0.15:2377 can't be reached, either."
 	p.Hazards = append(p.Hazards, written, asked, other)
 	var out bytes.Buffer
-	view.Screen{Out: &out, Width: 200}.Plan(p, "sha256:0")
+	view.Screen{Out: &out, Width: 200, Verbose: true}.Plan(p, "sha256:0")
 	for text, times := range map[string]int{
 		"RQ161 (steps 1, 3)\n      volume.a may be written to while it is read. volume.b may be written to while it is read.\n": 1,
 		written.Remedy: 1, "RQ121 (step 2) needs approval": 2,

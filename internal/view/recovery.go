@@ -13,7 +13,11 @@ func (s Screen) recovery(r *plan.Recovery) {
 	if r == nil {
 		return
 	}
-	s.labelled("", "Recovery:", recoveryText(r))
+	text := recoveryText(r)
+	if !s.Verbose { // the steps have the address
+		text = strings.NewReplacer(epochText(r), "", " ("+r.Address+")", "").Replace(text)
+	}
+	s.labelled("", "Recovery:", text)
 	if len(r.Survivors) > 0 {
 		s.printf("%s\n", s.paint(bold, "Managers that are left:"))
 		s.survivors(r.Survivors)
@@ -47,14 +51,19 @@ func recoveryText(r *plan.Recovery) string {
 	if r.FreshIdentity {
 		parts = append(parts, "gives it a new node ID, because the backup is from another host")
 	}
-	text := strings.Join(parts, ", ") + ". New epoch: " + r.ID
-	if r.ParentEpoch != "" && r.ParentEpoch != r.ID {
-		text += " (before: " + r.ParentEpoch + ")"
-	}
+	text := strings.Join(parts, ", ") + epochText(r)
 	if !r.Expires.IsZero() {
 		text += ". Valid until " + stamp(r.Expires) + ", for one run"
 	}
 	return text + "."
+}
+
+func epochText(r *plan.Recovery) string {
+	text := ". New epoch: " + r.ID
+	if r.ParentEpoch != "" && r.ParentEpoch != r.ID {
+		text += " (before: " + r.ParentEpoch + ")"
+	}
+	return text
 }
 
 // survivors are a line each where that fits, else what is lost goes below.

@@ -89,14 +89,19 @@ var riskWords = map[plan.Risk]string{plan.Destructive: "destructive", plan.Delet
 
 // Stake says in a clause why a plan needs its approvals.
 func Stake(p *plan.Plan, approvals []string) string {
+	if isOntoEmptyHosts(p, approvals) {
+		return "This plan restores a backup onto hosts that are in no swarm"
+	}
+	return "This plan destroys something"
+}
+
+// isOntoEmptyHosts reports whether a plan needs its approvals only to restore a backup where it replaces nothing.
+func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
 	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
 	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
 	isLoss := func(code string) bool { return code != diag.StateGoesBack && code != diag.ManagerUnfenced }
 	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
-	if goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData) {
-		return "This plan restores a backup onto hosts that are in no swarm"
-	}
-	return "This plan destroys something"
+	return goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)
 }
 
 // destroys tells whether anything of the plan must be approved.

@@ -18,7 +18,7 @@ type Screen struct {
 	Compact bool
 	// All lists every found source of a backup, and its object.
 	All bool
-	// Verbose adds what only requeen and its developers choose by, such as raft terms and hashes.
+	// Verbose adds the details: each step of a plan, raft terms and hashes.
 	Verbose bool
 	// Reasons is the command that tells the reason for each backup that a plan deletes or keeps, "" for none.
 	Reasons string

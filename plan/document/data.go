@@ -171,6 +171,12 @@ type DataRestore struct {
 	InPlaceOf []string `json:"in_place_of,omitempty"`
 }
 
+// Origin is where a restored source is from.
+type Origin struct {
+	Application string    `json:"application,omitempty"` // that it belonged to; empty where nothing was seen to use it
+	TakenAt     time.Time `json:"taken_at"`              // of the backup that holds it
+}
+
 // ObjectsBack is what a step brings back of the single objects of a backup. It names them; their
 // values stay in the backup until the step runs.
 type ObjectsBack struct {

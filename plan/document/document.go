@@ -130,6 +130,8 @@ type Step struct {
 	// DataRestore tells of a step that puts the applications' data back, or keeps
 	// their services away meanwhile, what it is about.
 	DataRestore *DataRestore `json:"data_restore,omitempty"`
+	// Origin says of a step that restores a source where that source is from. No run reads it.
+	Origin *Origin `json:"origin,omitempty"`
 	// Containers are those outside the swarm that a stop-containers or restore-containers step is about.
 	Containers []ContainerWork `json:"containers,omitempty"`
 	// StoredContainers are those whose definitions a verify step adds to its backup.

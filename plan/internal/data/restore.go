@@ -199,6 +199,7 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.plan.Steps[id-1].Repository = r.From.Repository
+	p.plan.Steps[id-1].Origin = &document.Origin{Application: d.Held.Application, TakenAt: b.TakenAt}
 	p.disturbed(id, r.From, d.Held)
 	p.lackHazards(d.Held)
 	p.readElsewhere(r.From, d.Held)

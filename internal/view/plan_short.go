@@ -1,0 +1,185 @@
+package view
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// fewSteps is how many steps of one sort a short plan still lists singly.
+const fewSteps = 3
+
+var phaseTitles = map[document.Purpose]string{
+	document.ForBackup:   "Back up",
+	document.ForRecovery: "Bring the swarm back",
+	document.ForShape:    "Change the cluster",
+	document.ForData:     "Bring the applications back",
+	document.ForObjects:  "Bring the applications back",
+	document.ForKeeping:  "Copy and delete backups",
+	document.ForSchedule: "Change schedules",
+	document.ForMove:     "Move",
+}
+
+// phase is a sequence of steps with one purpose.
+type phase struct {
+	title string
+	steps []plan.Step
+}
+
+func phasesOf(steps []plan.Step) (list []phase) {
+	for _, step := range steps {
+		title, last := phaseTitles[step.Purpose()], len(list)-1
+		if step.Kind == plan.CopyAhead {
+			title = phaseTitles[document.ForMove]
+		}
+		if last >= 0 && (title == list[last].title || step.Kind.Judges()) {
+			list[last].steps = append(list[last].steps, step)
+			continue
+		}
+		list = append(list, phase{title, []plan.Step{step}})
+	}
+	return list
+}
+
+// shortPlan writes the body of a plan by phase and application. The things to decide come last.
+func (s Screen) shortPlan(p *plan.Plan) {
+	s.noSteps(p)
+	s.phases(p)
+	s.forecast(p)
+	// requeen init names the pause once.
+	isNote := func(h plan.Hazard) bool { return !approvalNeeded(p, h) && h.Code != diag.ContainersPaused }
+	if notes := lists.Filter(p.Hazards, isNote); len(notes) > 0 {
+		s.shortHazards("Hazards:", p, notes)
+		s.printf("\n")
+	}
+	if len(p.Steps)+len(p.Unmet) > longPlan {
+		s.partial(p)
+	}
+	s.labelled("", "Summary:", p.Summary)
+	asked := lists.Filter(p.Hazards, func(h plan.Hazard) bool { return approvalNeeded(p, h) })
+	if len(asked)+len(p.Unmet) > 0 {
+		s.printf("\n")
+	}
+	s.unmet(p)
+	if len(asked) > 0 {
+		s.shortHazards("To decide:", p, asked)
+	}
+}
+
+func (s Screen) phases(p *plan.Plan) {
+	if len(p.Steps) == 0 {
+		return
+	}
+	changesQuorum := quorumChanges(p.Steps)
+	for _, ph := range phasesOf(p.Steps) {
+		s.printf("%s\n", s.paint(bold, ph.title+":"))
+		for _, group := range stepGroups(ph.steps, changesQuorum) {
+			if isSourceStep(group[0]) && len(group) > 1 {
+				s.restoredApplications(p, group)
+				continue
+			}
+			s.stepEntry(p, group, changesQuorum[group[0].ID])
+		}
+	}
+	if text := afterSteps(p); text != "" {
+		s.paragraph("  ", text)
+	}
+	s.printf("\n")
+}
+
+// quorumChanges reports by ID which steps change the quorum. A plan does not say how the quorum stands before its
+// first step, so that step counts if its kind can change a node.
+func quorumChanges(steps []plan.Step) map[int]bool {
+	changes := map[int]bool{}
+	for i, step := range steps {
+		changes[step.ID] = i == 0 && !step.Kind.Unseen() || i > 0 && step.Margin != steps[i-1].Margin
+	}
+	return changes
+}
+
+// stepGroups returns the entries of a phase, in the order of their first steps. Many steps that restore sources are
+// one entry, and so are many that differ only in their nodes.
+func stepGroups(steps []plan.Step, changesQuorum map[int]bool) (groups [][]plan.Step) {
+	for _, group := range words.Alike(steps, func(step plan.Step) string {
+		switch {
+		case isSourceStep(step):
+			return "sources"
+		case changesQuorum[step.ID] || step.Data != nil || step.Prune != nil || len(step.With) > 0:
+			return strconv.Itoa(step.ID)
+		}
+		reason := step.Reason
+		for _, name := range []string{step.Entry, step.NodeID, step.Where()} {
+			reason = words.AnyNode(reason, name)
+		}
+		return fmt.Sprint(step.Kind, "\n", step.Risk, "\n", reason)
+	}) {
+		if len(group) > fewSteps {
+			groups = append(groups, group)
+		} else {
+			groups = slices.AppendSeq(groups, slices.Chunk(group, 1))
+		}
+	}
+	slices.SortFunc(groups, func(a, b []plan.Step) int { return a[0].ID - b[0].ID })
+	return groups
+}
+
+// stepEntry writes the first step of a group, and names the nodes of the others.
+func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
+	step := group[0]
+	text := words.AlsoTrue(step.Reason, words.Others(group, onNode))
+	if changesQuorum {
+		text += " Then " + Margin(step.Margin) + "."
+	}
+	risk := step.Risk
+	if step.Purpose() == document.ForRecovery && isOntoEmptyHosts(p, askedCodes(p)) {
+		risk = plan.Safe // nothing runs there, and nothing is replaced
+	}
+	s.entry(group, string(step.Kind)+" "+words.List(append([]string{onNode(step)}, step.With...)), risk, text)
+	s.foundSources(step)
+	s.pruned(step.Prune)
+}
+
+// entry writes "3. name (risk): text" for one step, and "3-9. …" for a group.
+func (s Screen) entry(group []plan.Step, name string, risk plan.Risk, text string) {
+	const indent = "      "
+	number := fmt.Sprintf("%4d. ", group[0].ID)
+	if len(group) > 1 {
+		number = fmt.Sprintf("%4s. ", fmt.Sprintf("%d-%d", group[0].ID, group[len(group)-1].ID))
+	}
+	head := plain(name)
+	painted := s.paint(cyan, head)
+	if risk != plan.Safe {
+		head, painted = head+" ("+string(risk)+")", painted+" ("+s.risk(risk, 0)+")"
+	}
+	first, rest, hasRest := strings.Cut(text, "\n")
+	for i, line := range wrap(head+": "+first, s.Width-len(number)) {
+		if i > 0 {
+			s.printf("%s%s\n", indent, line)
+			continue
+		}
+		if after, isWhole := strings.CutPrefix(line, head); isWhole {
+			line = painted + after
+		}
+		s.printf("%s%s\n", number, line)
+	}
+	if hasRest {
+		s.paragraph(indent, rest)
+	}
+}
+
+// askedCodes returns the codes of the hazards that need approval.
+func askedCodes(p *plan.Plan) (codes []string) {
+	for _, h := range p.Hazards {
+		if approvalNeeded(p, h) {
+			codes = lists.AppendNew(codes, h.Code)
+		}
+	}
+	return codes
+}
