@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -358,90 +357,6 @@ func (p *planner) append(s Step) int {
 	return s.ID
 }
 
-// TargetBackup stands before the name of a backup among the targets of a plan; a
-// target without it is the name of a node.
-const TargetBackup = "backup."
-
-// targeted gives the input with its targets in their one form. What is not
-// declared can't be one: a plan of nothing would look like one that is done.
-func (in Input) targeted() (Input, error) {
-	in.Targets = slices.Compact(slices.Sorted(slices.Values(in.Targets)))
-	for _, t := range in.Targets {
-		name, backup := strings.CutPrefix(t, TargetBackup)
-		if backup && in.Config.Backup(name) == nil || !backup && in.Config.Node(name) == nil {
-			return in, fmt.Errorf("plan: the target %q is neither a declared node nor a declared backup", t)
-		}
-	}
-	return in, nil
-}
-
-// partial tells whether the plan is about its targets alone.
-func (p *planner) partial() bool { return len(p.in.Targets) > 0 }
-
-// wantsNode tells whether what a node is to be is planned; "" stands for what is
-// about the swarm as a whole, which no target names. What a cut run left on a
-// host is planned whatever the targets: it belongs to nothing that could be left
-// for later.
-func (p *planner) wantsNode(name string) bool {
-	return !p.partial() || name != "" && slices.Contains(p.in.Targets, name)
-}
-
-// wanted are the backups that are planned where they are due.
-func (p *planner) wanted(needs []*cluster.Need) []*cluster.Need {
-	if !p.partial() {
-		return needs
-	}
-	var list []*cluster.Need
-	for _, n := range needs {
-		if slices.Contains(p.in.Targets, TargetBackup+n.Block.Name) {
-			list = append(list, n)
-		}
-	}
-	return list
-}
-
-// recoveryTargeted tells whether the targets would take a part out of a recovery,
-// and says why that is not done. A swarm that answers can be planned for while
-// other managers are still to come back into it.
-func (p *planner) recoveryTargeted() bool {
-	if !p.partial() {
-		return false
-	}
-	whole := p.in
-	whole.Targets = nil
-	all, err := Build(whole)
-	if err != nil || all.Recovery == nil {
-		return false // the partial plan is held to the invariants by itself
-	}
-	back := words.List(p.in.Targets)
-	if all.Recovery.Rung == RungGrow {
-		i := slices.IndexFunc(all.Steps, func(s Step) bool { return s.OfRecovery() && slices.Contains(p.in.Targets, s.Node) })
-		if i < 0 {
-			return false
-		}
-		back = all.Steps[i].Node
-	}
-	p.unmet(Unmet{Code: diag.RecoveryTargeted, About: cluster.Goal{Value: "plan a recovery for " + back + " alone"},
-		Reason: fmt.Sprintf("The cluster needs a recovery: %s. Its steps depend on each other, so they can't be run in part: that could leave the cluster without a quorum, or with two swarms.",
-			all.Summary),
-		Remedy: diag.Remedy(diag.RecoveryTargeted)})
-	return true
-}
-
-// partly says in front of a summary that it is not of the whole.
-func (p *planner) partly(summary string) string {
-	if !p.partial() {
-		return summary
-	}
-	switch {
-	case len(p.plan.Away) > 0:
-		summary = "no steps, but " + words.List(p.plan.Away) + " " + words.Plural(len(p.plan.Away), "is away", "are away")
-	case len(p.plan.Steps) == 0 && len(p.plan.Unmet) == 0:
-		summary = "nothing to do"
-	}
-	return fmt.Sprintf("partial, for %s alone: %s", words.List(p.in.Targets), summary)
-}
-
 // expires bounds a plan that destroys and is no recovery's, and one that brings back what there was:
 // weeks later a service or a job of those days is to start for nobody.
 func (p *planner) expires() {
@@ -449,38 +364,4 @@ func (p *planner) expires() {
 	if slices.ContainsFunc(p.plan.Steps, bounded) && p.plan.BegunUntil().IsZero() {
 		p.plan.Expires = p.plan.PlannedAt.Add(document.Expiry)
 	}
-}
-
-// Here is what is known of the machine on which requeen runs and of the secrets that
-// are at hand on it. Nothing of it is secret. The zero Here knows nothing, and says
-// no more than the configuration does.
-type Here struct {
-	// Known tells that this was looked at, as it is but for a plan that is made from a
-	// file: only then does the plan say what could keep the backups from being opened.
-	Known bool
-	// CannotSign says of repositories with a verify_key, by name, why the private key
-	// does not serve.
-	CannotSign map[string]string
-	// IdentityOn are the declared nodes on whose machine a repository's identity lies,
-	// by the repository's name.
-	IdentityOn map[string]string
-	// OpensNone are the public keys of a repository's identity, by the repository's name, where
-	// none of them is a recipient.
-	OpensNone map[string][]string
-	// CannotDecrypt says why the identity file of a repository can't be used, by the repository's name.
-	CannotDecrypt map[string]string
-	// Unset are the environment variables that the configuration or a schedule asks for, and that are not set.
-	Unset []string
-	// CannotStore says why this machine can't write to a repository, by its name. It is only tried for new hosts.
-	CannotStore map[string]string
-	// LoginLacks are the logins and mounts that new hosts need for repositories after a recovery, and will not have.
-	LoginLacks []LoginLack
-	// UnlockKey is the fingerprint of cluster.unlock_key, "" where it is not known.
-	UnlockKey string
-	// Restoring are the IDs of backups that a plan which was saved here, or a run that
-	// was cut, restores: none of them is pruned.
-	Restoring []string
-	// Refusing are the managers, by their names, of which no backup could be made lately:
-	// another is copied where one can be.
-	Refusing []string
 }
