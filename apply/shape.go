@@ -74,7 +74,7 @@ var removeNodeKind = func() kind {
 }()
 
 // asWorker is how long an engine that runs has, from its demotion on, to get the certificate of a
-// worker. It takes 6 s, and nobody but that engine tells (docs/background/experiments.md).
+// worker. It takes 6 s, and nobody but that engine tells (docs/background/engine-versions.md).
 const asWorker = 30 * time.Second
 
 // awaitWorker waits until a manager that this plan has demoted is a worker by its certificate, too.

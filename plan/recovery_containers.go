@@ -282,7 +282,7 @@ func (p *recovering) unknownContainers(step int, store *state.Store) {
 // othersEnd tells of containers that are not the swarm's and end with a survivor's
 // engine: those of tasks are among the endings. Forcing the engine as it runs would
 // save no task: it removes those of the swarm all the same, and waits for an election
-// (docs/background/experiments.md).
+// (docs/background/engine-versions.md).
 func (p *planner) othersEnd(step int, n *cluster.Node) {
 	if n.Host.ContainersLooked != state.Present {
 		return // which is told

@@ -15,5 +15,5 @@
 // without one holds the engine's control mutex for good.
 //
 // What is assumed of engines, here and elsewhere, and how a new version is tried, stands in
-// docs/background/engine-versions.md.
+// CONTRIBUTING.md.
 package engine

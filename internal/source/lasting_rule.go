@@ -13,7 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// The rule that recognises logs and caches by their paths, in lower case. docs/reference/sources.md has it too.
+// The rule that recognises logs and caches by their paths, in lower case. docs/reference/sources.md sums it up.
 var (
 	transientDirectories = append(state.LogAndCacheNames(),
 		"pg_wal", "pg_xlog", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_replslot", "pgsql_tmp",
