@@ -27,6 +27,7 @@ const (
 	labServer      = "bnserver"
 	labSources     = "bnmany"
 	labMove        = "bnmove"
+	labPage        = "bnpage"
 	labWriter      = "bnwrite"
 
 	smallSize = "128 MB of preallocated log"
@@ -127,7 +128,7 @@ func (b *bench) run(ctx context.Context) error {
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
 		b.serverSections, b.serverStorage, b.writers, b.move,
-		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots, b.search,
+		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots, b.search, b.pageViews,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {
 			break

@@ -98,6 +98,9 @@ containers and images, and measures the sources that no backup lists.`},
 	sectionSearch: {"Time to find a file", "`requeen backup find` and `restic find` search the same incremental backups for a part of one name, in a `file://` repository\n" +
 		"in a warm cache. A directory has 100 files. Each night one file in a thousand changes, and with it every tenth directory.\n" +
 		"restic has read the files once; the other nights are composed from that snapshot."},
+	sectionPage: {"Time until the page shows", "The ordinary server, with a `file://` repository in a warm cache. The backups are copies of a real one, each a day older.\n" +
+		"The clock runs from the start of `requeen ui` until the overview is received; a browser's drawing is not counted.\n" +
+		"The verdicts need the hosts, so they may follow the first view. The folder is opened in the running program."},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
 	sectionArchive: {"Archive of a directory", `Mixed data without duplicates, from a warm cache into a durable archive on the same disk. Throughput does not count
 holes. requeen compresses, encrypts, hashes and reads back what the host's tar writes. The others are

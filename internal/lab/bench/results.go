@@ -32,13 +32,14 @@ const (
 	sectionFinding        = "finding"
 	sectionHistory        = "history"
 	sectionSearch         = "search"
+	sectionPage           = "page"
 	sectionSize           = "size"
 	sectionArchive        = "archive"
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
 	sectionMove, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
-	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionSize, sectionArchive}
+	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
 type Results struct {

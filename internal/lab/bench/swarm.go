@@ -109,13 +109,19 @@ type ended struct {
 // watch observes a process until stop is closed.
 type watch func(pid int, stop <-chan struct{})
 
-// requeen runs the program in a configuration's directory; while it runs,
-// watch is called with its process number, if it is not nil.
-func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...string) (ended, error) {
+// command returns the program as it runs in a configuration's directory.
+func (s *swarm) command(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, s.program, args...)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+filepath.Join(dir, "state"), "NO_COLOR=1", "XDG_RUNTIME_DIR=", "GOGC=")
 	cmd.Env = append(append(cmd.Env, s.env...), "RQ_LOG="+s.callLog, "XDG_CACHE_HOME="+filepath.Join(dir, "cache"))
+	return cmd
+}
+
+// requeen runs the program in a configuration's directory; while it runs,
+// watch is called with its process number, if it is not nil.
+func (s *swarm) requeen(ctx context.Context, dir string, watch watch, args ...string) (ended, error) {
+	cmd := s.command(ctx, dir, args...)
 	var said bytes.Buffer
 	cmd.Stdout = io.MultiWriter(&said, s.output)
 	cmd.Stderr = cmd.Stdout
