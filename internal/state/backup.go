@@ -83,6 +83,17 @@ func (b Backup) Taken() time.Time {
 	return t
 }
 
+// Duration returns the time from the first reading of data or the swarm until the manifest was written.
+func (b *Backup) Duration() time.Duration {
+	began := b.TakenAt
+	for _, d := range b.Data {
+		if !d.TakenAt.IsZero() && d.TakenAt.Before(began) {
+			began = d.TakenAt
+		}
+	}
+	return max(0, b.UploadedAt.Sub(began))
+}
+
 // Backup is a manifest at rest, and whether what it names is there.
 type Backup struct {
 	ID            string `json:"id"` // YYYYMMDDThhmmssZ-<6 hex>

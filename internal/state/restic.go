@@ -94,22 +94,20 @@ func (b *Backup) Added() (n int64) {
 	return n
 }
 
-// IncrementWords says how much a backup holds in snapshots and what that has added, "" where it has none.
+// IncrementWords says how much an incremental backup holds and what it has added, "" for another backup.
 func (b *Backup) IncrementWords() string {
 	var sources int
-	var bytes, added int64
+	var bytes int64
+	isIncremental := false
 	for _, d := range b.Data {
-		if b.SnapshotOf(d).ID != "" {
-			sources, bytes = sources+1, bytes+d.Bytes
+		if !d.Missing {
+			sources, bytes, isIncremental = sources+1, bytes+d.Bytes, isIncremental || b.SnapshotOf(d).ID != ""
 		}
 	}
-	for _, o := range b.Stored {
-		added += o.Snapshot.Added
-	}
-	if sources == 0 {
+	if !isIncremental {
 		return ""
 	}
-	return fmt.Sprintf("added %s for %s in %s", words.Size(added), words.Size(bytes), words.Count(sources, "source", "sources"))
+	return fmt.Sprintf("added %s for %s in %s", words.Size(b.Added()), words.Size(bytes), words.Count(sources, "source", "sources"))
 }
 
 // SnapshotOf returns the snapshot that holds a source, the zero value for one in an archive.

@@ -31,7 +31,7 @@ func (p *page) history(block schema.Backup) {
 	p.put(`<div class="plots">`)
 	p.plot("Size of the data", backups, dataSize, words.Size)
 	p.plot("Added to the repository", backups, (*state.Backup).Added, words.Size)
-	p.plot("Duration", backups, duration, func(n int64) string { return words.Span(time.Duration(n)) })
+	p.plot("Duration", backups, func(b *state.Backup) int64 { return int64(b.Duration()) }, func(n int64) string { return words.Span(time.Duration(n)) })
 	p.put("</div>\n")
 }
 
@@ -40,16 +40,6 @@ func dataSize(b *state.Backup) (n int64) {
 		n += d.Bytes
 	}
 	return n
-}
-
-func duration(b *state.Backup) int64 {
-	began := b.TakenAt
-	for _, d := range b.Data {
-		if !d.TakenAt.IsZero() && d.TakenAt.Before(began) {
-			began = d.TakenAt
-		}
-	}
-	return int64(max(0, b.UploadedAt.Sub(began)))
 }
 
 // calendar writes the last twelve months, but none before the first backup.

@@ -186,6 +186,9 @@ func (s Screen) Backup(b state.Backup, repository string, now time.Time) {
 	row("repository", repository)
 	row("of", originWords(b))
 	row("taken", fmt.Sprintf("%s (%s ago) from %s, engine %s, %s", stamp(b.TakenAt), words.Age(now, b.TakenAt), b.Node, cmp.Or(b.EngineVersion, "unknown"), b.Consistency))
+	if took := b.Duration(); took > 0 {
+		row("duration", words.Span(took))
+	}
 	for _, d := range b.Data {
 		if !d.Found {
 			row("data", dataWords(d))

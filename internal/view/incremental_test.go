@@ -20,12 +20,20 @@ func TestAnIncrementalBackupShowsWhatItAdded(t *testing.T) {
 		s.Backups([]state.Repository{{Name: "nas", Backups: []state.Backup{b}}}, time.Now())
 		s.Backup(b, "nas", time.Now())
 	})
-	for _, want := range []string{"+7.0 MiB", "added 6.0 MiB for 4.0 GiB in 2 sources", declared + " in prod.restic/db.1.2, added 4.0 MiB", "2.0 MiB  " + found[:8]} {
+	for _, want := range []string{"+7.0 MiB", "added 7.0 MiB for 4.0 GiB in 2 sources", declared + " in prod.restic/db.1.2, added 4.0 MiB", "2.0 MiB  " + found[:8]} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing in:\n%s", want, text)
 		}
 	}
 	if strings.Contains(text, "password-") {
 		t.Errorf("the passwords' objects are listed:\n%s", text)
+	}
+}
+
+func TestDurationBeginsWithTheData(t *testing.T) {
+	at := time.Date(2026, 3, 1, 3, 10, 0, 0, time.UTC)
+	b := state.Backup{TakenAt: at, UploadedAt: at.Add(2 * time.Second), Data: []state.BackupData{{Kind: "volume", Name: "db", TakenAt: at.Add(-40 * time.Second)}}}
+	if text := shown(view.Screen{Width: 200}, func(s view.Screen) { s.Backup(b, "nas", at) }); !strings.Contains(text, "duration       42 s") {
+		t.Error(text)
 	}
 }
