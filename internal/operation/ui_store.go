@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -21,7 +22,7 @@ import (
 )
 
 const (
-	// overviewLife is how long the page shows an observation, and hostPatience how long it waits for the hosts.
+	// overviewLife is how long the page shows an observation, and hostPatience until when a request waits for the hosts.
 	overviewLife = time.Minute
 	hostPatience = time.Second
 )
@@ -39,6 +40,8 @@ type uiStore struct {
 	browsing map[*repository.Repository]*repository.Search
 
 	listing sync.Mutex // a Search serves one caller at a time
+	listed  ui.Place   // the last directory, which is asked for again with each of its pages and files
+	files   []ui.File
 }
 
 func (s *Session) newUIStore(ctx context.Context) (*uiStore, error) {
@@ -59,7 +62,7 @@ func (s *Session) newUIStore(ctx context.Context) (*uiStore, error) {
 
 // Overview shows the backups first: hosts that are lost take long to fail.
 func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
-	s := u.session
+	s, patience := u.session, time.After(hostPatience)
 	u.mu.Lock()
 	if isOld := !u.renewAt.IsZero() && s.Now().After(u.renewAt); u.checked == nil || isOld && mayRenew {
 		found := observe.Repositories(context.WithoutCancel(ctx), s.cfg, observe.Options{Now: s.Now, SeenRepositories: seenRepositories(s.journal), Manifests: &s.manifests})
@@ -75,7 +78,7 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 	if mayRenew {
 		select {
 		case <-checked:
-		case <-time.After(hostPatience):
+		case <-patience:
 		}
 	}
 	u.mu.Lock()
@@ -109,10 +112,20 @@ func (u *uiStore) List(ctx context.Context, dir ui.Place) ([]ui.File, error) {
 	u.mu.Unlock()
 	u.listing.Lock()
 	defer u.listing.Unlock()
+	if dir == u.listed {
+		return u.files, nil
+	}
 	list, err := search.Directory(ctx, b, d, dir.Path)
-	return lists.Map(list, func(m repository.Match) ui.File {
-		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Size: m.Size, Modified: m.Modified}
-	}), err
+	if errors.Is(err, repository.ErrNoDirectory) {
+		return nil, ui.ErrNoFolder
+	}
+	if err != nil {
+		return nil, err
+	}
+	u.listed, u.files = dir, lists.Map(list, func(m repository.Match) ui.File {
+		return ui.File{Name: m.Path, IsDirectory: m.IsDirectory, IsSpecial: m.IsSpecial, Target: m.Target, Size: m.Size, Modified: m.Modified}
+	})
+	return u.files, nil
 }
 
 func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err error) {

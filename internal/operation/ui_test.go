@@ -83,7 +83,7 @@ func TestPageLeadsToFiles(t *testing.T) {
 	}
 	folder := follow(fetch(t, http.MethodGet, address, ""), "volume.uploads", "Browse", "000/", "00/")
 	file := follow(folder, "Invoice-Mueller.pdf")
-	if !strings.Contains(file, "-only=volume.uploads -files="+year.Needle) {
+	if !strings.Contains(file, "-only=volume.uploads</span> <span>-files="+year.Needle) {
 		t.Errorf("no command puts the file back: %s", file)
 	}
 	for way, got := range map[string]string{

@@ -16,6 +16,9 @@ import (
 // Match is a file or a directory whose name a search accepts.
 type Match = restic.Match
 
+// ErrNoDirectory reports that a backup, which can be read, lacks a directory.
+var ErrNoDirectory = restic.ErrNoDirectory
+
 // Search finds names in the backups of a repository.
 type Search struct {
 	repo     *Repository
@@ -38,10 +41,18 @@ func (s *Search) In(ctx context.Context, b *state.Backup, d state.BackupData) ([
 
 // Directory returns the entries of one directory of such a source, sorted by their own names. The directory "" is its top.
 func (s *Search) Directory(ctx context.Context, b *state.Backup, d state.BackupData, dir string) ([]Match, error) {
-	list, err := s.read(ctx, b, d, func(name string) bool { return path.Dir(name) == path.Clean(dir) },
-		func(search *restic.Search, at state.Snapshot) ([]Match, error) {
-			return search.Directory(ctx, at.ID, at.Folder, dir)
-		})
+	exists := dir == ""
+	isEntry := func(name string) bool {
+		exists = exists || state.Within("/"+name, "/"+dir)
+		return path.Dir(name) == path.Clean(dir)
+	}
+	list, err := s.read(ctx, b, d, isEntry, func(search *restic.Search, at state.Snapshot) ([]Match, error) {
+		exists = true // or it reports that itself
+		return search.Directory(ctx, at.ID, at.Folder, dir)
+	})
+	if err == nil && !exists {
+		return nil, ErrNoDirectory
+	}
 	for i := range list {
 		list[i].Path = path.Base(list[i].Path)
 	}
@@ -94,7 +105,7 @@ func (s *Search) inArchive(ctx context.Context, id string, d state.BackupData, w
 		}
 		if e.Name != "." && wants(e.Name) {
 			list = append(list, Match{Path: e.Name, IsDirectory: e.Kind == archive.EntryDirectory, IsSpecial: e.Kind != archive.EntryDirectory && e.Kind != archive.EntryFile,
-				Size: e.Size, Modified: e.ModTime})
+				Target: e.Target, Size: e.Size, Modified: e.ModTime})
 		}
 	}
 }

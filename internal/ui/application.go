@@ -87,9 +87,9 @@ func (p *page) searchForm(application, text string) {
 
 func (p *page) source(b *state.Backup, d state.BackupData) {
 	top := Place{Backup: b.ID, Source: d.ID()}
-	kind := d.Kind
+	kind, open := d.Kind, "Browse"
 	if d.File {
-		kind = "file"
+		kind, open = "file", "Open"
 	}
 	p.put(`<section class="card source"><h2>{} <span class="soft">{} on {}</span></h2>`, state.SourceSubject(d.Name), kind, d.Node)
 	if d.Missing {
@@ -99,7 +99,7 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	p.doubt(&d)
 	p.put(`<div class="actions"><span>{}</span>`, words.Size(d.Bytes))
 	if hasFiles(d) {
-		p.put(`<a class="button" href="{}">Browse</a>`, top.link("files"))
+		p.put(`<a class="button" href="{}">{}</a>`, top.link("files"), open)
 	}
 	if d.Dump != nil {
 		p.dumpButton(b, d.Name, d.Name)

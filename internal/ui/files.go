@@ -18,8 +18,11 @@ const pageSize = 200
 // trail writes the heading of a place, with a link to each directory above it.
 func (p *page) trail(at Place, d *state.BackupData) {
 	owner := cmp.Or(d.Application, d.ID())
-	p.put(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`, link("application", "name", owner, "backup", at.Backup), owner, p.when(state.Backup{ID: at.Backup}.Taken()))
+	p.put(`<p class="soft"><a href="{}">{}</a>, {}</p><h1 class="trail">`, link("application", "name", owner, "backup", at.Backup), owner, p.whenTaken(at.Backup))
 	above, name := Place{Backup: at.Backup, Source: at.Source}, state.SourceSubject(d.Name)
+	if d.File { // its name is that of the source
+		at.Path = ""
+	}
 	for part := range strings.FieldsFuncSeq(at.Path, func(r rune) bool { return r == '/' }) {
 		p.put(`<a href="{}">{}</a> / `, above.link("files"), name)
 		above.Path, name = path.Join(above.Path, part), part
@@ -59,8 +62,10 @@ func (p *page) filesPage(at Place, d *state.BackupData, files []File, number int
 		switch {
 		case f.IsDirectory:
 			p.put(`<tr><td><a href="{}"><b>{}/</b></a>`, inner.link("files"), f.Name)
+		case f.Target != "":
+			p.put(`<tr><td>{} <span class="soft">link to {}</span>`, f.Name, f.Target)
 		case f.IsSpecial:
-			p.put(`<tr><td>{} <span class="soft">link or device</span>`, f.Name)
+			p.put(`<tr><td>{} <span class="soft">device, pipe or socket</span>`, f.Name)
 		default:
 			size = words.Size(f.Size)
 			p.put(`<tr><td><a href="{}">{}</a>`, inner.link("file"), f.Name)
@@ -102,6 +107,14 @@ func (p *page) filePage(at Place, d *state.BackupData, f File, neighbours []File
 	return p.end()
 }
 
+// absentPage shows a place that its backup lacks.
+func (p *page) absentPage(at Place, d *state.BackupData) string {
+	p.begin(at.Path, false)
+	p.trail(at, d)
+	p.put(`<p class="note">This backup does not have it. <a href="{}">Search the other backups</a>.</p>`, at.link("versions"))
+	return p.end()
+}
+
 // versions writes the answer to a query, the newest version of each file first.
 func (p *page) versions(found Found, err error) {
 	if err != nil {
@@ -128,7 +141,7 @@ func (p *page) versions(found Found, err error) {
 			to, size, changed = "files", "folder", ""
 		}
 		p.put(`<tr><td><a href="{}">{}</a><small>{}</small></td><td class="wide">{}</td><td>{}<small>in {} since {}</small></td><td class="number">{}</td></tr>`+"\n", v.link(to), v.Path, v.Source,
-			changed, p.when(state.Backup{ID: v.Backup}.Taken()), words.Count(v.Backups, "backup", "backups"), p.when(state.Backup{ID: v.First}.Taken()), size)
+			changed, p.whenTaken(v.Backup), words.Count(v.Backups, "backup", "backups"), p.whenTaken(v.First), size)
 	}
 	p.endTable()
 }

@@ -1,6 +1,7 @@
 package ui
 
 import (
+	"cmp"
 	"crypto/sha256"
 	_ "embed" // the style and the script
 	"encoding/base64"
@@ -11,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -90,8 +92,16 @@ func (p *page) command(purpose string, arguments ...string) {
 	p.line(purpose, line)
 }
 
+// line writes each word in a box of its own, since browsers break a line at any hyphen.
 func (p *page) line(purpose, line string) {
-	p.put(`<div class="command"><span>{}</span><code>{}</code><button type="button" class="copy">Copy</button></div>`, purpose, line)
+	p.put(`<div class="command"><span>{}</span><code>`, purpose)
+	for i, word := range strings.Split(line, " ") {
+		if i > 0 {
+			p.put(" ")
+		}
+		p.put("<span>{}</span>", word)
+	}
+	p.put(`</code><button type="button" class="copy">Copy</button></div>`)
 }
 
 // table begins a table, which endTable ends. A heading that ends with # is of numbers, one with ? is hidden on phones.
@@ -117,6 +127,10 @@ func (p *page) when(t time.Time) string {
 		return "never"
 	}
 	return t.In(p.Now.Location()).Format("Mon 2 Jan 2006, 15:04")
+}
+
+func (p *page) whenTaken(id string) string {
+	return p.when(cmp.Or(p.backup(id), &state.Backup{ID: id}).Taken())
 }
 
 // link returns a relative address. The parameters are names and values in turn.

@@ -3,6 +3,7 @@ package ui
 import (
 	"bufio"
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"mime"
@@ -85,22 +86,28 @@ func (r *request) servePlace(name string) {
 
 func (r *request) files(at Place, d *state.BackupData) {
 	files, err := r.store.List(r.Context(), at)
-	if err != nil {
+	switch {
+	case errors.Is(err, ErrNoFolder):
+		r.show(http.StatusNotFound, r.page.absentPage(at, d))
+	case err != nil:
 		r.fail(http.StatusBadGateway, err)
-		return
+	case d.File && len(files) == 1:
+		at.Path = files[0].Name
+		r.show(http.StatusOK, r.page.filePage(at, d, files[0], nil))
+	default:
+		number, _ := strconv.Atoi(r.value("page"))
+		r.show(http.StatusOK, r.page.filesPage(at, d, files, number))
 	}
-	number, _ := strconv.Atoi(r.value("page"))
-	r.show(http.StatusOK, r.page.filesPage(at, d, files, number))
 }
 
 func (r *request) file(at Place, d *state.BackupData) {
 	dir, name := path.Split(at.Path)
 	files, err := r.store.List(r.Context(), Place{at.Backup, at.Source, strings.TrimSuffix(dir, "/")})
 	switch f := lists.Pointer(files, func(f *File) bool { return f.Name == name }); {
-	case err != nil:
+	case err != nil && !errors.Is(err, ErrNoFolder):
 		r.fail(http.StatusBadGateway, err)
 	case f == nil:
-		r.fail(http.StatusNotFound, fmt.Errorf("this backup has no file %q", at.Path))
+		r.show(http.StatusNotFound, r.page.absentPage(at, d))
 	default:
 		r.show(http.StatusOK, r.page.filePage(at, d, *f, files))
 	}

@@ -24,7 +24,7 @@ func (p *page) sheet() string {
 	p.begin("If everything is lost", false)
 	p.put(`<h1>If everything of {} is lost</h1><p class="soft">As of {}. It holds no secret. Keep a copy where it outlasts the servers. <button type="button" class="print">Print</button></p>`, cfg.Cluster.Name, p.when(p.Now))
 	p.put("<h2>What you need</h2>")
-	p.table("What", "Which", "Where it is kept")
+	p.table("What", "Which", "Where it is kept?")
 	need := func(what, which string) {
 		p.put(`<tr><td>{}</td><td>{}</td><td class="blank"></td></tr>`, what, which)
 	}

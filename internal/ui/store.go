@@ -2,6 +2,7 @@ package ui
 
 import (
 	"context"
+	"errors"
 	"io"
 	"maps"
 	"slices"
@@ -13,11 +14,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// ErrNoFolder reports that a backup lacks a directory.
+var ErrNoFolder = errors.New("the backup has no such folder")
+
 // Store reads the cluster and its backups. Several requests may call it at once.
 type Store interface {
 	// Overview returns the last observation. With mayRenew it begins another where that is old.
 	Overview(ctx context.Context, mayRenew bool) Overview
-	// List returns the content of a directory.
+	// List returns the content of a directory, which the caller must not change, or ErrNoFolder.
 	List(ctx context.Context, dir Place) ([]File, error)
 	// Find returns the versions of the files that a query accepts, also where some backups fail.
 	Find(ctx context.Context, q Query) (Found, error)
@@ -45,7 +49,8 @@ type Place struct{ Backup, Source, Path string }
 type File struct {
 	Name        string
 	IsDirectory bool
-	IsSpecial   bool // a link or a device
+	IsSpecial   bool   // a link or a device
+	Target      string // of a link
 	Size        int64
 	Modified    time.Time
 }

@@ -23,8 +23,9 @@ var today = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
 
 func backupOf(daysAgo int) state.Backup {
 	at := today.AddDate(0, 0, -daysAgo).Add(-9 * time.Hour)
-	return state.Backup{ID: at.Format(state.IDTime) + "-c0ffee", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: at, UploadedAt: at.Add(time.Minute),
-		Data: []state.BackupData{{Kind: state.DataVolume, Name: "uploads", Node: "m1", Application: "shop", Bytes: 1 << 20}}}
+	return state.Backup{ID: at.Format(state.IDTime) + "-c0ffee", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: at.Add(time.Minute), UploadedAt: at.Add(2 * time.Minute),
+		Data: []state.BackupData{{Kind: state.DataVolume, Name: "uploads", Node: "m1", Application: "shop", Bytes: 1 << 20},
+			{Kind: state.DataDirectory, Name: "/etc/app.conf", Node: "m1", Application: "shop", File: true}}}
 }
 
 // fakeStore has one backup, in which every directory has 50,000 files. A download fails after its first bytes.
@@ -41,9 +42,15 @@ func (fakeStore) Overview(context.Context, bool) Overview {
 				{Name: "directory./srv/secret-place", State: verdict.Protected}, {Name: hostile, State: verdict.Protected}}}}
 }
 
-func (fakeStore) List(context.Context, Place) ([]File, error) {
-	files := []File{{Name: hostile}}
-	for i := 1; i < 50_000; i++ {
+func (fakeStore) List(_ context.Context, dir Place) ([]File, error) {
+	switch {
+	case dir.Path == "gone":
+		return nil, ErrNoFolder
+	case dir.Source == "directory./etc/app.conf":
+		return []File{{Name: "app.conf"}}, nil
+	}
+	files := []File{{Name: hostile}, {Name: "current", IsSpecial: true, Target: "releases/7"}}
+	for i := 2; i < 50_000; i++ {
 		files = append(files, File{Name: fmt.Sprintf("file-%05d", i)})
 	}
 	return files, nil
@@ -105,6 +112,29 @@ func TestLargeFolderIsPaged(t *testing.T) {
 	}
 }
 
+func TestPlacesThatAreNoFolders(t *testing.T) {
+	s, id := NewServer(fakeStore{}), backupOf(0).ID
+	for target, want := range map[string]string{
+		Place{id, "directory./etc/app.conf", ""}.link("files"): `path=app.conf&amp;source=directory.%2Fetc%2Fapp.conf">Download<`,
+		Place{id, "volume.uploads", "gone"}.link("files"):      "This backup does not have it.",
+		Place{id, "volume.uploads", "gone/a"}.link("file"):     "This backup does not have it.",
+		Place{id, "volume.uploads", ""}.link("files"):          "link to releases/7",
+	} {
+		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), want) {
+			t.Errorf("%s lacks %q", target, want)
+		}
+	}
+}
+
+func TestBackupHasOneTime(t *testing.T) {
+	s := NewServer(fakeStore{})
+	for _, target := range []string{link("application", "name", "shop"), Place{backupOf(0).ID, "volume.uploads", ""}.link("files")} {
+		if !strings.Contains(get(t, s, "localhost", s.Path()+target).Body.String(), "10 Mar 2026, 03:01") {
+			t.Errorf("%s lacks the time of the manifest", target)
+		}
+	}
+}
+
 func TestFailedDownloadIsNoFile(t *testing.T) {
 	s := NewServer(fakeStore{})
 	server := httptest.NewServer(s)
@@ -138,7 +168,7 @@ func TestCommandLeavesOtherNodesAlone(t *testing.T) {
 	o := fakeStore{}.Overview(t.Context(), false)
 	b := &o.Repositories[0].Backups[0]
 	b.Data = append(b.Data, state.BackupData{Kind: state.DataVolume, Name: "uploads@w1", Node: "w1", Application: "shop"})
-	if text := (&page{Overview: o}).applicationPage("shop", ""); !strings.Contains(text, "-only=volume.uploads -exclude=volume.uploads@w1<") {
+	if text := (&page{Overview: o}).applicationPage("shop", ""); !strings.Contains(text, "<span>-only=volume.uploads</span> <span>-exclude=volume.uploads@w1</span></code>") {
 		t.Error(text)
 	}
 }

@@ -3,12 +3,9 @@ package restic
 import (
 	"bytes"
 	"context"
-	"encoding/json"
-	"fmt"
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"time"
 )
 
@@ -16,7 +13,8 @@ import (
 type Match struct {
 	Path        string // relative to its source
 	IsDirectory bool
-	IsSpecial   bool // a link or a device; only a directory's entries report that
+	IsSpecial   bool   // a link or a device; only a directory's entries report that
+	Target      string // of such a link
 	Size        int64
 	Modified    time.Time
 }
@@ -71,30 +69,20 @@ func (s *Search) below(ctx context.Context, id string) (list []Match, err error)
 		s.matches[id] = nil
 		return nil, ctx.Err()
 	}
-	var tree struct {
-		Nodes []struct {
-			Name, Subtree string
-			Size          int64
-			Modified      time.Time `json:"mtime"`
-		}
+	nodes, err := parseListing(text)
+	if err != nil {
+		return nil, err
 	}
-	if err := json.Unmarshal(text, &tree); err != nil {
-		return nil, fmt.Errorf("restic has stored a tree of an unknown form: %w", err)
-	}
-	for _, n := range tree.Nodes {
-		name, err := strconv.Unquote(`"` + n.Name + `"`)
-		if err != nil {
-			return nil, fmt.Errorf("restic has stored a file of an unknown form: %w", err)
-		}
-		if s.accepts(name) {
-			list = append(list, Match{Path: name, IsDirectory: n.Subtree != "", Size: n.Size, Modified: n.Modified})
+	for _, n := range nodes {
+		if s.accepts(n.Name) {
+			list = append(list, Match{Path: n.Name, IsDirectory: n.Subtree != "", Size: n.Size, Modified: n.Modified})
 		}
 		inner, err := s.below(ctx, n.Subtree)
 		if err != nil {
 			return nil, err
 		}
 		for _, m := range inner {
-			m.Path = path.Join(name, m.Path)
+			m.Path = path.Join(n.Name, m.Path)
 			list = append(list, m)
 		}
 	}

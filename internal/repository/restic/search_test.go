@@ -1,6 +1,7 @@
 package restic
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
 		must(t, err)
 		return added.Snapshots[0]
 	}
-	first := backUp(`mkdir -p file-b volume-a/_data/2026/mueller; echo 1 >file-b/mueller.conf; cd volume-a/_data; echo 1 >'2026/"ü" mueller.pdf'; echo 1 >other`)
+	first := backUp(`mkdir -p file-b volume-a/_data/2026/mueller; echo 1 >file-b/mueller.conf; cd volume-a/_data; echo 1 >'2026/"ü" mueller.pdf'; echo 1 >other; ln -s 2026/mueller link`)
 	second := backUp(`cd volume-a/_data; mv 2026 moved; echo 123 >mueller.txt`)
 	search, err := repo.NewSearch(ctx, func(name string) bool { return strings.Contains(name, "mueller") })
 	must(t, err)
@@ -38,6 +39,19 @@ func TestASearchFindsNamesInEachSnapshot(t *testing.T) {
 		must(t, err)
 		if got := lists.Map(matches, func(m Match) string { return fmt.Sprint(m.Path, " ", m.Size, " ", m.IsDirectory) }); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", c.folder, got, c.want)
+		}
+	}
+	for place, want := range map[string]string{"volume-a/": "2026; link 2026/mueller; other", "volume-a/2026": `"ü" mueller.pdf; mueller`, "file-b/": "mueller.conf"} {
+		folder, dir, _ := strings.Cut(place, "/")
+		entries, err := search.Directory(ctx, first, folder, dir)
+		must(t, err)
+		if got := strings.Join(lists.Map(entries, func(m Match) string { return strings.TrimSpace(m.Path + " " + m.Target) }), "; "); got != want {
+			t.Errorf("%s has %s, want %s", place, got, want)
+		}
+	}
+	for _, dir := range []string{"2026", "2026/mueller", "other"} {
+		if _, err := search.Directory(ctx, second, "volume-a", dir); !errors.Is(err, ErrNoDirectory) {
+			t.Errorf("%s: %v", dir, err)
 		}
 	}
 }
