@@ -58,7 +58,7 @@ func loadImage(ctx context.Context, t *task) error {
 	}
 	loaded, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
 		var mu sync.Mutex
-		report := t.tellRestore(sourceOf(t.step))
+		report := t.tellRestore(sourceOf(t.step), t.restoringMeter())
 		return t.loadAll(call, loads, func(p StoreProgress) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -81,8 +81,14 @@ func loadImage(ctx context.Context, t *task) error {
 
 func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress func(StoreProgress)) ([]ports.ImageLoaded, error) {
 	loaded, errs := make([]ports.ImageLoaded, len(loads)), make([]error, len(loads))
+	m := t.restoringMeter()
+	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
+		transfer := m.transfer(sourceOf(t.step), part{t.step.ID, sourceOf(t.step), l.Node})
+		defer transfer.end()
+		return t.Applications.LoadImage(ctx, l, transfer.counting(progress))
+	}
 	if len(loads) == 1 {
-		loaded[0], errs[0] = t.Applications.LoadImage(ctx, loads[0], progress)
+		loaded[0], errs[0] = load(loads[0])
 		return loaded, errs[0]
 	}
 	free := make(chan struct{}, loadsAtOnce)
@@ -91,7 +97,7 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 		free <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-free }()
-			loaded[i], errs[i] = t.Applications.LoadImage(ctx, l, progress)
+			loaded[i], errs[i] = load(l)
 		})
 	}
 	wg.Wait()

@@ -30,7 +30,9 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	if !can {
 		return errors.New("nothing here can put single files back")
 	}
-	r, report := t.step.DataRestore, t.tellRestore("files of "+sourceOf(t.step))
+	transfer := t.restoringMeter().transfer("files of "+sourceOf(t.step), restoredPart(t.step))
+	defer transfer.end()
+	r, report := t.step.DataRestore, transfer.counting(t.tellRestore(transfer.name, transfer.meter))
 	t.files, err = unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
 		return restorer.RestoreFiles(call, t.dataRestore(), r.Paths, r.Bytes, func(p StoreProgress) {
 			moved()

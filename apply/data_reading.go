@@ -45,7 +45,7 @@ func archiveData(ctx context.Context, t *task) error {
 	if len(nodes) == 0 {
 		return nil
 	}
-	r := &reading{t: t}
+	r := &reading{t: t, meter: t.readingMeter()}
 	ctx, r.cancel = context.WithCancelCause(ctx)
 	defer r.cancel(nil)
 	t.whileLocked(ctx, func() { r.cancel(nil) })
@@ -82,6 +82,7 @@ func (t *task) unread() (list []plan.DataSource) {
 // thing at a time, is used with mu held.
 type reading struct {
 	t          *task
+	meter      *meter
 	cancel     context.CancelCauseFunc
 	sideBySide bool
 
@@ -143,7 +144,7 @@ func (r *reading) progress(subject string, p StoreProgress) {
 	}
 	if now := r.t.Clock.Now(); now.Sub(r.told) >= progressEvery {
 		r.told = now
-		r.t.emit(Event{Type: StepProgress, Stage: p.Stage, Bytes: p.Bytes, Total: p.Total, Text: "reads " + subject})
+		r.t.emit(Event{Type: StepProgress, Stage: p.Stage, Bytes: p.Bytes, Text: "reads " + subject, Overall: r.meter.overall()})
 	}
 }
 

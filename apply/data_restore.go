@@ -289,20 +289,22 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 	}
 	t.restored, err = unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (DataRestored, error) {
 		reporter := func(what string) func(StoreProgress) {
-			tell := t.tellRestore(what)
+			tell := t.tellRestore(what, t.restoringMeter())
 			return func(p StoreProgress) {
 				moved()
 				tell(p)
 			}
 		}
+		transfer := t.restoringMeter().transfer(what, restoredPart(t.step))
+		defer transfer.end()
 		if t.step.DataRestore.Dump != nil {
-			return t.feedDump(call, reporter(what))
+			return t.feedDump(call, transfer.counting(reporter(what)))
 		}
 		t.unpackAhead(ctx)
 		if err := t.fillWave(call, reporter("the data")); err != nil || t.isFilled() {
 			return t.ahead.filled[t.step.ID], err
 		}
-		return t.restoreUnused(call, reporter(what))
+		return t.restoreUnused(call, transfer.counting(reporter(what)))
 	})
 	return t.outOfAnother(t.step, t.acted(ctx, "Restoring "+what, err))
 }
@@ -354,7 +356,7 @@ func dataUsed(e *DataUsedError) error {
 }
 
 // tellRestore tells every so often how far the data have come.
-func (t *task) tellRestore(what string) func(StoreProgress) {
+func (t *task) tellRestore(what string, m *meter) func(StoreProgress) {
 	told := t.Clock.Now()
 	return func(p StoreProgress) {
 		t.heedInterrupt()
@@ -364,7 +366,7 @@ func (t *task) tellRestore(what string) func(StoreProgress) {
 			if p.Total > 0 {
 				total = " of " + words.RoundSize(p.Total)
 			}
-			t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total)})
+			t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total), Overall: m.overall()})
 		}
 	}
 }

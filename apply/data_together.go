@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -82,10 +83,17 @@ func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []
 	}
 	call, moves, cancel := withReadLimit(ctx, limit, group[0])
 	defer cancel()
+	parts := lists.Map(group, func(s plan.DataSource) part { return readPart(r.t.step, s) })
+	transfer := r.meter.transfer(transferName(parts), parts...)
+	defer transfer.end()
 	progress := func(i int, p StoreProgress) {
 		moves(p.Bytes)
-		if len(group) > 1 && group[i].Incremental {
-			r.progress(fmt.Sprintf("%d sources of %s", len(group), group[i].Node), p)
+		if p.Stage != ports.StageCheck {
+			transfer.count(p.Bytes)
+			transfer.measure(p.Total)
+		}
+		if group[i].Incremental {
+			r.progress(transfer.name, p)
 		} else {
 			r.progress(group[i].ID(), p)
 		}

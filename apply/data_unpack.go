@@ -25,6 +25,7 @@ var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts the
 // first step of each wave moves the wave's data there; the other steps meet any error again.
 type unpacking struct {
 	restore      string
+	meter        *meter
 	waves        map[int]*wave // by step
 	bytes, moves atomic.Int64
 	cancel       context.CancelFunc
@@ -46,7 +47,7 @@ func (t *task) unpackAhead(ctx context.Context) {
 		return
 	}
 	t.stopUnpacking()
-	u := &unpacking{restore: id, waves: map[int]*wave{}}
+	u := &unpacking{restore: id, meter: t.restoringMeter(), waves: map[int]*wave{}}
 	ctx, u.cancel = context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
 	steps := slices.DeleteFunc(slices.Clone(t.plan.Steps[t.step.ID-1:]), func(s plan.Step) bool { return !t.canUnpackAhead(s) })
 	free := make(chan struct{}, unpacksAtOnce)
@@ -97,12 +98,17 @@ func (t *task) mayBeNested(s plan.Step) bool {
 func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
 	defer close(w.done)
 	if together, can := to.(ports.TogetherRestorer); can && ctx.Err() == nil {
-		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, u.counter())
+		parts := lists.Map(w.steps, restoredPart)
+		transfer := u.meter.transfer(transferName(parts), parts...)
+		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, transfer.counting(u.counter()))
+		transfer.end(lists.Filter(parts, func(p part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
 	}
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
 			d.Replacing = func() error { return errOnlyUnpacked }
-			_, _ = to.RestoreData(ctx, d, u.counter())
+			transfer := u.meter.transfer(sourceOf(w.steps[i]), restoredPart(w.steps[i]))
+			_, _ = to.RestoreData(ctx, d, transfer.counting(u.counter()))
+			transfer.end()
 		}
 	}
 }

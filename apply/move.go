@@ -34,9 +34,14 @@ func copyAhead(ctx context.Context, t *task) error {
 	copied, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (ports.CopiedAhead, error) {
 		call, cancel := context.WithCancelCause(call)
 		defer cancel(nil)
-		report := t.tellRestore("the copies")
+		m, copies := newMeter(), part{step: t.step.ID}
+		m.estimated, m.compressed = true, true
+		m.expect(copies, unknownSize) // until the differences are known
+		transfer := m.transfer("the copies on "+t.step.Node, copies)
+		report := transfer.counting(t.tellRestore("the copies", m))
 		copied, err := copier.CopyAhead(call, list, func(p StoreProgress) {
 			moved()
+			transfer.measure(p.Total)
 			if report(p); t.stopAsked() {
 				cancel(ErrInterrupted)
 			}

@@ -32,6 +32,7 @@ type runner struct {
 	services serviceState
 	setbacks setbacks
 	ahead    workAhead
+	meters   meters
 }
 
 // try is what sets this try of a run apart from others.

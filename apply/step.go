@@ -342,6 +342,10 @@ func (t *task) emit(e Event) {
 	if !t.step.OfRecovery() {
 		e.Backup = t.sequence.ID
 	}
+	if e.Type == StepDone || e.Type == StepSkipped || e.Type == StepFailed {
+		t.meters.reading.drop(t.step.ID)
+		t.meters.restoring.drop(t.step.ID)
+	}
 	t.runner.emit(e)
 }
 

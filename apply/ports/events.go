@@ -41,6 +41,21 @@ type Event struct {
 	// LeftOut tells, when a run is done, which data its backups were made without, by the
 	// backups' IDs.
 	LeftOut map[string][]LeftOut `json:"left_out,omitempty"`
+	// Overall is set in the progress of a step that backs up, restores or copies data.
+	Overall *Overall `json:"overall,omitempty"`
+}
+
+// Overall is how far a run has come with all the data that it backs up, or with all that it restores, across steps
+// and nodes. The copies of a move are counted node by node.
+type Overall struct {
+	Bytes int64 `json:"bytes"`           // that are done
+	Total int64 `json:"total,omitempty"` // never less than bytes; absent where it is not known
+	// Moved counts the bytes that were read or sent, for a rate. Bytes also has what needed no transfer.
+	Moved     int64 `json:"moved"`
+	Estimated bool  `json:"estimated,omitempty"` // the total is an estimate
+	// Compressed reports that a transfer counts compressed bytes until it ends, so less may be left than it seems.
+	Compressed bool     `json:"compressed,omitempty"`
+	Current    []string `json:"current,omitempty"` // what is being transferred, such as volume.pgdata or 12 sources of m1
 }
 
 // LeftOut is a volume or directory that a backup was made without, as on_error lets it be.

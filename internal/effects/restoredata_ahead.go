@@ -77,6 +77,7 @@ func (u *copyUpdate) edit(ctx context.Context, some []*aheadCopy) error {
 		return err
 	}
 	var orders []host.Copy
+	total := u.read
 	for i, c := range some {
 		d := differences[i]
 		if c.Wanted, c.isCurrent = d.To, d.To != nil && d.Edit == nil; c.isCurrent {
@@ -90,12 +91,12 @@ func (u *copyUpdate) edit(ctx context.Context, some []*aheadCopy) error {
 		}
 		order := c.Copy
 		order.Edit, order.Place.Folder, order.Place.Bytes = d.Edit, d.Folder, min(d.Bytes, c.held.SizeOnDisk())
-		orders = append(orders, order)
+		orders, total = append(orders, order), total+order.Place.Bytes
 	}
 	if len(orders) == 0 {
 		return nil
 	}
-	edited, err := u.host.EditCopies(ctx, u.guard, orders, u.served(delta))
+	edited, err := u.host.EditCopies(ctx, u.guard, orders, u.served(delta, total))
 	for i, c := range some {
 		if slices.ContainsFunc(edited, func(o host.Copy) bool { return o.Key == c.Key }) {
 			c.isCurrent, u.files, u.bytes = true, u.files+differences[i].Files, u.bytes+differences[i].Bytes
@@ -104,12 +105,12 @@ func (u *copyUpdate) edit(ctx context.Context, some []*aheadCopy) error {
 	return err
 }
 
-func (u *copyUpdate) served(delta *repository.Delta) *host.ResticSnapshot {
+func (u *copyUpdate) served(delta *repository.Delta, total int64) *host.ResticSnapshot {
 	return &host.ResticSnapshot{ID: delta.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
 		before := u.read
 		reads := func(n int64) { // one call at a time
 			u.read = before + n
-			u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: u.read})
+			u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: u.read, Total: total})
 		}
 		return delta.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, host.ResticLink{Password: password, Conn: conn})

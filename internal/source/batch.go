@@ -52,7 +52,9 @@ type batch struct {
 	added   int64      // under oneRun
 
 	mu          sync.Mutex
-	room, bytes int64 // left for streams on the host's disk; read so far
+	room, bytes int64 // left for streams on the host's disk; read so far, with the node's earlier batches
+	total       int64 // what bytes will come to; 0 until the node's last batch has measured its sources
+	isLast      bool
 }
 
 // item is a source of a batch.
@@ -103,10 +105,14 @@ func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest,
 			batchOf[it.req.Moment] = it.req.Moment + 1
 		}
 	}
-	for _, some := range words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) }) {
+	var bytes int64
+	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
+	for i, some := range batches {
 		first := some[0].req
-		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{})}
+		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{}),
+			bytes: bytes, isLast: i == len(batches)-1}
 		err := b.store(ctx, first)
+		bytes = b.bytes
 		for _, it := range some {
 			it.err = cmp.Or(it.err, err)
 		}
@@ -255,6 +261,7 @@ func (b *batch) readFiles(ctx context.Context) error {
 	if len(waiting) == 0 {
 		return nil
 	}
+	b.expect(waiting)
 	if _, err := b.helper.call(ctx, request{LayOut: folders(waiting)}); err != nil {
 		return err
 	}
@@ -372,7 +379,23 @@ func (b *batch) moved(bytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.bytes += bytes
-	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytes})
+	b.progress(ports.StoreProgress{Stage: StageData, Bytes: b.bytes, Total: b.total})
+}
+
+// expect reports the total, once only these items are left to read.
+func (b *batch) expect(waiting []*item) {
+	if !b.isLast {
+		return
+	}
+	b.mu.Lock()
+	b.total = b.bytes
+	for _, it := range waiting {
+		if b.total += it.out.Data.Bytes; it.isTree {
+			b.total -= it.out.Data.Files * entrySize // restic counts the content alone
+		}
+	}
+	b.mu.Unlock()
+	b.moved(0)
 }
 
 // counter returns the function for the growing count of one restic.

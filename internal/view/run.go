@@ -23,6 +23,7 @@ type Run struct {
 	stageFrom time.Time
 	open      bool // a live line without its newline
 	lastPlain time.Time
+	pace      pace
 }
 
 // Event writes what an event has to say.
@@ -46,6 +47,9 @@ func (r *Run) Event(e ports.Event) {
 	case ports.RunFailed:
 		r.close() // the error itself is written as a diagnostic by the command
 	default:
+		if e.Type == ports.Note {
+			r.erase()
+		}
 		r.close()
 		if e.Text != "" {
 			r.Screen.paragraph("  ", e.Text)
@@ -59,15 +63,27 @@ func (r *Run) head(e ports.Event) string {
 
 func (r *Run) line(e ports.Event, text string) {
 	if r.Screen.Live {
-		line := plain(r.head(e) + " " + text)
-		if w := r.Screen.Width; w > 1 && len([]rune(line)) > w-1 {
-			line = string([]rune(line)[:w-1])
-		}
-		fmt.Fprintf(r.Screen.Out, "\r\x1b[K%s", line)
-		r.open = true
+		r.overwrite(r.head(e) + " " + text)
 		return
 	}
 	r.Screen.printf("%s %s\n", r.head(e), text)
+}
+
+func (r *Run) overwrite(line string) {
+	line = plain(line)
+	if w := r.Screen.Width; w > 1 && len([]rune(line)) > w-1 {
+		line = string([]rune(line)[:w-1])
+	}
+	fmt.Fprintf(r.Screen.Out, "\r\x1b[K%s", line)
+	r.open = true
+}
+
+// erase removes the live line, so that it does not stay above what follows.
+func (r *Run) erase() {
+	if r.open {
+		fmt.Fprint(r.Screen.Out, "\r\x1b[K")
+		r.open = false
+	}
 }
 
 // plainEvery is the least time between two progress lines where lines can't be
@@ -76,19 +92,46 @@ const plainEvery = 10 * time.Second
 
 func (r *Run) progress(e ports.Event) {
 	text := e.Text
+	if e.Overall != nil {
+		r.overall(e)
+		return
+	}
 	if e.Stage != "" {
 		if e.Stage != r.stage {
 			r.stage, r.stageFrom = e.Stage, e.At
 		}
 		text = r.transfer(e)
 	}
-	if !r.Screen.Live {
-		if e.At.Sub(r.lastPlain) < plainEvery {
-			return
-		}
-		r.lastPlain = e.At
+	if r.Screen.Live || r.takePlainTurn(e.At) {
+		r.line(e, text)
 	}
-	r.line(e, text)
+}
+
+// takePlainTurn reports whether a plain line of progress is due.
+func (r *Run) takePlainTurn(now time.Time) bool {
+	if now.Sub(r.lastPlain) < plainEvery {
+		return false
+	}
+	r.lastPlain = now
+	return true
+}
+
+// overall writes how far all data have come. On a live screen the bar takes the place of the step's kind and node.
+func (r *Run) overall(e ports.Event) {
+	o := e.Overall
+	r.pace.add(e.At, o.Moved)
+	text := overallWords(o, &r.pace)
+	switch {
+	case r.Screen.Live && o.Total > 0:
+		r.overwrite(fmt.Sprintf("[%d/%d] %s %s", e.Step, r.Steps, bar(o, r.Screen.Width), text))
+	case r.Screen.Live:
+		r.line(e, text)
+	case e.At.Sub(r.started) < plainEvery || !r.takePlainTurn(e.At): // a short step has its last line alone
+	case o.Total > 0:
+		r.line(e, fmt.Sprintf("%d %%, %s", share(o, 100), text))
+	default:
+		r.line(e, text)
+	}
 }
 
 func (r *Run) transfer(e ports.Event) string {
@@ -97,7 +140,7 @@ func (r *Run) transfer(e ports.Event) string {
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s %s", e.Stage, words.Size(e.Bytes))
-	if e.Total > 0 {
+	if e.Total >= e.Bytes {
 		fmt.Fprintf(&b, " of %s", words.Size(e.Total))
 	}
 	if d := e.At.Sub(r.stageFrom).Seconds(); d > 0.2 {
