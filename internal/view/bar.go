@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/words"
@@ -50,7 +51,7 @@ func (p *pace) rate() (perSecond float64, over time.Duration) {
 	return float64(last.moved-first.moved) / over.Seconds(), over
 }
 
-// overallWords returns "450.0 MiB of about 1.0 GiB, 20.0 MiB/s, 29 s left: volume.photos", or what is known of it.
+// overallWords returns "450.0 MiB of about 1.0 GiB, 20.0 MiB/s, 29 s left", or what is known of it.
 func overallWords(o *ports.Overall, p *pace) string {
 	text := words.Size(0)
 	if o.Bytes >= leastCount {
@@ -68,10 +69,17 @@ func overallWords(o *ports.Overall, p *pace) string {
 			text += ", " + timeLeft(float64(o.Total-o.Bytes)/rate, o.Compressed)
 		}
 	}
-	if len(o.Current) > 0 {
-		text += ": " + words.Few(o.Current, 2)
-	}
 	return text
+}
+
+// withCurrent adds what is being transferred to a line, as far as the screen has room. A width of 0 has no limit.
+func withCurrent(line string, o *ports.Overall, width int) string {
+	for most := min(2, len(o.Current)); most > 0; most-- {
+		if longer := line + ": " + words.Few(o.Current, most); width == 0 || utf8.RuneCountInString(longer) < width {
+			return longer
+		}
+	}
+	return line
 }
 
 func timeLeft(seconds float64, isUpperBound bool) string {

@@ -46,6 +46,8 @@ func TestTheBar(t *testing.T) {
 			"[1/3] [####------] 400.0 MiB of about 1000.0 MiB, 10.0 MiB/s, 60 s left: volume.a"},
 		"what needed no transfer is not in the rate": {10, steady(ports.Overall{Bytes: 500 * mebibyte, Total: total}),
 			"[1/3] [######----] 600.0 MiB of 1000.0 MiB, 10.0 MiB/s, 40 s left"},
+		"no room for two names": {40, steady(ports.Overall{Total: total, Current: []string{"12 sources of m1", "15 sources of w1"}}),
+			"[1/3] [####------] 400.0 MiB of 1000.0 MiB, 10.0 MiB/s, 60 s left: 12 sources of m1 and 1 more"},
 		"compressed":   {10, steady(ports.Overall{Total: total, Compressed: true}), "[1/3] [#---------] 100.0 MiB of 1000.0 MiB, 10.0 MiB/s, up to 90 s left"},
 		"no total":     {10, steady(ports.Overall{}), "[1/3] archive-data m1     100.0 MiB, 10.0 MiB/s"},
 		"no data yet":  {0, steady(ports.Overall{Total: total}), "[1/3] [----------] 0 B of 1000.0 MiB"},

@@ -120,17 +120,18 @@ func (r *Run) takePlainTurn(now time.Time) bool {
 func (r *Run) overall(e ports.Event) {
 	o := e.Overall
 	r.pace.add(e.At, o.Moved)
-	text := overallWords(o, &r.pace)
+	head := r.head(e)
 	switch {
-	case r.Screen.Live && o.Total > 0:
-		r.overwrite(fmt.Sprintf("[%d/%d] %s %s", e.Step, r.Steps, bar(o, r.Screen.Width), text))
-	case r.Screen.Live:
-		r.line(e, text)
-	case e.At.Sub(r.started) < plainEvery || !r.takePlainTurn(e.At): // a short step has its last line alone
+	case o.Total > 0 && r.Screen.Live:
+		head = fmt.Sprintf("[%d/%d] %s", e.Step, r.Steps, bar(o, r.Screen.Width))
 	case o.Total > 0:
-		r.line(e, fmt.Sprintf("%d %%, %s", share(o, 100), text))
-	default:
-		r.line(e, text)
+		head += fmt.Sprintf(" %d %%,", share(o, 100))
+	}
+	line := withCurrent(head+" "+overallWords(o, &r.pace), o, r.Screen.Width)
+	if r.Screen.Live {
+		r.overwrite(line)
+	} else if isLong := e.At.Sub(r.started) >= plainEvery; isLong && r.takePlainTurn(e.At) {
+		r.Screen.printf("%s\n", line)
 	}
 }
 
