@@ -91,5 +91,5 @@ func (p *planner) usesOneBranch(b *state.Backup, other string) {
 	}
 	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
 		Text:   words.Sentence(fmt.Sprintf("Uses backup %s (%s old)%s", b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), other)),
-		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show " + b.ID})
+		Remedy: "Check that this backup is of the real swarm before you apply the plan: requeen backup show -verbose " + b.ID})
 }

@@ -156,7 +156,7 @@ func TestLatestDataIsOfTheSwarmThatAnswers(t *testing.T) {
 		if !slices.ContainsFunc(p.Steps, restores) || warns(p, code, other.ID) != c.tells {
 			t.Errorf("%s: %+v; %+v", name, p.Steps, p.Hazards)
 		}
-		if warns(p, diag.OlderHoldsData, "before you apply the plan: requeen backup show "+own.ID) != c.gone {
+		if warns(p, diag.OlderHoldsData, "before you apply the plan: requeen backup show -verbose "+own.ID) != c.gone {
 			t.Errorf("%s: what to do about the doubt: %+v", name, p.Hazards)
 		}
 	}

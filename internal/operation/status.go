@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
@@ -38,9 +39,9 @@ func (s *Session) Status(ctx context.Context, opts StatusOptions) error {
 	if err := s.open(); err != nil {
 		return err
 	}
-	last := status.Unsure
+	last, sizes := status.Unsure, &repositorySizes{}
 	for {
-		r, err := s.judge(ctx, opts.Thresholds)
+		r, err := s.judgeWith(ctx, opts.Thresholds, sizes)
 		switch {
 		case ctx.Err() != nil && opts.Watch:
 			return verdictStatus(last)
@@ -77,14 +78,41 @@ const statusSizeTime = time.Second
 
 // judge looks and judges.
 func (s *Session) judge(ctx context.Context, t status.Thresholds) (*status.Report, error) {
+	return s.judgeWith(ctx, t, &repositorySizes{})
+}
+
+// repositorySizes are measured once an hour, because that lists every object, and a bucket bills for it.
+type repositorySizes struct {
+	measuredAt time.Time
+	byName     map[string]*state.Usage
+}
+
+func (r *repositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
+
+// update notes the sizes of a state in which they were due, and adds the noted ones to any other.
+func (r *repositorySizes) update(st *state.State, now time.Time) {
+	if r.isDue(now) {
+		r.measuredAt, r.byName = now, map[string]*state.Usage{}
+		for _, repository := range st.Repositories {
+			r.byName[repository.Name] = repository.Usage
+		}
+	}
+	for i := range st.Repositories {
+		st.Repositories[i].Usage = r.byName[st.Repositories[i].Name]
+	}
+}
+
+func (s *Session) judgeWith(ctx context.Context, t status.Thresholds, sizes *repositorySizes) (*status.Report, error) {
 	runs, err := s.cutRuns()
 	if err != nil {
 		return nil, err
 	}
-	st, err := s.look(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime, Usage: s.only == ""})
+	now := s.Now()
+	st, err := s.look(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime, Usage: s.only == "" && sizes.isDue(now)})
 	if err != nil {
 		return nil, err
 	}
+	sizes.update(st, now)
 	in := status.Input{Config: s.cfg, State: st, Now: s.Now().UTC(), ToolVersion: s.Version, Thresholds: t, Here: s.here(st)}
 	for _, c := range runs {
 		in.Unfinished = append(in.Unfinished, status.Run{Digest: c.Digest, Dir: c.Dir, BeganAt: c.BeganAt, Running: c.Running, Replaced: c.replaced() && !c.plan.Stands(st)})

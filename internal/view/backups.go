@@ -75,7 +75,7 @@ func backupState(b state.Backup, verbose bool) string {
 	if verbose {
 		words = verifiedLevels(b)
 	} else if b.Checked != nil && !b.Checked.Boot.IsZero() {
-		words += ", restored in a drill"
+		words += ", swarm booted in a drill"
 	}
 	if list := missing(b); len(list) > 0 {
 		words += ", without " + someOf(list)

@@ -20,7 +20,7 @@ func (s Screen) shortHazards(heading string, p *plan.Plan, list []plan.Hazard) {
 		var texts []string
 		for _, alike := range words.Alike(group, func(h plan.Hazard) string { return anySubject(p, h) }) {
 			others := words.Others(alike, func(h plan.Hazard) string { return subjectOf(p, h) })
-			if len(others) > mostRows {
+			if len(others) > mostRows && !entry.asked {
 				others = append(others[:fewSteps], fmt.Sprintf("%d more (-verbose)", len(others)-fewSteps))
 			}
 			texts = append(texts, words.AlsoTrue(alike[0].Text, others))
@@ -52,13 +52,15 @@ func subjectOf(p *plan.Plan, h plan.Hazard) string {
 	return h.Node
 }
 
-// anySubject returns the text of a hazard without the names of its source and its node.
+// anySubject returns the text of a hazard without the names of its subject.
 func anySubject(p *plan.Plan, h plan.Hazard) string {
-	text := h.Text
-	if step := sourceStepOf(p, h); step != nil {
-		for _, name := range []string{sourceID(*step), "volume " + strconv.Quote(step.DataRestore.Volume), step.DataRestore.Path} {
-			text = words.AnyNode(text, name)
-		}
+	step := sourceStepOf(p, h)
+	if step == nil {
+		return words.AnyNode(h.Text, h.Node)
 	}
-	return words.AnyNode(text, h.Node)
+	text := h.Text
+	for _, name := range []string{sourceID(*step), "volume " + strconv.Quote(step.DataRestore.Volume), step.DataRestore.Path} {
+		text = words.AnyNode(text, name)
+	}
+	return text
 }

@@ -34,17 +34,17 @@ func sourceID(step plan.Step) string { return step.DataRestore.Kind + "." + step
 // restoredApplications writes many steps that restore sources as one entry.
 func (s Screen) restoredApplications(p *plan.Plan, group []plan.Step) {
 	var backups []string
-	risk := plan.Safe
 	sources := lists.Map(group, func(step plan.Step) plannedSource {
 		r := step.DataRestore
 		backups = lists.AppendNew(backups, fmt.Sprintf("%s (%s old)", r.Backup, words.Span(p.PlannedAt.Sub(step.Origin.TakenAt))))
-		if step.Risk == plan.Destructive {
-			risk = step.Risk
+		node := step.Node
+		if step.Origin.Node != "" {
+			node += " (from " + step.Origin.Node + ")"
 		}
 		return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: r.Kind,
-			nodes: append([]string{step.Node}, step.With...), bytes: r.Bytes}
+			nodes: append([]string{node}, step.With...), bytes: r.Bytes}
 	})
-	s.entry(group, "restore "+kindCounts(sources), risk, "From "+words.Plural(len(backups), "backup ", "backups ")+words.List(backups)+".")
+	s.entry(group, "restore "+kindCounts(sources), group[0].Risk, "From "+words.Plural(len(backups), "backup ", "backups ")+words.List(backups)+".")
 	s.applicationTable(sources)
 	// The first sentence of a reason says what the table has. The others may say anything.
 	remark := func(step plan.Step) string {

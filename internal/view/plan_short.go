@@ -104,13 +104,13 @@ func quorumChanges(steps []plan.Step) map[int]bool {
 	return changes
 }
 
-// stepGroups returns the entries of a phase, in the order of their first steps. Many steps that restore sources are
-// one entry, and so are many that differ only in their nodes.
+// stepGroups returns the entries of a phase, in the order of their first steps. Many steps that restore sources at
+// one risk are one entry, and so are many that differ only in their nodes.
 func stepGroups(steps []plan.Step, changesQuorum map[int]bool) (groups [][]plan.Step) {
 	for _, group := range words.Alike(steps, func(step plan.Step) string {
 		switch {
 		case isSourceStep(step):
-			return "sources"
+			return "sources\n" + string(step.Risk)
 		case changesQuorum[step.ID] || step.Data != nil || step.Prune != nil || len(step.With) > 0:
 			return strconv.Itoa(step.ID)
 		}

@@ -64,15 +64,18 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 		if step.DataRestore.Volume == "app17_state1" {
 			fate, step.DataRestore.Backup = "What an earlier restore set aside is deleted.", "20250101T000000Z-0a1b2c"
 		}
+		if step.DataRestore.Volume == "app01_db" {
+			step.Origin.Node = "w1"
+		}
 		step.Risk, step.Reason = plan.Destructive, "Restores it. "+fate
 		p.Hazards = append(p.Hazards, plan.Hazard{Code: diag.DataReplaced, Step: step.ID, Node: step.Node, Remedy: "Approve it.",
 			Text: fmt.Sprintf("The current data of volume %q on m1 are replaced. %s", step.DataRestore.Volume, fate)})
 	}
 	text := planText(view.Screen{}, p)
 	for _, want := range []string{
-		"20 images (destructive): From backups ", "20250101T000000Z-0a1b2c", "3. restore m1 (destructive)",
+		"restore 45 volumes (destructive): From backups ", "restore 20 directories and 20 images: From", "m1 (from w1)", "20250101T000000Z-0a1b2c", "3. restore m1 (destructive)",
 		"44 sources: They are moved aside, not deleted.\n", "volume.app17_state1: What an earlier restore set aside is deleted.\n",
-		"RQ135 (45 steps) needs approval\n", "and 40 more (-verbose).\n",
+		"RQ135 (45 steps) needs approval\n", " and volume.app20_uploads1.\n",
 		"The current data of volume \"app17_state1\" on m1 are replaced. What an earlier restore set aside is deleted.\n",
 	} {
 		if strings.Count(text, want) != 1 {

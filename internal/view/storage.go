@@ -38,7 +38,7 @@ func keptWords(r *status.Report, b status.Backup) string {
 	}
 	text := fmt.Sprintf("%d kept", b.Stored)
 	if b.NewestID != "" {
-		text += ", newest " + words.ShortSpan(r.ObservedAt.Sub(b.TakenAt)) + " ago"
+		text += ", newest " + b.NewestID + " (" + words.ShortSpan(r.ObservedAt.Sub(b.TakenAt)) + " ago)"
 	}
 	if b.InClear {
 		text += ", unencrypted"

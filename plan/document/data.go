@@ -174,6 +174,7 @@ type DataRestore struct {
 // Origin is where a restored source is from.
 type Origin struct {
 	Application string    `json:"application,omitempty"` // that it belonged to; empty where nothing was seen to use it
+	Node        string    `json:"node,omitempty"`        // that had a volume or directory, where that is not the step's
 	TakenAt     time.Time `json:"taken_at"`              // of the backup that holds it
 }
 

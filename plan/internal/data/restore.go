@@ -189,9 +189,9 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
 		where += " (by a link to " + d.Held.RealPath() + ")"
 	}
-	moved := ""
+	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.TakenAt}
 	if d.Held.Node != d.Place.Node {
-		moved = fmt.Sprintf(", from %s", d.Held.Node)
+		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
 	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
 		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, ObjectSHA256: d.object.SHA256,
@@ -199,7 +199,7 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.plan.Steps[id-1].Repository = r.From.Repository
-	p.plan.Steps[id-1].Origin = &document.Origin{Application: d.Held.Application, TakenAt: b.TakenAt}
+	p.plan.Steps[id-1].Origin = &origin
 	p.disturbed(id, r.From, d.Held)
 	p.lackHazards(d.Held)
 	p.readElsewhere(r.From, d.Held)
