@@ -12,6 +12,9 @@ import (
 // unknownSize is the size of a part of which nothing is known beforehand.
 const unknownSize = -1
 
+// overheadShare lets a count exceed its total by a fiftieth: restic also transfers its index and its directories.
+const overheadShare = 50
+
 // part is what one step transfers of one source, from or to one node.
 type part struct {
 	step         int
@@ -52,7 +55,7 @@ func (m *meter) sizeOf(parts []part) (size int64, isKnown bool) {
 	return size, isKnown
 }
 
-// overall returns the sum. It has no total while a size is unknown, or once the total is exceeded.
+// overall returns the sum. It has no total while a size is unknown, or once the total is clearly exceeded.
 func (m *meter) overall() *ports.Overall {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -65,7 +68,8 @@ func (m *meter) overall() *ports.Overall {
 			o.Current = append(o.Current, t.name)
 		}
 	}
-	if !isKnown || o.Bytes > o.Total {
+	isOutgrown := o.Bytes > o.Total+o.Total/overheadShare
+	if o.Total = max(o.Total, o.Bytes); !isKnown || isOutgrown {
 		o.Total = 0
 	}
 	return o

@@ -54,6 +54,8 @@ func TestTheMeterHasNoTotalThatItDoesNotKnow(t *testing.T) {
 	wantSum(t, m, 10, 0, 10)
 	batch.measure(400)
 	wantSum(t, m, 10, 400, 10)
+	batch.count(404)
+	wantSum(t, m, 404, 404, 404)
 	batch.count(500)
 	wantSum(t, m, 500, 0, 500)
 	batch.end()

@@ -102,7 +102,7 @@ func share(o *ports.Overall, cells int) int {
 // bar returns "[####------]", wider on a wide screen.
 func bar(o *ports.Overall, screenWidth int) string {
 	cells := 10
-	if screenWidth >= 110 {
+	if screenWidth >= 120 {
 		cells = 20
 	}
 	done := share(o, cells)
