@@ -100,7 +100,8 @@ containers and images, and measures the sources that no backup lists.`},
 		"restic has read the files once; the other nights are composed from that snapshot."},
 	sectionPage: {"Time until the page shows", "The ordinary server, with a `file://` repository in a warm cache. The backups are copies of a real one, each a day older.\n" +
 		"The clock runs from the start of `requeen ui` until the overview is received; a browser's drawing is not counted.\n" +
-		"The verdicts need the hosts, so they may follow the first view. The folder is opened in the running program."},
+		"The verdicts need the hosts, so they may follow the first view; a browser asks for them every 2 s.\n" +
+		"The folder is opened in the running program. `backup files` also reads the content of all files."},
 	sectionSize: {"Size", `The stripped, static program of ` + "`" + `make build` + "`" + `, and the programs of the lab's engine.`},
 	sectionArchive: {"Archive of a directory", `Mixed data without duplicates, from a warm cache into a durable archive on the same disk. Throughput does not count
 holes. requeen compresses, encrypts, hashes and reads back what the host's tar writes. The others are
