@@ -78,7 +78,7 @@ const statusSizeTime = time.Second
 
 // judge looks and judges.
 func (s *Session) judge(ctx context.Context, t status.Thresholds) (*status.Report, error) {
-	return s.judgeWith(ctx, t, &repositorySizes{})
+	return s.judgeWith(ctx, t, &repositorySizes{measuredAt: s.Now()}) // only status shows the sizes
 }
 
 // repositorySizes are measured once an hour, because that lists every object, and a bucket bills for it.

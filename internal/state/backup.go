@@ -83,15 +83,19 @@ func (b Backup) Taken() time.Time {
 	return t
 }
 
-// Duration returns the time from the first reading of data or the swarm until the manifest was written.
+// Duration returns the time from the first reading of data or the swarm until the backup was verified, which a
+// later copy does not change. It is 0 for an imported backup.
 func (b *Backup) Duration() time.Duration {
+	if b.Kind == KindImported {
+		return 0
+	}
 	began := b.TakenAt
 	for _, d := range b.Data {
 		if !d.TakenAt.IsZero() && d.TakenAt.Before(began) {
 			began = d.TakenAt
 		}
 	}
-	return max(0, b.UploadedAt.Sub(began))
+	return max(0, b.VerifiedAt.Sub(began))
 }
 
 // Backup is a manifest at rest, and whether what it names is there.

@@ -23,7 +23,7 @@ var today = time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC)
 
 func backupOf(daysAgo int) state.Backup {
 	at := today.AddDate(0, 0, -daysAgo).Add(-9 * time.Hour)
-	return state.Backup{ID: at.Format(state.IDTime) + "-c0ffee", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: at.Add(time.Minute), UploadedAt: at.Add(2 * time.Minute),
+	return state.Backup{ID: at.Format(state.IDTime) + "-c0ffee", Backup: "state", Kind: state.KindRegular, Verified: "raft", TakenAt: at.Add(time.Minute), VerifiedAt: at.Add(2 * time.Minute),
 		Data: []state.BackupData{{Kind: state.DataVolume, Name: "uploads", Node: "m1", Application: "shop", Bytes: 1 << 20},
 			{Kind: state.DataDirectory, Name: "/etc/app.conf", Node: "m1", Application: "shop", File: true}}}
 }

@@ -32,7 +32,7 @@ func TestAnIncrementalBackupShowsWhatItAdded(t *testing.T) {
 
 func TestDurationBeginsWithTheData(t *testing.T) {
 	at := time.Date(2026, 3, 1, 3, 10, 0, 0, time.UTC)
-	b := state.Backup{TakenAt: at, UploadedAt: at.Add(2 * time.Second), Data: []state.BackupData{{Kind: "volume", Name: "db", TakenAt: at.Add(-40 * time.Second)}}}
+	b := state.Backup{TakenAt: at, VerifiedAt: at.Add(2 * time.Second), Data: []state.BackupData{{Kind: "volume", Name: "db", TakenAt: at.Add(-40 * time.Second)}}}
 	if text := shown(view.Screen{Width: 200}, func(s view.Screen) { s.Backup(b, "nas", at) }); !strings.Contains(text, "duration       42 s") {
 		t.Error(text)
 	}

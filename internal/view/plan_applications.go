@@ -37,20 +37,26 @@ func (s Screen) restoredApplications(p *plan.Plan, group []plan.Step) {
 	sources := lists.Map(group, func(step plan.Step) plannedSource {
 		r := step.DataRestore
 		backups = lists.AppendNew(backups, fmt.Sprintf("%s (%s old)", r.Backup, words.Span(p.PlannedAt.Sub(step.Origin.TakenAt))))
-		node := step.Node
-		if step.Origin.Node != "" {
-			node += " (from " + step.Origin.Node + ")"
-		}
 		return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: r.Kind,
-			nodes: append([]string{node}, step.With...), bytes: r.Bytes}
+			nodes: append([]string{step.Node}, step.With...), bytes: r.Bytes}
 	})
 	s.entry(group, "restore "+kindCounts(sources), group[0].Risk, "From "+words.Plural(len(backups), "backup ", "backups ")+words.List(backups)+".")
 	s.applicationTable(sources)
-	// The first sentence of a reason says what the table has. The others may say anything.
-	remark := func(step plan.Step) string {
+	s.remarks(group, func(step plan.Step) string {
+		if step.Origin.Node == "" {
+			return ""
+		}
+		return "From " + step.Origin.Node + " to " + step.Node + "."
+	})
+	// The first sentence of a reason names the source. The others may say anything.
+	s.remarks(group, func(step plan.Step) string {
 		_, rest, _ := strings.Cut(step.Reason, ". ")
 		return rest
-	}
+	})
+}
+
+// remarks writes each remark about steps that restore sources once, with those sources or their number.
+func (s Screen) remarks(group []plan.Step, remark func(plan.Step) string) {
 	remarked := lists.Filter(group, func(step plan.Step) bool { return remark(step) != "" })
 	for _, alike := range words.Alike(remarked, remark) {
 		who := words.List(lists.Map(alike, sourceID))

@@ -146,20 +146,22 @@ func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
 	s.pruned(step.Prune)
 }
 
-// entry writes "3. name (risk): text" for one step, and "3-9. …" for a group.
+// entry writes "3. name (risk): text" with the number of a group's first step, or "3-9. …" where no other step
+// lies between its steps.
 func (s Screen) entry(group []plan.Step, name string, risk plan.Risk, text string) {
 	const indent = "      "
 	number := fmt.Sprintf("%4d. ", group[0].ID)
-	if len(group) > 1 {
-		number = fmt.Sprintf("%4s. ", fmt.Sprintf("%d-%d", group[0].ID, group[len(group)-1].ID))
+	first, last := group[0].ID, group[len(group)-1].ID
+	if isSequence := last > first && last-first == len(group)-1; isSequence {
+		number = fmt.Sprintf("%4s. ", fmt.Sprintf("%d-%d", first, last))
 	}
 	head := plain(name)
 	painted := s.paint(cyan, head)
 	if risk != plan.Safe {
 		head, painted = head+" ("+string(risk)+")", painted+" ("+s.risk(risk, 0)+")"
 	}
-	first, rest, hasRest := strings.Cut(text, "\n")
-	for i, line := range wrap(head+": "+first, s.Width-len(number)) {
+	opening, rest, hasRest := strings.Cut(text, "\n")
+	for i, line := range wrap(head+": "+opening, s.Width-len(number)) {
 		if i > 0 {
 			s.printf("%s%s\n", indent, line)
 			continue

@@ -73,7 +73,7 @@ func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	}
 	text := planText(view.Screen{}, p)
 	for _, want := range []string{
-		"restore 45 volumes (destructive): From backups ", "restore 20 directories and 20 images: From", "m1 (from w1)", "20250101T000000Z-0a1b2c", "3. restore m1 (destructive)",
+		"restore 45 volumes (destructive): From backups ", "20 directories and 20 images: From", "volume.app01_db: From w1 to m1.\n", "20250101T000000Z-0a1b2c", "3. restore m1 (destructive)",
 		"44 sources: They are moved aside, not deleted.\n", "volume.app17_state1: What an earlier restore set aside is deleted.\n",
 		"RQ135 (45 steps) needs approval\n", " and volume.app20_uploads1.\n",
 		"The current data of volume \"app17_state1\" on m1 are replaced. What an earlier restore set aside is deleted.\n",
@@ -90,7 +90,7 @@ func TestStepsThatDifferInTheirNodesAreOneEntry(t *testing.T) {
 		node := fmt.Sprintf("w%d", i+1)
 		p.Steps = append(p.Steps, plan.Step{ID: i + 1, Kind: plan.UpdateNode, Node: node, Risk: plan.Safe, Reason: "Gives " + node + " the label disk=" + label + "."})
 	}
-	want := " 1-5. update-node w1: Gives w1 the label disk=ssd. The same is true for w2, w4 and w5.\n   3. update-node w3: Gives w3 the label disk=hdd.\n"
+	want := "   1. update-node w1: Gives w1 the label disk=ssd. The same is true for w2, w4 and w5.\n   3. update-node w3: Gives w3 the label disk=hdd.\n"
 	if text := planText(view.Screen{}, p); !strings.Contains(text, want) {
 		t.Errorf("want\n%s\nin\n%s", want, text)
 	}
