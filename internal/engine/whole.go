@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/docker/docker/api/types/swarm"
 	"github.com/docker/docker/client"
@@ -74,7 +75,9 @@ func (c *Client) askWith(ctx context.Context, header http.Header, method, path s
 	if err != nil {
 		return nil, err
 	}
-	req.Header = header
+	// Connections are pooled by the URL's host. With another one than the vendor's, a client would need two
+	// connections, and a host with sudo has only four for all clients.
+	req.URL.Host, req.Header = strings.TrimPrefix(c.api.DaemonHost(), "unix://"), header
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
