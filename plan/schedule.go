@@ -235,7 +235,8 @@ func StraySchedules(cfg *schema.Config, st *state.State, now time.Time) []state.
 				window = max(window, block.MaxAge)
 			}
 			key := b.ScheduledOn + "\x00" + b.Backup
-			if b.ScheduledOn != "" && cfg.Node(b.ScheduledOn) == nil && b.Cluster == cfg.Cluster.Name && b.Problem == nil &&
+			isRetired := st.Swarm != nil && st.Swarm.Move.HasRetired(b.ScheduledOn, b.ID)
+			if b.ScheduledOn != "" && cfg.Node(b.ScheduledOn) == nil && !isRetired && b.Cluster == cfg.Cluster.Name && b.Problem == nil &&
 				now.Sub(b.TakenAt) < window && b.TakenAt.After(newest[key].TakenAt) {
 				newest[key] = b
 			}

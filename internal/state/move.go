@@ -110,6 +110,13 @@ func (m *Move) HasCarried(source, from, to string) bool {
 	return m.IsDecided() && (m.Whole || slices.Contains(m.Sources, source)) && m.Successors()[from] == to
 }
 
+// HasRetired reports whether a finished move has removed the schedules of a node since a backup, given by its ID.
+// m may be nil.
+func (m *Move) HasRetired(node, backup string) bool {
+	isLater := m != nil && m.ID > backup // both IDs begin with their time
+	return isLater && m.Phase == MoveDone && len(m.Applications) == 0 && slices.Contains(m.Origins(), node)
+}
+
 // Successors returns the names of the new nodes by those of the old ones.
 func (m *Move) Successors() map[string]string {
 	successors := map[string]string{}

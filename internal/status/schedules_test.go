@@ -26,6 +26,18 @@ func TestStraySchedule(t *testing.T) {
 	}
 }
 
+// A cut-over removes the old host's schedule. Only a backup from there after it shows one.
+func TestScheduleOfAMovedHost(t *testing.T) {
+	for moveID, isAlarm := range map[string]bool{"20250310T025900Z-c0ffee": false, "20250101T000000Z-c0ffee": true} {
+		r := judged(t, "schedule-stray", func(in *status.Input) {
+			in.State.Swarm.Move = &state.Move{ID: moveID, Phase: state.MoveDone, Nodes: []state.MovedNode{{Name: "m9", To: "m1"}}}
+		})
+		if slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.ScheduleStray }) != isAlarm {
+			t.Errorf("move %s: found %+v", moveID, r.Findings)
+		}
+	}
+}
+
 // A successful run is a problem if the repository has neither its backup nor a newer one.
 func TestLastRunNotInRepository(t *testing.T) {
 	for name, c := range map[string]struct {
