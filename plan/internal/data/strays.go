@@ -101,7 +101,9 @@ func (p *Planner) Vacates(step document.Step) {
 func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
 	id := held.ID()
 	other := p.builder.NewestUsable(func(b *state.Backup) bool {
-		return b.HoldsAny(id) && !b.Source(id).IsSuspect() && !b.Source(id).SamePlace(&held)
+		// A recovery has brought the data of before it to their new machine.
+		wasRecovered := b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
+		return !wasRecovered && b.HoldsAny(id) && !b.Source(id).IsSuspect() && !b.Source(id).SamePlace(&held)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
