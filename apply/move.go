@@ -22,7 +22,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		}
 		t.emit(Event{Type: StepProgress, Text: "pulls " + digest})
 		if err := copier.PullAhead(ctx, t.step.Node, digest); err != nil {
-			t.note(t.step, "%s is not pulled ahead, so the cut-over has to: %s", digest, oneText(err))
+			t.note(t.step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest, oneText(err))
 		}
 	}
 	var list []DataRestore

@@ -68,9 +68,7 @@ func (s *Session) AddNodes(ctx context.Context, files []NodeFile) error {
 	if p == nil || len(p.Steps) == 0 {
 		return nil
 	}
-	for _, step := range p.Steps {
-		_, _ = fmt.Fprintf(s.Out, "  %d. %s\n", step.ID, terminal.ShownText(step.Reason))
-	}
+	s.Screen(s.Out).Steps(p)
 	if err := s.runSchedules(ctx, p); err != nil {
 		unfinished := diag.Diagnostic{Severity: diag.Error, Summary: "The node is declared, but scheduled runs may not reach it yet",
 			Detail: "Its file stays.", Remedy: "fix what is named above, then: requeen apply"}

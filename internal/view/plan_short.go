@@ -51,7 +51,7 @@ func phasesOf(steps []plan.Step) (list []phase) {
 // shortPlan writes the body of a plan by phase and application. The things to decide come last.
 func (s Screen) shortPlan(p *plan.Plan) {
 	s.noSteps(p)
-	s.phases(p)
+	s.Steps(p)
 	s.forecast(p)
 	// requeen init names the pause once.
 	isNote := func(h plan.Hazard) bool { return !approvalNeeded(p, h) && h.Code != diag.ContainersPaused }
@@ -73,7 +73,8 @@ func (s Screen) shortPlan(p *plan.Plan) {
 	}
 }
 
-func (s Screen) phases(p *plan.Plan) {
+// Steps writes the steps of a plan by phase.
+func (s Screen) Steps(p *plan.Plan) {
 	if len(p.Steps) == 0 {
 		return
 	}

@@ -17,6 +17,7 @@ func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 		destroys  bool
 	}{
 		"empty hosts":     {plan.HostPrint{}, plan.Safe, goesBack, false},
+		"fewer hosts":     {plan.HostPrint{}, plan.Safe, []string{diag.StateGoesBack, diag.ConstraintDropped}, false},
 		"a swarm's node":  {plan.HostPrint{NodeID: "n1"}, plan.Safe, goesBack, true},
 		"data in the way": {plan.HostPrint{}, plan.Destructive, goesBack, true},
 		"another loss":    {plan.HostPrint{}, plan.Safe, []string{diag.StateGoesBack, diag.SharedMounts}, true},
