@@ -151,20 +151,23 @@ func TestLatestNamesTheDataOfAnotherMachine(t *testing.T) {
 	}
 }
 
-// After a recovery every older backup was read on another machine, and none of them is a better one for that.
-func TestDataOfBeforeARecoveryAreNotOffered(t *testing.T) {
-	in := given(t, heldCase("latest", "", []string{"volume.pgdata"}, nil))
-	r := &in.State.Repositories[0]
-	before := readOn(heldData(29*time.Hour), "w1", "0a1b2c3d4e5f")
-	before.ID = "20250301T000000Z-0a1b2c"
-	after := beganEmpty(r.Backups[0], "w1", "f0e1d2c3b4a5")
-	after.Epoch, in.State.Swarm.Epoch = "20250309T000000Z-c0ffee", "20250309T000000Z-c0ffee"
-	r.Backups = []state.Backup{after, before}
-	p, err := plan.Build(in)
-	if err != nil || !slices.Contains(kindsOf(p), plan.RestoreVolume) {
-		t.Fatal(err, inLines(p))
-	}
-	if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ReadElsewhere }) {
-		t.Errorf("%+v", p.Hazards)
+// After a recovery every older backup was read on another machine. That matters only if the data have shrunk since.
+func TestDataOfBeforeARecovery(t *testing.T) {
+	for shrunkFrom, isOffered := range map[int64]bool{0: false, 2_100_000_000: true} {
+		in := given(t, heldCase("latest", "", []string{"volume.pgdata"}, nil))
+		r := &in.State.Repositories[0]
+		before := readOn(heldData(29*time.Hour), "w1", "0a1b2c3d4e5f")
+		before.ID = "20250301T000000Z-0a1b2c"
+		after := beganEmpty(r.Backups[0], "w1", "f0e1d2c3b4a5")
+		after.Epoch, in.State.Swarm.Epoch = "20250309T000000Z-c0ffee", "20250309T000000Z-c0ffee"
+		after.Data[0].ShrunkFrom = shrunkFrom
+		r.Backups, in.Restore = []state.Backup{after, before}, after.ID
+		p, err := plan.Build(in)
+		if err != nil || !slices.Contains(kindsOf(p), plan.RestoreVolume) {
+			t.Fatal(err, inLines(p))
+		}
+		if slices.ContainsFunc(p.Hazards, func(h plan.Hazard) bool { return h.Code == diag.ReadElsewhere }) != isOffered {
+			t.Errorf("shrunk from %d: %+v", shrunkFrom, p.Hazards)
+		}
 	}
 }

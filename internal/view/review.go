@@ -92,22 +92,15 @@ func Stake(p *plan.Plan, approvals []string) string {
 	if isOntoEmptyHosts(p, approvals) {
 		return "This plan restores a backup onto hosts that are in no swarm"
 	}
-	isDestructive := func(s plan.Step) bool { return s.Risk == plan.Destructive }
-	if !slices.ContainsFunc(p.Steps, isDestructive) && len(lists.Filter(approvals, leavesAllData)) == len(approvals) {
-		return "This plan needs your approval"
-	}
 	return "This plan destroys something"
 }
-
-// leavesAllData reports whether an approval is for something that deletes and replaces nothing.
-func leavesAllData(code string) bool { return code == diag.ConstraintDropped || code == diag.NotMoved }
 
 // isOntoEmptyHosts reports whether a plan needs its approvals only to restore a backup where it replaces nothing.
 func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
 	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
 	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
 	isLoss := func(code string) bool {
-		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && !leavesAllData(code)
+		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && code != diag.ConstraintDropped
 	}
 	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
 	return goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)

@@ -29,3 +29,11 @@ func TestOnlyEmptyHostsLoseNothing(t *testing.T) {
 		}
 	}
 }
+
+// No step of a cut-over is destructive, but Docker deletes the anonymous volumes of the services that it stops.
+func TestACutOverThatLosesDataSaysSo(t *testing.T) {
+	p := &plan.Plan{Steps: []plan.Step{{Kind: plan.StopOld, Risk: plan.Interrupts}}}
+	if text := Stake(p, []string{diag.NotMoved}); !strings.Contains(text, "destroys") {
+		t.Error(text)
+	}
+}

@@ -101,9 +101,10 @@ func (p *Planner) Vacates(step document.Step) {
 func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
 	id := held.ID()
 	other := p.builder.NewestUsable(func(b *state.Backup) bool {
-		// A recovery has brought the data of before it to their new machine.
-		wasRecovered := b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
-		return !wasRecovered && b.HoldsAny(id) && !b.Source(id).IsSuspect() && !b.Source(id).SamePlace(&held)
+		isBeforeRecovery := b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
+		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
+		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
+		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held)
 	})
 	if held.Kind != schema.DataVolume || other == nil {
 		return
