@@ -22,6 +22,7 @@ Exit status: 0; or 1 after an error, or if no backups may be deleted now.`,
 	a.varFlags(cmd)
 	a.journalFlag(cmd)
 	a.compactFlag(cmd)
+	a.verboseFlag(cmd)
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be deleted, and delete nothing")
 	cmd.Flags().BoolVar(&a.AutoApprove, "auto-approve", false, "don't ask")
 	cmd.Flags().BoolVar(&a.JSON, "json", false, "print JSON lines (see requeen schema -for=apply-stream); needs -dry-run or -auto-approve")

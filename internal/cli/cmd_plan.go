@@ -92,6 +92,7 @@ func newPlanCommand(a *app) *cobra.Command {
 	a.lockFlag(cmd)
 	requestFlags(cmd, &opts.Request, "")
 	a.compactFlag(cmd)
+	a.verboseFlag(cmd)
 	cmd.Flags().StringVar(&opts.Out, "out", "", "save the plan in `FILE`, for show and apply")
 	a.stateFlag(cmd, "")
 	cmd.Flags().BoolVar(&opts.RefreshOnly, "refresh-only", false, "only show differences from the configuration")

@@ -49,7 +49,6 @@ func (a *app) stateFlag(cmd *cobra.Command, when string) {
 // compactFlag is for the commands that show a plan.
 func (a *app) compactFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.Compact, "compact-warnings", false, "show each warning in one line, unless it needs approval")
-	a.verboseFlag(cmd)
 }
 
 // verboseFlag is for the commands that show a plan.

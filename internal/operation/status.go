@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/observe"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
@@ -79,27 +78,6 @@ const statusSizeTime = time.Second
 // judge looks and judges.
 func (s *Session) judge(ctx context.Context, t status.Thresholds) (*status.Report, error) {
 	return s.judgeWith(ctx, t, &repositorySizes{measuredAt: s.Now()}) // only status shows the sizes
-}
-
-// repositorySizes are measured once an hour, because that lists every object, and a bucket bills for it.
-type repositorySizes struct {
-	measuredAt time.Time
-	byName     map[string]*state.Usage
-}
-
-func (r *repositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
-
-// update notes the sizes of a state in which they were due, and adds the noted ones to any other.
-func (r *repositorySizes) update(st *state.State, now time.Time) {
-	if r.isDue(now) {
-		r.measuredAt, r.byName = now, map[string]*state.Usage{}
-		for _, repository := range st.Repositories {
-			r.byName[repository.Name] = repository.Usage
-		}
-	}
-	for i := range st.Repositories {
-		st.Repositories[i].Usage = r.byName[st.Repositories[i].Name]
-	}
 }
 
 func (s *Session) judgeWith(ctx context.Context, t status.Thresholds, sizes *repositorySizes) (*status.Report, error) {

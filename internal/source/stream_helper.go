@@ -157,7 +157,7 @@ func (b *batch) spool(ctx context.Context, s stream, q spoolRequest) (streamed, 
 	if err == nil {
 		err = json.Unmarshal(spooled.Outcome, &outcome)
 	}
-	b.moved(1) // its bytes count when restic reads them
+	b.moved(1) // a sign of life; the stream's bytes count when restic reads them
 	return outcome.Read, cmp.Or(err, outcome.failure(s))
 }
 

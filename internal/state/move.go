@@ -113,8 +113,12 @@ func (m *Move) HasCarried(source, from, to string) bool {
 // HasRetired reports whether a finished move has removed the schedules of a node since a backup, given by its ID.
 // m may be nil.
 func (m *Move) HasRetired(node, backup string) bool {
-	isLater := m != nil && m.ID > backup // both IDs begin with their time
-	return isLater && m.Phase == MoveDone && len(m.Applications) == 0 && slices.Contains(m.Origins(), node)
+	if m == nil || m.Phase != MoveDone {
+		return false
+	}
+	isAfterBackup := m.ID > backup // both IDs begin with their time
+	movesWholeNodes := len(m.Applications) == 0
+	return isAfterBackup && movesWholeNodes && slices.Contains(m.Origins(), node)
 }
 
 // Successors returns the names of the new nodes by those of the old ones.

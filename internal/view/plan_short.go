@@ -100,7 +100,11 @@ func (s Screen) Steps(p *plan.Plan) {
 func quorumChanges(steps []plan.Step) map[int]bool {
 	changes := map[int]bool{}
 	for i, step := range steps {
-		changes[step.ID] = i == 0 && !step.Kind.Unseen() || i > 0 && step.Margin != steps[i-1].Margin
+		if i == 0 {
+			changes[step.ID] = !step.Kind.Unseen()
+		} else {
+			changes[step.ID] = step.Margin != steps[i-1].Margin
+		}
 	}
 	return changes
 }
@@ -109,10 +113,11 @@ func quorumChanges(steps []plan.Step) map[int]bool {
 // one risk are one entry, and so are many that differ only in their nodes.
 func stepGroups(steps []plan.Step, changesQuorum map[int]bool) (groups [][]plan.Step) {
 	for _, group := range words.Alike(steps, func(step plan.Step) string {
+		hasOwnDetails := step.Data != nil || step.Prune != nil || len(step.With) > 0
 		switch {
 		case isSourceStep(step):
 			return "sources\n" + string(step.Risk)
-		case changesQuorum[step.ID] || step.Data != nil || step.Prune != nil || len(step.With) > 0:
+		case changesQuorum[step.ID] || hasOwnDetails:
 			return strconv.Itoa(step.ID)
 		}
 		reason := step.Reason
