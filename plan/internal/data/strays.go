@@ -99,9 +99,10 @@ func (p *Planner) Vacates(step document.Step) {
 
 // readElsewhere tells where the newest copy is that was read on another machine.
 func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) {
-	id := held.ID()
+	id, swarm := held.ID(), p.cluster.Observed.Swarm
+	mayBeOfTrial := swarm != nil && from.Backup.Epoch != swarm.Epoch
 	other := p.builder.NewestUsable(func(b *state.Backup) bool {
-		isBeforeRecovery := b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
+		isBeforeRecovery := !mayBeOfTrial && b.Epoch != from.Backup.Epoch && b.TakenAt.Before(from.Backup.TakenAt)
 		wasRecovered := isBeforeRecovery && !held.IsSuspect() // a volume that the recovery left out has shrunk
 		hasGoodCopy := b.HoldsAny(id) && !b.Source(id).IsSuspect()
 		return hasGoodCopy && !wasRecovered && !b.Source(id).SamePlace(&held)
@@ -111,7 +112,7 @@ func (p *Planner) readElsewhere(from *lineage.Candidate, held state.BackupData) 
 	}
 	copied := other.Backup.Source(id)
 	here, there := held.Node, copied.Node
-	if swarm := p.cluster.Observed.Swarm; swarm != nil && swarm.Move.HasCarried(id, there, here) {
+	if swarm != nil && swarm.Move.HasCarried(id, there, here) {
 		return
 	}
 	switch n := p.cluster.Node(here); {
