@@ -17,8 +17,7 @@ type Host struct {
 	pool   *Pool
 	target Target
 	index  int
-	slots  chan struct{} // sessions at once
-	dials  chan struct{} // of them, those that relay a socket (become only)
+	slots  chan struct{} // commands at once; DialCommand takes none
 
 	answers atomic.Bool // the sshd there has answered the last connection
 	hung    atomic.Bool // and its login did not end
@@ -47,16 +46,11 @@ var errClosed = errors.New("host: the pool is closed")
 const maxSessions = 8
 
 func newHost(p *Pool, t Target, index int) *Host {
-	sessions, dials := maxSessions, maxSessions
+	commands := maxSessions
 	if t.Become != "" {
-		// Idle connections to the socket must not starve commands.
-		dials = sessions / 2
-		sessions -= dials
+		commands /= 2 // each connection to the engine is a session too
 	}
-	return &Host{
-		pool: p, target: t, index: index, forwards: map[string]*forward{},
-		slots: make(chan struct{}, sessions), dials: make(chan struct{}, dials),
-	}
+	return &Host{pool: p, target: t, index: index, forwards: map[string]*forward{}, slots: make(chan struct{}, commands)}
 }
 
 // Target says how the host is reached.

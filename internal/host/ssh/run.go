@@ -68,24 +68,11 @@ type Session struct {
 
 // Start starts c, for which Wait must be called.
 func (h *Host) Start(ctx context.Context, c Command) (*Session, error) {
-	return h.start(ctx, h.slots, c)
-}
-
-// start starts c when one of slots is free.
-func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Session, error) {
-	release, err := Acquire(ctx, slots)
+	release, err := Acquire(ctx, h.slots)
 	if err != nil {
 		return nil, err
 	}
-	m, err := h.connect(ctx)
-	if err != nil {
-		release()
-		return nil, err
-	}
-	s, err := h.launch(ctx, m, c)
-	if err == nil && m != nil && s.refused() {
-		s, err = h.launch(ctx, nil, c)
-	}
+	s, err := h.start(ctx, c)
 	if err != nil {
 		release()
 		return nil, err
@@ -94,10 +81,23 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 	return s, nil
 }
 
+// start starts c without a slot. If sshd refuses a further session, c gets a connection of its own.
+func (h *Host) start(ctx context.Context, c Command) (*Session, error) {
+	m, err := h.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s, err := h.launch(ctx, m, c)
+	if err == nil && m != nil && s.refused() {
+		return h.launch(ctx, nil, c)
+	}
+	return s, err
+}
+
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
-	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
+	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{}), release: func() {}}
 	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
 	call := h.logs(c)
 	s.cmd = h.command(ctx, m, c)

@@ -149,14 +149,15 @@ func (c *forwarded) CloseWrite() error {
 }
 
 // DialCommand returns a connection to the standard input and output of a command. The command
-// lives as long as the connection; ctx limits only its start.
+// lives as long as the connection; ctx limits only its start. Connections have no limit: a caller holds one
+// while it waits for the next, so callers would block each other.
 func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
 	inR, inW := io.Pipe()
 	near, far := net.Pipe()
 	c.Stdin, c.Stdout = inR, far
 	life, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
-	s, err := h.start(life, h.dials, c)
+	s, err := h.start(life, c)
 	hasEnded := !stop()
 	if err != nil {
 		cancel()
