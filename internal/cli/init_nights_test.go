@@ -2,8 +2,11 @@ package cli
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/schema"
 )
 
 func TestScheduleFlag(t *testing.T) {
@@ -31,5 +34,19 @@ func TestScheduleTakesLastingCredentials(t *testing.T) {
 	t.Setenv("AWS_SESSION_TOKEN", "until tonight")
 	if names := credentialVariables("s3://bucket"); names != nil {
 		t.Errorf("with a token that expires: %v", names)
+	}
+}
+
+// Plans and status are silent about the pause and a single manager, so init has to name them.
+func TestLastingAdvice(t *testing.T) {
+	for _, c := range []struct {
+		isIncremental bool
+		managers      int
+	}{{true, 1}, {true, 3}, {false, 1}, {false, 3}} {
+		block := schema.Backup{Incremental: c.isIncremental, Applications: &schema.Applications{PauseMax: 7 * time.Second}}
+		advice := strings.Join(lastingAdvice(&schema.Config{Backups: []schema.Backup{block}}, c.managers), "\n")
+		if strings.Contains(advice, "paused, for 7 s at most") != c.isIncremental || strings.Contains(advice, "one manager") != (c.managers == 1) {
+			t.Errorf("%+v: %q", c, advice)
+		}
 	}
 }
