@@ -22,6 +22,7 @@ var Guides = []Guide{
 	{"move", "Move to another server", move},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
+	{"data-by-hand", "Restore data and images where requeen can't run", dataByHand},
 	{"codes", "What each RQ code means, and what to do", codes},
 	{"language", "The configuration language: blocks, attributes and functions", language},
 }
@@ -55,6 +56,8 @@ var (
 	imported string
 	//go:embed how-to/restore-by-hand.md
 	restoreByHand string
+	//go:embed how-to/data-by-hand.md
+	dataByHand string
 	//go:embed reference/codes.md
 	codes string
 	//go:embed reference/language.md
