@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,7 +35,7 @@ func (w *World) inVolume(ctx context.Context, node string, v state.Volume, use f
 		return err
 	}
 	var used error // names its node by itself
-	err = w.onEngineFor(ctx, node, holdLimit, func(ctx context.Context, c *engine.Client) error {
+	err = w.onEngineFor(ssh.Lasting(ctx), node, holdLimit, func(ctx context.Context, c *engine.Client) error {
 		return c.HoldVolume(ctx, v, cat, func(held engine.HeldVolume) error {
 			used = use(dataPlace{path: held.Directory, mounted: host.MountedVolume{Name: v.Name, Witness: held.Witness}})
 			return nil

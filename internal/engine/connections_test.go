@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// On a host with sudo, each connection costs an ssh session and a helper.
+// A host with sudo relays four connections. Four clients that each hold one and wait for a second one block each other.
 func TestCallsInTurnShareOneConnection(t *testing.T) {
 	r := newReplay(t, "1.51", healthy())
 	var dials atomic.Int32

@@ -91,6 +91,7 @@ func (c *Client) HoldVolume(ctx context.Context, v state.Volume, cat state.Progr
 	if err != nil {
 		return err
 	}
+	_ = c.api.Close() // closes only the idle connection, which on a host with sudo is an ssh session
 	return use(held)
 }
 

@@ -76,7 +76,7 @@ func (c *Client) askWith(ctx context.Context, header http.Header, method, path s
 		return nil, err
 	}
 	// Connections are pooled by the URL's host. With another one than the vendor's, a client would need two
-	// connections, and on a host with sudo each is an ssh session.
+	// connections, and a host with sudo has only four for all clients.
 	req.URL.Host, req.Header = strings.TrimPrefix(c.api.DaemonHost(), "unix://"), header
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")

@@ -50,7 +50,10 @@ if [ -n "$master" ]; then
 	rm -f "$path"
 	exit 0
 fi
-if [ "$path" = none ]; then exec sh -c "$1"; fi # without a master
+if [ "$path" = none ]; then # without a master
+	if says=$(cat "$D/refuse" 2>/dev/null); then echo "$says" >&2; exit 255; fi
+	exec sh -c "$1"
+fi
 [ -f "$path" ] || { echo "no master" >&2; exit 255; }
 case $op in
 check) kill -0 "$(cat "$path")"; exit ;;

@@ -17,7 +17,8 @@ type Host struct {
 	pool   *Pool
 	target Target
 	index  int
-	slots  chan struct{} // commands at once; DialCommand takes none
+	slots  chan struct{} // sessions at once
+	dials  chan struct{} // of them, those that relay a socket (become only)
 
 	answers atomic.Bool // the sshd there has answered the last connection
 	hung    atomic.Bool // and its login did not end
@@ -46,11 +47,16 @@ var errClosed = errors.New("host: the pool is closed")
 const maxSessions = 8
 
 func newHost(p *Pool, t Target, index int) *Host {
-	commands := maxSessions
+	sessions, dials := maxSessions, maxSessions
 	if t.Become != "" {
-		commands /= 2 // each connection to the engine is a session too
+		// Idle connections to the socket must not starve commands.
+		dials = sessions / 2
+		sessions -= dials
 	}
-	return &Host{pool: p, target: t, index: index, forwards: map[string]*forward{}, slots: make(chan struct{}, commands)}
+	return &Host{
+		pool: p, target: t, index: index, forwards: map[string]*forward{},
+		slots: make(chan struct{}, sessions), dials: make(chan struct{}, dials),
+	}
 }
 
 // Target says how the host is reached.

@@ -68,11 +68,24 @@ type Session struct {
 
 // Start starts c, for which Wait must be called.
 func (h *Host) Start(ctx context.Context, c Command) (*Session, error) {
-	release, err := Acquire(ctx, h.slots)
+	return h.start(ctx, h.slots, c)
+}
+
+// start starts c when one of slots is free.
+func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Session, error) {
+	release, err := Acquire(ctx, slots)
 	if err != nil {
 		return nil, err
 	}
-	s, err := h.start(ctx, c)
+	m, err := h.connect(ctx)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	s, err := h.launch(ctx, m, c)
+	if err == nil && m != nil && s.refused() {
+		s, err = h.launch(ctx, nil, c)
+	}
 	if err != nil {
 		release()
 		return nil, err
@@ -81,23 +94,10 @@ func (h *Host) Start(ctx context.Context, c Command) (*Session, error) {
 	return s, nil
 }
 
-// start starts c without a slot. If sshd refuses a further session, c gets a connection of its own.
-func (h *Host) start(ctx context.Context, c Command) (*Session, error) {
-	m, err := h.connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s, err := h.launch(ctx, m, c)
-	if err == nil && m != nil && s.refused() {
-		return h.launch(ctx, nil, c)
-	}
-	return s, err
-}
-
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
-	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{}), release: func() {}}
+	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
 	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
 	call := h.logs(c)
 	s.cmd = h.command(ctx, m, c)
@@ -279,6 +279,9 @@ func (s *Session) Wait() error {
 		if e := s.h.rootFailure(status, text, s.begins()); e != nil {
 			return e
 		}
+	}
+	if hasOwnConnection := !s.h.target.Local && s.m == nil; hasOwnConnection && status == 255 && !s.begins() {
+		return s.h.classify(text)
 	}
 	if !s.h.target.Local && (status == 255 || status < 0) && (s.m == nil || s.h.lost(s.m)) {
 		return s.h.Fail(ErrUnreachable, diag.HostUnreachable,

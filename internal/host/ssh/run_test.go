@@ -190,3 +190,17 @@ func TestAHostThatGivesNoFurtherSession(t *testing.T) {
 		t.Errorf("%d bytes, %v", len(out), err)
 	}
 }
+
+// A firewall may limit logins. The command has not run then, and ssh has said why.
+func TestFurtherConnectionRefused(t *testing.T) {
+	f := newFakeSSH(t)
+	h := f.host(t, Target{User: "root"}, Options{})
+	if err := h.Connect(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	write(t, f.Path("few"), "", 0o644)
+	write(t, f.Path("refuse"), "ssh: connect to host m1.example.com port 22: Connection refused\n", 0o644)
+	if err := h.Run(t.Context(), Command{Script: "true"}); !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "Connection refused") {
+		t.Error(err)
+	}
+}

@@ -148,16 +148,25 @@ func (c *forwarded) CloseWrite() error {
 	return nil
 }
 
+type lastingKey struct{}
+
+// Lasting returns a context whose connections by DialCommand don't count against the host's limit. It is for a
+// caller that keeps its connection while other work is done, which would otherwise wait for ever.
+func Lasting(ctx context.Context) context.Context { return context.WithValue(ctx, lastingKey{}, true) }
+
 // DialCommand returns a connection to the standard input and output of a command. The command
-// lives as long as the connection; ctx limits only its start. Connections have no limit: a caller holds one
-// while it waits for the next, so callers would block each other.
+// lives as long as the connection; ctx limits only its start.
 func (h *Host) DialCommand(ctx context.Context, c Command) (net.Conn, error) {
 	inR, inW := io.Pipe()
 	near, far := net.Pipe()
 	c.Stdin, c.Stdout = inR, far
 	life, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
-	s, err := h.start(life, c)
+	slots := h.dials
+	if ctx.Value(lastingKey{}) != nil {
+		slots = make(chan struct{}, 1) // beyond sshd's own limit, start opens a further connection
+	}
+	s, err := h.start(life, slots, c)
 	hasEnded := !stop()
 	if err != nil {
 		cancel()

@@ -31,6 +31,14 @@ const pluginServiceScript = `
 	docker service create -dq --no-resolve-image --stop-signal KILL --name $name \
 		--mount src=$name,dst=/data,volume-driver=localhost/disks localhost/box:1 sleep 86400`
 
+// manyVolumesScript makes a service with more volumes than sshd gives sessions. A backup holds all of them at once.
+const manyVolumesScript = `set -e
+	for i in $(seq 11); do
+		docker volume create -d localhost/disks many$i
+		mounts="$mounts --mount src=many$i,dst=/data$i,volume-driver=localhost/disks"
+	done
+	docker service create -q --no-resolve-image --stop-signal KILL --name many $mounts localhost/box:1 sleep 86400`
+
 const inPluginsApp = `docker exec $(docker ps -q --filter name=^files) sh -c `
 
 func (s *shop) installsPlugin() {
@@ -54,13 +62,15 @@ func (s *shop) readsPluginVolume(text string) {
 }
 
 // TestVolumesOfAManagedPlugin backs up and restores such volumes: incrementally, as archives, and onto a new host.
+// The login needs sudo, so each connection to the engine is an ssh session.
 func TestVolumesOfAManagedPlugin(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "plug", Suite: "sid", Managers: 1}), manager: "m1"}
 	must(t, s.lab.DeployBox(s.ctx, func(line string) { t.Log(line) }))
 	s.installsPlugin()
 	s.on(s.manager, "name=files"+pluginServiceScript)
+	s.on(s.manager, manyVolumesScript)
 	s.writesPluginVolume("first")
-	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
+	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://ops@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	backsUpAndRestores := func(text string) {
 		s.writesPluginVolume(text)
