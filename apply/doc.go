@@ -8,7 +8,8 @@
 // Sink. Nothing secret passes through it, and none is journalled: secrets stay
 // behind the ports.
 //
-// The files go by part, as those of package plan do: backup, recovery, shape, data and objects; keep.go
+// The files go by part. The swarm has backup, recovery and shape. The applications have data, for their backup, and
+// restore, by phase: stage (with images and unpack), stop, swap, define, start, await and end. keep.go
 // runs what copies, prune and schedule plan. gone.go gives up a cut backup whose host or repository is gone
 // for good, and without.go goes on without a host that was only to be let back. runner.go goes through the
 // plan, step.go runs one step, locks_table.go says which locks that needs, and end.go whether a run that failed

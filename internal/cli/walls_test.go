@@ -65,7 +65,7 @@ var walls = map[string]struct {
 	"internal/notify/notifytest":     {nil, "receivers of notifications on loopback, for tests"},
 	"internal/observe": {[]string{"internal/compose", "internal/repourl", "internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/host/ssh", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects", "internal/privatedir", "internal/repository/archive", "internal/repository/repoerr", "internal/repository/layout", "internal/repository/lock"},
 		"reads the world; knows no plan"},
-	"apply":            {[]string{"apply/journal", "apply/ports", "apply/progress", "apply/restoring", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
+	"apply":            {[]string{"apply/internal/restore", "apply/journal", "apply/ports", "apply/progress", "apply/restoring", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
 	"apply/asked":      {[]string{"apply", "plan", "internal/state"}, "whether a run that was cut is what is asked for now: pure"},
 	"apply/journal":    {[]string{"apply/ports", "plan/document", "internal/atomicfile", "internal/diag"}, "what a run has begun and done, on the disk; it knows no run"},
 	"apply/ports":      {[]string{"plan/document", "internal/state"}, "what a run asks of the world, in interfaces: it acts on nothing"},
@@ -117,6 +117,8 @@ var walls = map[string]struct {
 	"internal/repository/wait":            {nil, "waiting that a context ends"},
 	"internal/repository/layout":          {[]string{"internal/diag", "internal/repository/repoerr", "internal/state", "internal/words"}, "the names in a repository, which its storages know too"},
 	"internal/lists":                      {nil, "operations on slices that the standard library lacks; every package may import it"},
+
+	"apply/internal/restore": {[]string{"plan", "internal/state", "internal/words"}, "the pure parts of a restore: its record, its applications, and whether they run"},
 }
 
 // ajar are the parts of a door's vendor that another package may import, too.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -330,4 +331,61 @@ func (r *runner) servicesNotBack() error {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"
 	}
 	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
+}
+
+// watchContainers adds how the awaited containers stand to the watches, and returns theirs.
+func (t *task) watchContainers(ctx context.Context, watches map[string]*serviceWatch) (list []*serviceWatch) {
+	awaited := lists.Filter(t.step.Await.Containers, func(c plan.ContainerAt) bool {
+		return !state.NamedBy(t.req.LeaveOut, state.ContainerID(c.Name, c.Node))
+	})
+	for _, some := range words.Alike(awaited, func(c plan.ContainerAt) string { return c.Node }) {
+		states, err := t.Containers.ContainerStates(ctx, some[0].Node, lists.Map(some, func(c plan.ContainerAt) string { return c.Name }))
+		for _, c := range some {
+			id := state.ContainerID(c.Name, c.Node)
+			if watches[id] == nil {
+				watches[id] = &serviceWatch{name: c.Name, node: c.Node}
+			}
+			w := watches[id]
+			if w.observeContainer(states[c.Name], c.Unhealthy, t.Clock.Now()); err != nil {
+				w.hasEnded, w.reason = false, oneText(err)
+			}
+			// It may be another container of that name that runs.
+			if t.hasComplainedOf(w) {
+				w.runs, w.hasEnded = false, true
+			}
+			list = append(list, w)
+		}
+	}
+	return list
+}
+
+func (w *serviceWatch) observeContainer(s state.ContainerState, mayBeUnhealthy bool, now time.Time) {
+	since, isKnown := w.running[s.Started]
+	if !isKnown {
+		since = now
+	}
+	w.running = nil
+	if s.Started != "" {
+		w.running = map[string]time.Time{s.Started: since}
+	}
+	isSteady := s.Started != "" && now.Sub(since) >= steadyTime
+	isAsHealthyAsBefore := !s.Unhealthy || mayBeUnhealthy
+	w.runs = s.Completed || isSteady && isAsHealthyAsBefore
+	w.hasEnded = s.Started == "" && !s.Restarts
+	if w.reason = s.Problem; s.Problem == "" {
+		w.reason = "it is not there"
+	}
+}
+
+// hasComplainedOf reports whether an earlier step has said why a container does not run.
+func (t *task) hasComplainedOf(w *serviceWatch) bool {
+	return slices.ContainsFunc(t.plan.Steps[:t.step.ID-1], func(s plan.Step) bool {
+		return slices.ContainsFunc(t.journal.Complaints[s.ID], func(c journal.Record) bool { return strings.HasPrefix(c.Text, containerDown(w.name, w.node, "")) })
+	})
+}
+
+const containerWord = "Container "
+
+func containerDown(name, node, why string) string {
+	return containerWord + name + " on " + node + notRunning + why
 }

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -44,7 +46,7 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 		if len(steps) == 0 || !r.journal.Intended(s.ID) || r.journal.Done(steps[len(steps)-1].ID) {
 			continue
 		}
-		who := strings.Join(slices.Concat(r.withheldBy(s), stoppedContainers(r.plan, s.DataRestore.ID)), ", ")
+		who := strings.Join(slices.Concat(r.withheldBy(s), restore.StoppedContainers(r.plan, s.DataRestore.ID)), ", ")
 		reasons := []string{errNoEffects.Error()}
 		if again := runAgain(r.seen, s.DataRestore.ID); len(again) > 0 {
 			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
@@ -88,11 +90,6 @@ func (r *runner) withheldBy(s plan.Step) []string {
 
 // sourceOf names what a restore-volume step restores, as -only does.
 func sourceOf(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
-
-// hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
-func (r *runner) hasRestoreBegun(s plan.Step) bool {
-	return r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
-}
 
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
 func (r *runner) isRestored(s plan.Step) bool {
@@ -244,4 +241,35 @@ func (t *task) forgetLeft(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// owedContainers returns the IDs of the containers that a restore brings, once it is too late to give the restore up:
+// some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
+func (r *runner) owedContainers(steps []plan.Step) (ids []string) {
+	first := steps[0].DataRestore
+	hasBegun := !r.plan.Opened(first.ID) || len(first.InPlaceOf) > 0
+	for _, s := range r.plan.Steps[steps[0].ID:] {
+		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == first.ID
+		isIrreversible := isOwn || s.Kind == plan.Join
+		hasBegun = hasBegun || isIrreversible && r.journal.Intended(s.ID)
+		if isOwn {
+			ids = append(ids, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+		}
+	}
+	if !hasBegun {
+		return nil
+	}
+	return ids
+}
+
+// isHalfRolledBack reports whether a rollback has changed an image, data or a spec, in this run or in one whose place
+// it takes. Its applications must not run again before all of that is back.
+func (r *runner) isHalfRolledBack() bool {
+	if r.plan.Rollback == nil {
+		return false
+	}
+	return !r.plan.Opened(r.plan.Rollback.ID) || slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
+		changes := s.Replaces() || s.Kind == plan.Adapt || s.Kind == plan.RestoreContainers || s.BringsObjects()
+		return changes && r.journal.Effective(s.ID)
+	})
 }

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -104,72 +106,43 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 	return loaded, errors.Join(errs...)
 }
 
-// adaptServices changes the services as the step says. One that has finished would run again, and is left alone
-// unless its data were asked for.
-func adaptServices(ctx context.Context, t *task) error {
-	successions := t.successions()
-	for _, a := range t.seen.Swarm.Applications {
-		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
+// readyContainers gets the images of the containers that a restore starts, before it replaces any data or
+// rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
+func (r *runner) readyContainers(ctx context.Context) error {
+	replacesData := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
+	if _, hasBegun := r.Replacing(); hasBegun || !replacesData && r.plan.Rollback == nil {
+		return nil
+	}
+	var lacks, sources []string
+	for _, s := range r.plan.Steps {
+		if s.Kind != plan.RestoreContainers || r.withheldFor(s.DataRestore.ID) || !slices.Contains(r.engineNodes(), s.Node) {
 			continue
 		}
-		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}
-		change.Stop = slices.Contains(t.step.Adapt.Stopped, a.Name)
-		if a.Finished && len(change.Volumes) == 0 {
+		list := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
+			return c.Start && !c.LoadsImage && !state.NamedBy(r.req.LeaveOut, c.Source)
+		})
+		if len(list) == 0 {
 			continue
 		}
-		for _, d := range t.step.Adapt.Dropped {
-			if d.Service == a.Name {
-				change.Dropped = d.Constraints
+		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRestore(list))
+		if err != nil {
+			return containersNotReady("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(whatHappened(err)), "", err)
+		}
+		for _, c := range list {
+			if why := problems[c.Name]; why != "" {
+				lacks, sources = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why))), append(sources, c.Source)
 			}
 		}
-		if slices.Contains(t.step.Adapt.Images, a.Image) {
-			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)
-		}
-		keepsSpec := change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && !change.Stop
-		if keepsSpec && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
-			continue
-		}
-		var changes []string
-		err := t.tellService(ctx, "Changing the service "+a.Name, a.Name, func(ctx context.Context, s Shape) (err error) {
-			change.Shape = s
-			changes, err = t.Applications.AdaptService(ctx, change)
-			return err
-		})
-		if gone := (*NoServiceError)(nil); err != nil && !errors.As(err, &gone) {
-			return err
-		}
-		if len(changes) > 0 {
-			t.note(t.step, "%s has %s now", a.Name, words.List(changes))
-		}
 	}
-	return nil
+	if len(lacks) == 0 {
+		return nil
+	}
+	return containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
 }
 
-// successions returns the step's successors as the swarm lists them. One that has not joined is known by its
-// hostname alone.
-func (t *task) successions() (list []state.Succession) {
-	for _, s := range t.step.Adapt.Successors {
-		h := t.seen.Host(s.Node)
-		if h == nil {
-			continue
-		}
-		next := state.Succession{FormerID: s.FormerID, FormerHostname: s.FormerHostname, Hostname: h.Hostname}
-		if n := t.listed(h.Engine.NodeID); n != nil {
-			next.ID, next.Hostname = n.ID, n.Hostname
-		}
-		list = append(list, next)
-	}
-	return list
-}
+var errNoImage = errors.New("a container lacks its image")
 
-// applicationsPayload refuses a step on images or services that does not say what it is to do.
-func applicationsPayload(s plan.Step) error {
-	namesImage := s.DataRestore != nil && s.DataRestore.Name != "" && s.Repository != ""
-	loadsNothing := s.Kind == plan.LoadImage && !namesImage
-	adaptsNothing := s.Kind == plan.Adapt && s.Adapt == nil
-	awaitsNothing := s.Kind == plan.AwaitServices && s.Await == nil
-	if loadsNothing || adaptsNothing || awaitsNothing {
-		return fmt.Errorf("step %d (%s %s) does not say what it is to do", s.ID, s.Kind, s.Node)
-	}
-	return nil
+func containersNotReady(detail, alternative string, err error) error {
+	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "The restore would leave containers without their images",
+		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
 }

@@ -1,0 +1,54 @@
+package restore
+
+import (
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Record is what is still to be done of a restore, of which a plan may go on with
+// more than one.
+func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
+	for _, s := range p.Steps {
+		d := s.DataRestore
+		if d == nil || d.ID != id {
+			continue
+		}
+		if s.Kind == plan.RestoreContainers {
+			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })
+			r.ID, r.Repository, r.Sources, r.Gone = d.ID, s.Repository, append(r.Sources, sources...), append(r.Gone, sources...)
+		}
+		if !s.RestoresSource() {
+			if r.ID != "" { // a source may come from an earlier backup than the restore's own
+				r.Backup = d.Backup
+			}
+			continue
+		}
+		source := d.Kind + "." + d.Name
+		r.ID, r.Backup, r.Repository, r.Replace = d.ID, d.Backup, s.Repository, d.Replace
+		r.Sources = append(r.Sources, source)
+		if d.Gone {
+			r.Gone = append(r.Gone, source)
+		}
+	}
+	r.Stopped = StoppedContainers(p, id)
+	if p.Rollback != nil {
+		r.Rollback = &state.RollbackRecord{ID: p.Rollback.ID, Parts: p.Rollback.Parts}
+		if len(r.Sources) == 0 {
+			r.ID, r.Backup = id, p.Rollback.Backup
+			r.Repository, r.Sources = updatedServices(p)
+		}
+	}
+	return r
+}
+
+// updatedServices returns the services whose specs a plan restores, as -only names them, and the repository of those.
+// The swarm's record of a rollback needs them where that brings nothing else.
+func updatedServices(p *plan.Plan) (repository string, parts []string) {
+	for _, s := range p.Steps {
+		if s.Kind == plan.UpdateService {
+			repository, parts = s.Repository, append(parts, s.Objects.Kind+"."+s.Objects.Objects[0].Name)
+		}
+	}
+	return repository, parts
+}

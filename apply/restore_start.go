@@ -1,0 +1,139 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+func releaseServices(ctx context.Context, t *task) error {
+	t.forgetLeft(ctx)
+	if err := t.startStopped(ctx); err != nil {
+		return err
+	}
+	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
+	return t.dataTell(ctx, "Scaling the services back", t.Recoverer.Release)
+}
+
+// waitReleased waits for the tasks, too, where a swarm that lives gets data back: that they do not come is told
+// at the run's end.
+func waitReleased(ctx context.Context, t *task) (string, error) {
+	t.releaseImagesLater(t.step.DataRestore.Services...)
+	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
+	if err != nil || t.Data == nil || t.try.givesUp {
+		return seen, err
+	}
+	if t.plan.Recovery != nil {
+		t.services.tied = append(t.services.tied, t.waitFor(t.step.DataRestore)...)
+		return seen, nil
+	}
+	return seen, t.awaitRestored(ctx)
+}
+
+// startTime is how long services may take to start once their data are back, before that is a complaint.
+const startTime = 5 * time.Minute
+
+// awaitRestored waits for the tasks of services whose data are back, and records which have none.
+func (t *task) awaitRestored(ctx context.Context) error {
+	late, told := t.Clock.Now().Add(startTime), map[string]bool{}
+	for _, name := range t.step.DataRestore.Services {
+		if t.comesUp(ctx, name, "the data are back", late) {
+			continue
+		}
+		if ctx.Err() != nil || t.stopAsked() {
+			return ctx.Err()
+		}
+		told[name] = true
+		if err := t.record(journal.Record{Type: journal.Complain, Service: name, Text: name + " does not have all its tasks, though its data are back"}); err != nil {
+			return err
+		}
+	}
+	if t.look(ctx) != nil || t.seen.Swarm == nil {
+		return ctx.Err()
+	}
+	for _, name := range t.step.DataRestore.Services { // a service for which there is no node is waited for by nobody
+		if s := t.seen.Swarm.Service(name); s != nil && s.Home == "" && !told[name] && s.Unplaced > 0 && len(s.RunsOn) == 0 {
+			if err := t.record(journal.Record{Type: journal.Complain, Text: name + " has its data and no task: the swarm finds no node for it"}); err != nil {
+				return err
+			}
+		}
+	}
+	return t.untie(ctx, t.step.DataRestore.Services, t.complain)
+}
+
+// startContainers complains of each container that does not start.
+func (t *task) startContainers(ctx context.Context, node string, names []string) error {
+	s := t.shape()
+	s.Node, s.Host = node, t.host(node)
+	problems, err := t.Containers.StartContainers(ctx, s, names)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(problems)) {
+		if err := t.complain(containerDown(name, node, words.Clause(problems[name])+". Once that is fixed, type there: docker start "+name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// startStopped starts the containers that the step's restore has stopped, also in an earlier run. It comes before the
+// swarm forgets the restore. A node that is away keeps no service waiting.
+func (t *task) startStopped(ctx context.Context) error {
+	r := t.step.DataRestore
+	ids := restore.StoppedContainers(t.plan, r.ID)
+	if t.answered != nil {
+		for _, record := range t.answered.Restores {
+			if record.ID == r.ID || slices.Contains(r.InPlaceOf, record.ID) {
+				ids = lists.AppendNew(ids, record.Stopped...)
+			}
+		}
+	}
+	byNode := map[string][]string{}
+	for _, id := range ids {
+		name, node := state.SplitContainerID(id)
+		hasRestored := func(s plan.Step) bool {
+			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) &&
+				slices.Contains(append(restore.ContainerNames(s.Containers), restore.StartedAlong(t.plan, s)...), name)
+		}
+		if t.staysStopped(name, node) {
+			continue
+		}
+		if !slices.ContainsFunc(t.plan.Steps, hasRestored) || state.NamedBy(t.req.LeaveOut, id) {
+			byNode[node] = append(byNode[node], name)
+		}
+	}
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		err := errNoContainers
+		if t.Containers != nil {
+			err = t.startContainers(ctx, node, byNode[node])
+		}
+		if err != nil && !t.ends(ctx, err) {
+			names := strings.Join(byNode[node], " ")
+			err = t.complain(containerDown(names, node, words.Clause(whatHappened(err))+". Type there: docker start "+names))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var errNoContainers = errors.New("nothing here can start or stop containers")
+
+// staysStopped reports whether a rollback has stopped a container for good.
+func (r *runner) staysStopped(name, node string) bool {
+	return r.plan.Rollback != nil && slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
+		return restore.LeavesStopped(s, name, node) && r.journal.Done(s.ID)
+	})
+}
