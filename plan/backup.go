@@ -134,7 +134,7 @@ func (p *planner) freshBackups(needs []*cluster.Need) {
 			p.unmetNeed(n, *u)
 			continue
 		}
-		if n.Block.Applications != nil && !p.bringsApplications && p.newestUsable(p.protectsApplications) != nil {
+		if n.Block.Applications != nil && !p.bringsApplications && p.restores.NewestUsable(p.restores.ProtectsApplications) != nil {
 			continue // the next plan brings them back, and notHealthy says to make it
 		}
 		if n.Block.Applications != nil {

@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // NewestWith is the newest backup of the same block as another one, in any repository, that
@@ -153,21 +152,6 @@ func (p *planner) unreadHazard(r *state.Repository) {
 	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
 		Text: words.Sentence(fmt.Sprintf("%s in repository %q can't be read now, so %s neither used nor deleted: %s (%s)",
 			words.Count(len(list), "backup", "backups"), r.Name, words.Plural(len(list), "it is", "they are"), words.Some(list), words.Clause(first.Text)))})
-}
-
-// restoreCommand restores the parts that are asked for out of another backup, or on another manager.
-func (p *planner) restoreCommand(backup, onto string) string {
-	command := "requeen plan -restore=" + backup
-	if onto != "" {
-		command += " -onto=" + onto
-	}
-	if len(p.in.Only) > 0 {
-		command += data.Flags("only", p.in.Only)
-	}
-	if len(p.in.Exclude) > 0 {
-		command += data.Flags("exclude", p.in.Exclude)
-	}
-	return command
 }
 
 // notHealthy says that no manager is stopped for a backup as the cluster is,

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/plan/simulation"
 	"github.com/requeen/requeen/schema"
 )
@@ -79,17 +79,9 @@ type planner struct {
 	err     error // the first invariant that a step breaks
 	busy    []string
 
-	selector lineage.Selector
-	choice   lineage.Choice // the last answer to "latest"
-	timed    timed
-	// askedDatabases are the services whose databases -only names, by the sources that hold them.
-	askedDatabases map[string][]string
-
-	data    data.Planner
-	refill  refill
-	differs []Unmet // the last of the plan's unmet goals
-	// allThere says that the swarm has what was asked for, "" where it lacks any of it.
-	allThere string
+	restores *restore.Planner
+	data     *data.Planner
+	differs  []Unmet // the last of the plan's unmet goals
 	// bringsApplications reports that the recovery goes on until the services run.
 	bringsApplications bool
 	judged             bool // the ladder said why the swarm is not brought back now
@@ -121,13 +113,7 @@ func Build(in Input) (*Plan, error) {
 		PlannedAt: in.Now.UTC().Round(0), Condition: c.Condition, Targets: in.Targets,
 		Steps: make([]Step, 0, 16), Unmet: []Unmet{}, Hazards: []Hazard{},
 	}}
-	p.selector = c.Selector(c.PlacesFirst(), in.Now)
-	p.limitToTime()
-	p.in.Only, p.askedDatabases = p.withDatabaseSources(in.Only)
-	p.in.Exclude, _ = p.withDatabaseSources(in.Exclude)
-	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.in.Only) }
-	p.resolveTime()
-	p.data = data.NewPlanner(p.in.request(), c, p.plan, dataBuilder{p})
+	p.beginRestores()
 	if c.Observed.Swarm != nil {
 		p.plan.Epoch = c.Observed.Swarm.Epoch
 	}
@@ -151,7 +137,7 @@ func Build(in Input) (*Plan, error) {
 	p.hazards(needs)
 	p.otherSwarmHazard()
 	p.findAway()
-	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.timed.meaning
+	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.restores.TimeMeaning()
 	if err := simulation.Check(before, p.plan, c); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
@@ -171,8 +157,8 @@ func (p *planner) decide() []*cluster.Need {
 		p.unmet(*p.cluster.Identity.Problem)
 		return nil
 	}
-	if p.timed.refusal != nil {
-		p.unmet(*p.timed.refusal)
+	if u := p.restores.TimeRefusal(); u != nil {
+		p.unmet(*u)
 		return nil
 	}
 	if p.in.Move.Stage != "" {
@@ -229,10 +215,10 @@ func (p *planner) decide() []*cluster.Need {
 	switch {
 	case p.partial(): // recoveries are planned as a whole
 	case p.in.Restore != "" && len(p.in.Files) > 0:
-		p.orNothing(needs, p.restoreFilesAsked)
+		p.orNothing(needs, p.restores.Files)
 		return needs
 	case p.in.Restore != "" && !p.wantsPart(PartSwarm):
-		p.orNothing(needs, p.restorePartsSafely)
+		p.orNothing(needs, p.restores.Parts)
 		return needs
 	case p.in.Restore != "":
 		if !p.orNothing(needs, recovery.restoreAsked) {
@@ -244,14 +230,16 @@ func (p *planner) decide() []*cluster.Need {
 		recovery.recover()
 		p.madeAnew()
 		recovery.grow()
-		p.goOnRestoring()
-		p.finishApplications(needs)
+		p.restores.Continue()
+		p.restores.FinishRecovery(needs)
 	}
 	p.startAway()
 	p.dataBack(needs)
 	p.checks()
 	p.freshBackups(needs)
-	p.planRefill(needs)
+	if p.shapeWaits().Reason == "" {
+		p.restores.PlanRefill(needs, p.wanted(needs))
+	}
 	p.notHealthy(p.wanted(needs))
 	for _, n := range p.wanted(needs) {
 		if n.Due && !n.Met && !n.Unmet && p.plan.Recovery == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/recipients"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/restore"
 )
 
 const copyTimeout = 3600 * time.Second
@@ -123,7 +124,7 @@ func (p *planner) cannotCopy(b *state.Backup, c Copying, to string) string {
 		return "one of the two is not declared"
 	}
 	same := p.sameForm(b, c, to)
-	if !same && neverOpened(from) {
+	if !same && restore.NeverOpened(from) {
 		return fmt.Sprintf("their recipients differ, and %q has no identity to decrypt a backup with", from.Name)
 	}
 	if !into.Signs() || same && from.Signs() && sameSet(from.VerifyKeys, into.VerifyKeys) {
@@ -205,45 +206,6 @@ func (p *planner) copied(s Step) *state.Backup {
 	return nil
 }
 
-// firstCopy is the first repository, in the order of copies, from which a backup can
-// be restored; c itself where none of the others serves better. The backup is completed.
-func (p *planner) firstCopy(c *lineage.Candidate) *lineage.Candidate {
-	if c == nil {
-		return nil
-	}
-	for _, r := range p.cluster.PlacesFirst() {
-		if b := p.copyIn(r, c.Backup); b != nil && p.copyFault(r, b) == "" {
-			return p.completed(&lineage.Candidate{Backup: b, Repository: r.Name})
-		}
-	}
-	return p.completed(c)
-}
-
-// copyIn is what a repository holds of the same backup, nil where it does not.
-func (p *planner) copyIn(r *state.Repository, of *state.Backup) *state.Backup {
-	for i := range r.Backups {
-		if b := &r.Backups[i]; r.Looked == state.Present && b.ID == of.ID && (b.SwarmID == of.SwarmID || b.SwarmID == "") {
-			return b
-		}
-	}
-	return nil
-}
-
-// copyFault says why a backup is not restored from a repository while another one
-// serves, "" where it is.
-func (p *planner) copyFault(r *state.Repository, b *state.Backup) string {
-	if fault := lineage.Fault(b, p.in.Now); fault != "" {
-		return fault
-	}
-	if o := b.Opening; o != nil && o.Problem != nil && (o.Damaged || o.Problem.Code == "") {
-		return "it can't be opened: " + words.Clause(o.Problem.Text)
-	}
-	if cfg := p.cluster.Declared.Repository(r.Name); cfg == nil || neverOpened(cfg) && !b.PlainStored {
-		return "it has no identity"
-	}
-	return ""
-}
-
 // otherCopies says of a backup's repositories that come before the one that it is
 // restored from why they are not the ones, "" where there is none.
 func (p *planner) otherCopies(c *lineage.Candidate) string {
@@ -257,8 +219,8 @@ func (p *planner) otherCopies(c *lineage.Candidate) string {
 		why := "it can't be read now"
 		if r != nil && r.Looked == state.Present {
 			why = "it does not have this backup"
-			if b := p.copyIn(r, c.Backup); b != nil {
-				why = cmp.Or(p.copyFault(r, b), "another one was chosen")
+			if b := p.restores.CopyIn(r, c.Backup); b != nil {
+				why = cmp.Or(p.restores.CopyFault(r, b), "another one was chosen")
 			}
 		}
 		parts = append(parts, fmt.Sprintf("%q (%s)", name, words.Clause(why)))

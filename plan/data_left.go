@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -137,7 +138,7 @@ func Waiting(cfg *schema.Config, st *state.State) (texts []string) {
 		}
 		text := fmt.Sprintf("%s %s no tasks until an interrupted data restore is finished. To see how it continues: requeen plan.", words.List(r.Waiting), words.Plural(len(r.Waiting), "has", "have"))
 		if len(r.Sources) > 0 {
-			text += fmt.Sprintf(" To start %s with the current data instead: %s.", words.Plural(len(r.Waiting), "it", "them"), keepPlaces(r.Sources))
+			text += fmt.Sprintf(" To start %s with the current data instead: %s.", words.Plural(len(r.Waiting), "it", "them"), restore.KeepPlaces(r.Sources))
 		}
 		texts = append(texts, text)
 	}

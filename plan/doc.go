@@ -9,9 +9,10 @@
 // internal/cluster.
 // It must not act, and must not hold anything secret: that a key is known is all it asks.
 //
-// The steps and hazards of the applications' data are planned in internal/data.
+// This package plans the swarm's part. The applications' part is in internal/restore, which decides what comes back
+// from which backup, and internal/data, which writes the steps.
 // What a plan says is in package document; names.go gives it the names that importers use.
-// The files go by part: backup, copies, prune and schedule; recovery; shape; data; objects. build.go calls
+// The files go by part: backup, copies, prune and schedule; recovery; shape; move. build.go calls
 // them, package simulation proves what they plan, and package stale tells whether a plan still
 // fits. Package apply has the same parts.
 // One planner takes the steps of all; recovering and shaping are parts with methods of their own on it.

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -257,12 +258,10 @@ func (p *planner) repositoryHazards(r *state.Repository) {
 	if len(damaged) > 0 {
 		p.hazard(diag.BackupDamaged, 0, "", "Repository %q has damaged backups. They are ignored: %s", r.Name, words.List(damaged))
 	}
-	if c := p.cluster.Declared.Repository(r.Name); c != nil && neverOpened(c) && readable {
+	if c := p.cluster.Declared.Repository(r.Name); c != nil && restore.NeverOpened(c) && readable {
 		p.hazard(diag.NeverOpened, 0, "", "Repository %q has no identity here, so its backups can't be test-decrypted. Check that you still have the key", r.Name)
 	}
 }
-
-func neverOpened(r *schema.Repository) bool { return r.Identity == "" && !r.Plaintext }
 
 // backupHazards tells which of a block's backups that are newer than the one
 // that counts are suspect or dated in the future.
@@ -299,7 +298,7 @@ func (p *planner) openableHazards(needs []*cluster.Need) {
 		return
 	}
 	for _, n := range needs {
-		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.in.Now) && !neverOpened(p.cluster.Declared.Repository(n.Holder.Name)) {
+		if n.Newest != nil && n.Repo != nil && NeverOpenedSet(n.Newest, n.Holder.Backups, p.in.Now) && !restore.NeverOpened(p.cluster.Declared.Repository(n.Holder.Name)) {
 			p.hazard(diag.NeverOpened, 0, "", "No %q backup for the current recipients has ever been test-decrypted. Check that you still have the key", n.Block.Name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/restore"
 )
 
 // MoveRequest is what a plan is to do for a move. The zero value is nothing.
@@ -107,7 +108,7 @@ func (p *planner) unknownTaken() string {
 	known := p.cluster.ApplicationNames()
 	for _, n := range p.cluster.Declared.Nodes {
 		if unknown := lists.Filter(n.Takes, func(name string) bool { return !slices.Contains(known, name) }); len(unknown) > 0 {
-			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, mostApplications))
+			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, restore.MostApplications))
 		}
 	}
 	return ""

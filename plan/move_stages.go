@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -45,7 +46,7 @@ func (p *planner) moveStage() {
 	case document.StageStart:
 		s.start()
 	case document.StageReturn:
-		s.awaitServices(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.cluster.Through()}, s.wait(nil))
+		s.restores.AwaitServices(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.cluster.Through()}, s.wait(nil))
 	case document.StageRetire:
 		s.expel(s.move.Origins())
 	case document.StageExpel:
@@ -98,7 +99,7 @@ func isSameMove(a, b *state.Move) bool {
 // limitToLast leaves out what needs a running service, and runs no command: the applications are stopped.
 func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 	if !m.Whole && len(m.Users) > 0 {
-		n.MakeQuick(lists.Map(m.Users, func(name string) string { return applicationPrefix + name }))
+		n.MakeQuick(lists.Map(m.Users, func(name string) string { return restore.ApplicationPrefix + name }))
 	}
 	var sources []*cluster.Source
 	for _, d := range s.cluster.SourcesOf(m.Block) {
@@ -120,12 +121,12 @@ func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 
 // source returns the backup that the new side gets: the last one, or before the cut-over the newest.
 func (s staging) source() *lineage.Candidate {
-	c, why := s.newestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() }), "there is no backup to copy"
+	c, why := s.restores.NewestUsable(func(b *state.Backup) bool { return b.Backup == s.move.Block && !b.IsPartial() }), "there is no backup to copy"
 	if s.move.Backup != "" {
-		c, why = s.backupNamed(s.move.Backup)
+		c, why = s.restores.BackupNamed(s.move.Backup)
 	}
 	if c != nil {
-		why = s.unreadable(c)
+		why = s.restores.Unreadable(c)
 	}
 	if why != "" {
 		s.refuse(diag.BackupUnfit, words.Capital(why), diag.Remedy(diag.BackupUnfit))
@@ -302,7 +303,7 @@ func (s staging) recoverSwarm() {
 	} else {
 		recovery.recover()
 		recovery.grow()
-		s.goOnRestoring()
+		s.restores.Continue()
 	}
 	s.checks()
 }
@@ -323,7 +324,7 @@ func (s staging) start() {
 		}
 		s.data.ContainerSteps(r, r.Containers, nil)
 	}
-	s.awaitServices(r, s.wait(s.move.Successors()))
+	s.restores.AwaitServices(r, s.wait(s.move.Successors()))
 }
 
 // wait returns what has to run on the nodes that successors name, or for nil on the old ones.

@@ -330,3 +330,11 @@ func (p *planner) retired(n *cluster.Need, r *state.Repository) (ids []string) {
 	}
 	return ids
 }
+
+// outOf names the backup of a restore, where it is known.
+func outOf(backup string) string {
+	if backup == "" {
+		return ""
+	}
+	return " from backup " + backup
+}

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -42,21 +41,21 @@ func (p *recovering) restoreAsked() {
 		}
 		p.unmet(Unmet{Code: diag.LeftoverStuck, About: goal, Node: name,
 			Reason: fmt.Sprintf("Recovery %s was interrupted after it had replaced a manager's state, and %s waits for it. It must be finished before another one can start.", id, name),
-			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. If Docker does not start on %[1]s any more, switch %[1]s off instead, and restore on another manager: %[2]s", name, p.restoreCommand(p.in.Restore, onto))})
+			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. If Docker does not start on %[1]s any more, switch %[1]s off instead, and restore on another manager: %[2]s", name, p.restores.Command(p.in.Restore, onto))})
 		return
 	}
 	if p.unplaced(goal) {
 		return
 	}
-	if p.in.Restore == "latest" && p.behind(goal) {
+	if p.in.Restore == "latest" && p.restores.RefusesClock(goal) {
 		return
 	}
-	c, why := p.askedBackup()
+	c, why := p.restores.AskedBackup()
 	if c == nil {
-		p.unmet(p.noBackup(goal, why))
+		p.unmet(p.restores.NoBackup(goal, why))
 		return
 	}
-	if p.refusesPartial(goal, c.Backup, nil) {
+	if p.restores.RefusesPartial(goal, c.Backup, nil) {
 		return
 	}
 	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)
@@ -118,77 +117,10 @@ func (p *recovering) restoreCut() bool {
 // restoreNewest is what to type for the newest state that a repository holds: the copy of a
 // survivor that a cut recovery has stored, where that is newer than every backup.
 func (p *recovering) restoreNewest() string {
-	if c, _ := p.newestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
+	if c, _ := p.restores.NewestBackup(true); c != nil && c.Backup.Kind == state.KindSafety {
 		return fmt.Sprintf("requeen plan -restore=%s (the state of %s at %s)", c.Backup.ID, c.Backup.Node, words.Time(c.Backup.TakenAt))
 	}
 	return "requeen plan -restore=latest"
-}
-
-// askedBackup is the backup that the operator asks for.
-func (p *planner) askedBackup() (*lineage.Candidate, string) {
-	if p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isApplication) {
-		return p.latestOfApplications()
-	}
-	if sources := p.latestData(); len(sources) > 0 {
-		if c, why := p.latestHolding(sources); c != nil || why != "" {
-			return c, why
-		}
-	}
-	if p.in.Restore == "latest" {
-		return p.newestBackup(false)
-	}
-	return p.backupByID(p.in.Restore)
-}
-
-// wholeID is the ID of the backup that begins or ends as was typed, or why none is meant.
-func (p *planner) wholeID(typed string) (id, why string) {
-	var fit []string
-	for _, r := range p.cluster.PlacesFirst() {
-		for _, b := range r.Backups {
-			if b.ID == typed {
-				return typed, ""
-			}
-			if state.NamesBackup(typed, b.ID) && !slices.Contains(fit, b.ID) {
-				fit = append(fit, b.ID)
-			}
-		}
-	}
-	switch len(fit) {
-	case 0:
-		return typed, ""
-	case 1:
-		return fit[0], ""
-	}
-	slices.Sort(fit)
-	return "", fmt.Sprintf("%q fits %d backups: %s. Type more of the ID", typed, len(fit), words.Some(fit))
-}
-
-// backupByID finds a backup of this cluster that can be read, whatever its epoch.
-func (p *planner) backupByID(typed string) (*lineage.Candidate, string) {
-	id, why := p.wholeID(typed)
-	if why != "" {
-		return nil, why
-	}
-	return p.backupNamed(id)
-}
-
-func (p *planner) backupNamed(id string) (*lineage.Candidate, string) {
-	why := "no repository that could be read has backup " + id
-	for _, r := range p.cluster.PlacesFirst() {
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			switch {
-			case b.ID != id:
-			case b.Problem != nil:
-				why = "backup " + id + " can't be used: " + b.Problem.Text
-			case b.Cluster != p.cluster.Declared.Cluster.Name || p.cluster.Identity.ID != "" && b.SwarmID != p.cluster.Identity.ID:
-				return nil, "backup " + id + " belongs to another cluster"
-			default:
-				return p.firstCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), ""
-			}
-		}
-	}
-	return nil, why
 }
 
 // leftHazards tells of prepared directories that nothing will use, and of engines that may
@@ -216,7 +148,7 @@ func (p *planner) madeAnew() {
 		return
 	}
 	s := p.cluster.Observed.Swarm
-	c := p.newestUsable(func(b *state.Backup) bool { return b.Epoch == s.Epoch || s.Epoch == "" })
+	c := p.restores.NewestUsable(func(b *state.Backup) bool { return b.Epoch == s.Epoch || s.Epoch == "" })
 	if c == nil || !s.CreatedAt.After(c.Backup.TakenAt.Add(cluster.MaxSkew)) {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/restore"
 )
 
 // running tells what the new cluster does to what runs (safety rule 15): it
@@ -185,11 +186,11 @@ func (p *recovering) finishedHazards(step int, store *state.Store) {
 	}
 	if len(stay) > 0 {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ServiceAdapted, Step: step,
-			Text:   fmt.Sprintf("%s had finished, and %s 0 replicas so that no task runs again.", services(stay), words.Plural(len(stay), "gets", "get")),
+			Text:   fmt.Sprintf("%s had finished, and %s 0 replicas so that no task runs again.", restore.Services(stay), words.Plural(len(stay), "gets", "get")),
 			Remedy: "The next deployment runs such a service again, and so does: docker service scale " + stay[0] + "=1"})
 	}
 	if len(repeat) > 0 {
-		p.hazard(diag.WorkRepeats, step, "", "%s had finished, but a global service may run again on every node", services(repeat))
+		p.hazard(diag.WorkRepeats, step, "", "%s had finished, but a global service may run again on every node", restore.Services(repeat))
 	}
 }
 

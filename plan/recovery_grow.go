@@ -189,7 +189,7 @@ func (p *recovering) returns(n *cluster.Node) bool {
 		if n.Fresh() && slices.ContainsFunc(p.cluster.OldEntries(n), cluster.IsVoter) {
 			return false // what it was counts for the quorum, and goes before it joins: see shape
 		}
-		if n.Fresh() && p.refills() {
+		if n.Fresh() && p.restores.Refills() {
 			return false // it gets its data before it joins: see shape
 		}
 		return h.Engine.Swarmless() || letGo(n)

@@ -18,19 +18,10 @@ import (
 // isRecoveryRefused reports whether the swarm needs a recovery, and the plan has said why it has none.
 func (p *planner) isRecoveryRefused() bool { return p.judged && p.plan.Recovery == nil }
 
-// identityLack says why this machine's identity file can't decrypt a backup, "" where nothing of the kind is known.
-func (p *planner) identityLack(c *lineage.Candidate) string {
-	why := p.in.Here.CannotDecrypt[c.Repository]
-	if why == "" || c.Backup.PlainStored {
-		return ""
-	}
-	return words.Sentence(fmt.Sprintf("Backup %s can't be decrypted here: %s", c.Backup.ID, why))
-}
-
 // keyLacks returns the keys and the rights that the restore of a backup needs, and that this machine lacks.
 func (p *planner) keyLacks(c *lineage.Candidate) (lacks []Unmet) {
 	b, key := c.Backup, p.cluster.Declared.Cluster.UnlockKey
-	if why := p.identityLack(c); why != "" {
+	if why := p.restores.IdentityLack(c); why != "" {
 		lacks = append(lacks, Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID}, Reason: why,
 			Remedy: fmt.Sprintf("Put a readable copy of the identity there, or correct identity in repository %q. Then plan again.", c.Repository)})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -41,12 +42,12 @@ func (p *recovering) retain(store *state.Store, replaced []string) {
 
 // rungRestore makes a new cluster out of the newest verified backup.
 func (p *recovering) rungRestore() {
-	if p.behind(p.goalLeader()) {
+	if p.restores.RefusesClock(p.goalLeader()) {
 		return
 	}
-	c, why := p.newestBackup(true)
-	if p.choice.IsAmbiguous() {
-		p.unmet(p.noBackup(p.goalLeader(), "No declared manager has the swarm's state ("+p.gone()+"), and "+why))
+	c, why := p.restores.NewestBackup(true)
+	if p.restores.IsAmbiguous() {
+		p.unmet(p.restores.NoBackup(p.goalLeader(), "No declared manager has the swarm's state ("+p.gone()+"), and "+why))
 		return
 	}
 	if c == nil {
@@ -73,32 +74,6 @@ func (p *recovering) managedElsewhere() bool {
 	p.unmet(Unmet{Code: diag.UndeclaredManager, About: p.goalLeader(),
 		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.", cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
 		Remedy: remedy + " If all its managers are lost for good: requeen plan -restore=latest"})
-	return true
-}
-
-// behind says so where the clocks of all hosts are ahead of the one here, and tells whether that
-// is so and backups seem to be of the future for it: an older one would be taken for the latest.
-func (p *planner) behind(goal cluster.Goal) bool {
-	if !slices.ContainsFunc(p.cluster.Manifests(), func(b state.Backup) bool { return b.TakenAt.After(p.in.Now.Add(cluster.MaxSkew)) }) {
-		return false
-	}
-	var least time.Duration
-	for _, n := range p.cluster.Nodes {
-		skew := n.Host.ClockSkew
-		switch {
-		case n.Host.Looked != state.Present:
-		case skew <= cluster.MaxSkew:
-			return false
-		case least == 0 || skew < least:
-			least = skew
-		}
-	}
-	if least == 0 {
-		return false
-	}
-	p.unmet(Unmet{Code: diag.ClockSkew, About: goal,
-		Reason: fmt.Sprintf("This machine's clock is %s behind those of the hosts. The newest backups seem to be from the future, so they can't be used.", words.Span(least)),
-		Remedy: "Set this machine's clock (NTP), then plan again."})
 	return true
 }
 
@@ -195,7 +170,7 @@ func (p *recovering) otherManager(c *lineage.Candidate) string {
 		or = "Or, if the backup may replace current data, too"
 	}
 	return fmt.Sprintf(" To restore it on another manager (%s), set restore_onto = %q in the recovery block, then plan again. %s: %s",
-		strings.Join(names, " or "), names[0], or, p.restoreCommand(c.Backup.ID, names[0]))
+		strings.Join(names, " or "), names[0], or, p.restores.Command(c.Backup.ID, names[0]))
 }
 
 // unfit says why a backup can't be restored onto a host.
@@ -318,9 +293,9 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.takeOver(target, p.backupMembers(b))
 	p.restoreHazards(b, target)
 	p.data.LackingData(c, target)
-	p.newerPartialHazards(b, allApplications)
+	p.restores.NewerPartialHazards(b, restore.AllApplications)
 	p.running(b.Opening.Content(), replaced)
-	p.restoreApplications(c, target)
+	p.restores.AfterRestore(c, target, p.completeNodes(b, b.Opening.Content()))
 }
 
 // hasNodeID tells whether a declared host holds a node ID.
@@ -349,7 +324,7 @@ func (p *recovering) restoreHazards(b *state.Backup, target *cluster.Node) {
 	p.readmitted(step, b.Opening.Content())
 	o := b.Raft.Objects
 	p.hazard(diag.StateGoesBack, step, target.Declared.Name, "The swarm goes back to what it was %s ago (%s): %s. All changes since then are lost%s%s%s%s",
-		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.unseenRepositories(), p.otherBranch())
+		words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), o.Held()+", "+words.Count(o.Nodes, "node", "nodes"), since, p.movedByHand(b.TakenAt), p.restores.UnseenRepositories(), p.restores.OtherBranch())
 }
 
 // movedByHand says which managers have a swarm's state beside its place that was written after a
@@ -370,19 +345,4 @@ func (p *recovering) movedByHand(since time.Time) (text string) {
 		}
 	}
 	return text
-}
-
-// unseenRepositories names those that may hold a newer backup than the one that is restored, for
-// nobody could look, as at a NAS that is not up yet; "" where there is none.
-func (p *planner) unseenRepositories() string {
-	var names []string
-	for _, r := range p.cluster.Observed.Repositories {
-		if r.Looked != state.Present {
-			names = append(names, r.Name)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(". A newer backup may be in %s, which can't be read now", words.List(names))
 }

@@ -95,16 +95,6 @@ func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool)
 	return kept, true
 }
 
-// refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
-func (p *planner) refusesTwoVersions(goal cluster.Goal) bool {
-	is := p.cluster.Condition
-	if is.Name != Forked && is.Name != Split {
-		return false
-	}
-	p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
-	return true
-}
-
 // otherSwarmHazard reports a copy of the swarm on other hosts that has made a backup since the swarm's own last one.
 func (p *planner) otherSwarmHazard() {
 	if b := p.cluster.StoredByAnother(); b != nil && p.in.Restore == "" {

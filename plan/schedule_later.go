@@ -48,9 +48,9 @@ func (p *planner) leavesDataOut(b schema.Backup) bool {
 		return false
 	}
 	if !p.plan.Recovery.MakesCluster() {
-		return p.unfinishedFrom() != nil && !slices.ContainsFunc(p.plan.Steps, Step.RestoresData)
+		return p.restores.UnfinishedFrom() != nil && !slices.ContainsFunc(p.plan.Steps, Step.RestoresData)
 	}
-	newest := p.newestUsable(p.protectsApplications)
+	newest := p.restores.NewestUsable(p.restores.ProtectsApplications)
 	isLeftOut := func(d state.BackupData) bool { return d.Kind != state.DataImage && !p.wantsPart(d.ID()) }
 	return newest != nil && (!p.bringsApplications || slices.ContainsFunc(newest.Backup.Data, isLeftOut))
 }

@@ -80,7 +80,7 @@ func (s *shaping) steps() {
 	s.updateNodes()
 	s.replaceManagers()
 	s.removeEntries()
-	s.startSteps()
+	s.restores.StartSteps()
 	s.rebalance()
 }
 

@@ -28,9 +28,9 @@ func (p *planner) emptyHosts() (hosts []*cluster.Node) {
 
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *shaping) joinHosts() {
-	s.fillSteps()
+	s.restores.FillSteps()
 	for _, n := range s.emptyHosts() {
-		if u := cmp.Or(unjoinable(s.cluster, n), s.refill.refusal(n)); u != nil {
+		if u := cmp.Or(unjoinable(s.cluster, n), s.restores.RefillRefusal(n)); u != nil {
 			s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
 			continue
 		}

@@ -87,7 +87,7 @@ func (s *shaping) findDrops() {
 		}
 		for _, m := range s.cluster.OldEntries(n) {
 			listed := func(d *drop) bool { return d.entry.ID == m.ID } // as another host's, whose address it has
-			joins := n.Fresh() && unjoinable(s.cluster, n) == nil && s.refill.unmet == nil
+			joins := n.Fresh() && unjoinable(s.cluster, n) == nil && s.restores.RefillRefusal(n) == nil
 			if !slices.ContainsFunc(s.drops, listed) && (n.Entry != nil || joins) {
 				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.cluster, m), remove: true,
 					why: fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)})

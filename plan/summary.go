@@ -18,7 +18,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 		return fmt.Sprintf("move from %s to %s, stage %s: %s", words.Some(m.From), words.Some(m.To), m.Stage, words.Count(len(p.plan.Steps), "step", "steps"))
 	}
 	if p.plan.Rollback != nil {
-		return p.rollbackSummary()
+		return p.restores.RollbackSummary()
 	}
 	var parts []string
 	for _, n := range needs {
@@ -34,7 +34,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if text := p.recoverySummary(); text != "" { // the backups are those of the swarm that is back
 		parts = slices.Insert(parts, 0, text)
 	}
-	if text := p.dataSummary(); text != "" {
+	if text := p.restores.DataSummary(); text != "" {
 		parts = append(parts, text)
 	}
 	if len(p.plan.FirstBackups) > 0 && p.plan.Recovery != nil {
@@ -46,7 +46,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if m := p.plan.Move; m != nil && m.Ahead != "" {
 		parts = append(parts, "then the copy ahead to "+words.Some(m.To))
 	}
-	if text := p.objectsSummary(); text != "" {
+	if text := p.restores.ObjectsSummary(); text != "" {
 		parts = append(parts, text)
 	}
 	if text := p.leftSteps(needs); text != "" {
@@ -79,8 +79,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 		return strings.Join(parts, "; ")
 	case p.in.Prune:
 		return "no backup is to be deleted"
-	case p.allThere != "":
-		return "nothing to do: " + p.allThere
+	case p.restores.AllThere != "":
+		return "nothing to do: " + p.restores.AllThere
 	}
 	text := "no backup is declared"
 	if len(needs) > 0 {

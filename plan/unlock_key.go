@@ -147,7 +147,7 @@ func within(dir, path string) string {
 // keyBeside says where the unlock key of a backup's time lies, where it is kept with the backups: the
 // managers may be sealed with it still, and a restore would go back to that time. It is "" without one.
 func (p *planner) keyBeside() string {
-	c := p.newestUsable((*state.Backup).KeyEscrowed)
+	c := p.restores.NewestUsable((*state.Backup).KeyEscrowed)
 	if c == nil {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
@@ -19,7 +20,7 @@ import (
 func (b *rollback) refuseShared(r data.Restore) {
 	refuse := func(id string, users []string) {
 		others := lists.Set(slices.DeleteFunc(users, b.wantsApplication))
-		if len(others) > 0 && !NamedBy(b.only, id) {
+		if len(others) > 0 && !state.NamedBy(b.only, id) {
 			b.refuseRollback(diag.SharedPart, fmt.Sprintf("To leave it as it is, add -exclude=%[1]s. To take it back for all who use it, add -only=%[1]s", words.Argument(id)),
 				"%s also %s %s, and would be changed by the rollback", words.Some(others), words.Plural(len(others), "uses", "use"), id)
 		}
@@ -87,7 +88,7 @@ func (b *rollback) refuseLacking() {
 		isListed := slices.ContainsFunc(b.from.Backup.Data, func(held state.BackupData) bool {
 			return held.Kind == d.Kind && slices.Contains([]string{state.SourceSubject(d.Name), d.Volume, d.Path}, state.SourceSubject(held.Name))
 		})
-		if isMounted && !isListed && !NamedBy(b.in.Exclude, d.ID()) {
+		if isMounted && !isListed && !state.NamedBy(b.in.Exclude, d.ID()) {
 			ids = lists.AppendNew(ids, d.ID())
 		}
 	}
@@ -119,11 +120,11 @@ func (b *rollback) warnOfKept(r data.Restore) {
 		kept = append(kept, "the image "+image)
 	}
 	if len(kept) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Not rolled back, since it is excluded or not in the backup: " + words.Few(kept, 8) + ".",
 			Remedy: "Check that the rest of the application can work with that."})
 	}
 	if len(unknown) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
 			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."})
 	}
 	b.warnOfCommon()
@@ -148,7 +149,7 @@ func (b *rollback) keptImages(r data.Restore) (excluded, unknown []string) {
 		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == image })
 		switch {
 		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.wantsPart(d.ID()) }):
-		case len(held) > 0 || NamedBy(b.exclude, imagePart(image)):
+		case len(held) > 0 || state.NamedBy(b.exclude, imagePart(image)):
 			excluded = append(excluded, image)
 		default:
 			unknown = append(unknown, image)
@@ -169,9 +170,9 @@ func (b *rollback) changeNothing(r data.Restore) {
 		return
 	}
 	b.warnOfKept(r)
-	b.allThere = "all that you ask for is as in backup " + b.parts.Backup
+	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 	if len(b.common) > 0 {
-		b.allThere += ", but for " + words.Some(lists.Map(b.common, func(dir commonDirectory) string { return dir.path })) + ", which is not compared"
+		b.AllThere += ", but for " + words.Some(lists.Map(b.common, func(dir commonDirectory) string { return dir.path })) + ", which is not compared"
 	}
 }
 
@@ -179,7 +180,7 @@ func (b *rollback) changeNothing(r data.Restore) {
 func (b *objectsBack) warnOfStacks(r data.Restore) {
 	for _, name := range b.heldApplications() {
 		isStack := slices.ContainsFunc(b.asked, func(s state.Spec) bool { return s.Stack() == name })
-		if !isStack || !NamedBy(b.in.Only, "stack."+name) {
+		if !isStack || !state.NamedBy(b.in.Only, "stack."+name) {
 			continue
 		}
 		isOf := func(application string) bool { return application == name }
@@ -196,8 +197,8 @@ func (b *objectsBack) warnOfStacks(r data.Restore) {
 			kept = append(kept, words.Some(added)+", added since the backup")
 		}
 		if len(kept) > 0 {
-			b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.", name, strings.Join(kept, "; ")),
-				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s", b.parts.Backup, applicationPrefix, name)})
+			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: fmt.Sprintf("stack.%s restores specs and what is missing. It leaves as they are: %s.", name, strings.Join(kept, "; ")),
+				Remedy: fmt.Sprintf("To take all of it back: requeen apply -restore=%s -only=%s%s", b.parts.Backup, ApplicationPrefix, name)})
 		}
 	}
 }

@@ -1,29 +1,26 @@
-package plan
+package restore
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/schema"
 )
 
-// restorePartsSafely plans a restore into a living swarm, unless it stops a service whose database is in an
+// Parts plans a restore into a living swarm, unless it stops a service whose database is in an
 // anonymous volume that it does not restore.
-func (p *planner) restorePartsSafely() {
+func (p *Planner) Parts() {
 	before := len(p.plan.Steps)
 	p.restorePartsAsked()
 	var stopped []string
 	for _, s := range p.plan.Steps[before:] {
-		if s.Kind == Quiesce && s.DataRestore != nil {
+		if s.Kind == document.Quiesce && s.DataRestore != nil {
 			stopped = append(stopped, s.DataRestore.Services...)
 		}
 	}
@@ -31,72 +28,44 @@ func (p *planner) restorePartsSafely() {
 	for _, service := range slices.Compact(stopped) {
 		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
 			p.plan.Steps, p.plan.Rollback = p.plan.Steps[:before], nil
-			p.unmet(Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
+			p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
 	}
 }
 
 // restoresAnonymous reports whether a step restores the volume that holds a database.
-func (p *planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
+func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
 	return slices.ContainsFunc(p.cluster.Sources, func(s *cluster.Source) bool {
 		return s.Volume == db.Volume && s.IsAnonymous && p.restoresSource(state.BackupData{Kind: s.Kind, Name: s.Name})
 	})
 }
 
-// PartSwarm names the swarm itself among the parts of a backup; its data are named as
-// their blocks are: volume.pgdata, directory.traefik.
-const PartSwarm = data.PartSwarm
-
-// DataNodesAtOnce is the number of nodes whose data are read side by side.
-const DataNodesAtOnce = data.NodesAtOnce
-
-// wantsPart tells whether a part of a backup is to be restored.
-func (p *planner) wantsPart(part string) bool { return p.in.wantsPart(part) }
-
-func (in Input) wantsPart(part string) bool {
-	return data.Request{Only: in.Only, Exclude: in.Exclude}.Wants(part)
-}
-
-func (in Input) request() data.Request {
-	return data.Request{Now: in.Now, Restore: in.Restore, Prune: in.Prune, Only: in.Only, Exclude: in.Exclude, Objects: lists.Filter(in.Only, IsObject),
-		RollsBack: slices.ContainsFunc(in.Only, isApplication)}
-}
-
-// dataBuilder is the planner as package data sees it.
-type dataBuilder struct{ p *planner }
-
-func (b dataBuilder) Add(n *cluster.Node, s Step) int                  { return b.p.add(n, s) }
-func (b dataBuilder) NewestUsable(has lineage.Want) *lineage.Candidate { return b.p.newestUsable(has) }
-func (b dataBuilder) OtherBranch() string                              { return b.p.otherBranch() }
-func (b dataBuilder) UsesOneBranch(used *state.Backup, other string)   { b.p.usesOneBranch(used, other) }
-func (b dataBuilder) UnseenRepositories() string                       { return b.p.unseenRepositories() }
-
 // restoreDataAsked plans the restore of data into a swarm that lives, of which nothing
 // else is touched.
-func (p *planner) restoreDataAsked() {
-	if len(p.busy) > 0 {
+func (p *Planner) restoreDataAsked() {
+	if p.swarm.IsBusy() {
 		return
 	}
 	goal := cluster.Goal{Value: "restore data of backup " + p.in.Restore}
-	if p.in.Restore == "latest" && p.behind(goal) {
+	if p.in.Restore == "latest" && p.RefusesClock(goal) {
 		return
 	}
 	if p.refusesTwoVersions(goal) {
 		return
 	}
-	c, why := p.askedBackup()
+	c, why := p.AskedBackup()
 	if c == nil {
-		p.unmet(p.noBackup(goal, why))
+		p.unmet(p.NoBackup(goal, why))
 		return
 	}
-	if why := p.unreadable(c); why != "" {
-		p.unmet(Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
+	if why := p.Unreadable(c); why != "" {
+		p.unmet(cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: why, Remedy: diag.Remedy(diag.BackupUnfit)})
 		return
 	}
 	through := p.cluster.Through()
 	if !p.cluster.Usable() || through == nil {
-		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
+		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so the services that use the data can't be stopped.",
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return
 	}
@@ -106,7 +75,7 @@ func (p *planner) restoreDataAsked() {
 		return
 	}
 	if !data.Holds(c.Backup, p.wantsPart) {
-		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
+		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return
 	}
@@ -120,20 +89,20 @@ func (p *planner) restoreDataAsked() {
 	case u != nil:
 		p.unmet(*u)
 	case len(lacks) > 0:
-		p.unmet(Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
+		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.data.RestoreSteps(r)
-		p.newerPartialHazards(c.Backup, goodCopies(r.List, false))
-		p.awaitServices(r, ServiceWait{Containers: p.data.Awaited(r)})
+		p.NewerPartialHazards(c.Backup, goodCopies(r.List, false))
+		p.AwaitServices(r, document.ServiceWait{Containers: p.data.Awaited(r)})
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
-		p.allThere = "the containers are as in backup " + c.Backup.ID
+		p.AllThere = "the containers are as in backup " + c.Backup.ID
 	default:
-		p.allThere = "every node that needs them has the images of backup " + c.Backup.ID
+		p.AllThere = "every node that needs them has the images of backup " + c.Backup.ID
 	}
 }
 
-// dataSummary names what is restored, and the steps in their order.
-func (p *planner) dataSummary() string {
+// DataSummary names what is restored, and the steps in their order.
+func (p *Planner) DataSummary() string {
 	var parts, sources []string
 	backup, at := "", 0
 	for _, s := range p.plan.Steps {
@@ -143,19 +112,19 @@ func (p *planner) dataSummary() string {
 		}
 		backup = r.Backup
 		switch s.Kind {
-		case RestoreVolume, LoadImage:
+		case document.RestoreVolume, document.LoadImage:
 			if sources = append(sources, "restore "+r.Kind+"."+r.Name+" on "+s.Node); len(sources) == 1 {
 				at = len(parts)
 			}
 			parts = append(parts, sources[len(sources)-1])
-		case Quiesce:
+		case document.Quiesce:
 			parts = append(parts, strings.TrimSpace("quiesce "+words.Few(r.Services, 5)))
-		case MakeMounts, StopContainers, RestoreContainers:
+		case document.MakeMounts, document.StopContainers, document.RestoreContainers:
 			parts = append(parts, s.Kind.Word()+" "+s.Node)
-		case RestoreFiles:
+		case document.RestoreFiles:
 			parts = append(parts, "put "+words.Count(len(r.Paths), "path", "paths")+" back into "+r.Kind+"."+r.Name+" on "+s.Node)
-		case AwaitServices:
-		case Adapt:
+		case document.AwaitServices:
+		case document.Adapt:
 			parts = append(parts, "adapt services")
 		default:
 			parts = append(parts, "resume")
@@ -174,7 +143,7 @@ func (p *planner) dataSummary() string {
 // withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
 // in the backup that is asked for. For latest, that is the newest one that has such a database.
 // services are those whose databases are named, by source.
-func (p *planner) withDatabaseSources(parts []string) (list []string, services map[string][]string) {
+func (p *Planner) withDatabaseSources(parts []string) (list []string, services map[string][]string) {
 	services = map[string][]string{}
 	for _, part := range parts {
 		var held []state.BackupData
@@ -187,7 +156,7 @@ func (p *planner) withDatabaseSources(parts []string) (list []string, services m
 		for _, d := range held {
 			list = append(list, d.ID())
 			for _, db := range d.Databases {
-				if NamedBy([]string{part}, state.DatabasePart+"."+db.Name) {
+				if state.NamedBy([]string{part}, state.DatabasePart+"."+db.Name) {
 					services[d.ID()] = append(services[d.ID()], db.Name)
 				}
 			}
@@ -196,8 +165,8 @@ func (p *planner) withDatabaseSources(parts []string) (list []string, services m
 	return list, services
 }
 
-func (p *planner) heldDatabases(part string) []state.BackupData {
-	c := p.newestUsable(func(b *state.Backup) bool {
+func (p *Planner) heldDatabases(part string) []state.BackupData {
+	c := p.NewestUsable(func(b *state.Backup) bool {
 		held := databasesNamed(b, part)
 		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
 		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
@@ -215,7 +184,7 @@ func (p *planner) heldDatabases(part string) []state.BackupData {
 // databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with
 // the files of that service's database, else its dumps. A pattern also means the dumps of other services.
 func databasesNamed(b *state.Backup, part string) []state.BackupData {
-	isNamed := func(name string) bool { return NamedBy([]string{part}, state.DatabasePart+"."+name) }
+	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
 	if d := b.Source(part); d != nil {
 		return []state.BackupData{*d}
 	}
@@ -238,11 +207,12 @@ func databasesNamed(b *state.Backup, part string) []state.BackupData {
 	return list
 }
 
-// DeclaresDump reports whether a configuration has a database block from which a step's dump is made.
-func DeclaresDump(cfg *schema.Config, name string, dump *state.Dump) bool {
-	return slices.ContainsFunc(cfg.Backups, func(b schema.Backup) bool {
-		return slices.ContainsFunc(b.Data, func(d schema.Data) bool {
-			return d.Dump != nil && d.Name == name && reflect.DeepEqual(data.DumpOf(d.Dump), dump)
-		})
-	})
+// refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
+func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
+	is := p.cluster.Condition
+	if is.Name != cluster.Forked && is.Name != cluster.Split {
+		return false
+	}
+	p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
+	return true
 }

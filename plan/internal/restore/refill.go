@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
@@ -21,24 +22,24 @@ type refill struct {
 	restores   []data.Restore // one for each backup
 	containers data.Restore   // of the newest backup, with its containers alone
 	lacks      []string       // say which data do not come back
-	unmet      *Unmet         // why the data can't come
+	unmet      *cluster.Unmet // why the data can't come
 }
 
-// protectsApplications reports whether a backup is of a block that has applications, and holds all of them.
-func (p *planner) protectsApplications(b *state.Backup) bool {
+// ProtectsApplications reports whether a backup is of a block that has applications, and holds all of them.
+func (p *Planner) ProtectsApplications(b *state.Backup) bool {
 	block := p.cluster.Declared.Backup(b.Backup)
 	return block != nil && block.Applications != nil && !b.IsPartial()
 }
 
-// planRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,
+// PlanRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
-func (p *planner) planRefill(needs []*cluster.Need) {
+func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 	hosts := p.refillHosts()
-	mayJoin := p.shapeWaits().Reason == "" && p.cluster.Usable() && p.cluster.Through() != nil
-	if !mayJoin || !p.refills() {
+	mayJoin := p.cluster.Usable() && p.cluster.Through() != nil
+	if !mayJoin || !p.Refills() {
 		return
 	}
-	f, newest := &p.refill, p.newestUsable(p.protectsApplications)
+	f, newest := &p.refill, p.NewestUsable(p.ProtectsApplications)
 	if newest == nil {
 		f.unmet = p.unreadRepository(needs)
 		return
@@ -74,7 +75,7 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
 		return
 	}
-	for _, n := range p.wanted(needs) {
+	for _, n := range wanted {
 		if isToCome := n.Due && !n.Met && !n.Unmet; isToCome && n.Block.Applications != nil {
 			n.Due, p.plan.FirstBackups = false, append(p.plan.FirstBackups, n.Block.Name)
 		}
@@ -82,24 +83,24 @@ func (p *planner) planRefill(needs []*cluster.Need) {
 }
 
 // refillHosts returns the empty hosts that can join.
-func (p *planner) refillHosts() []*cluster.Node {
-	return slices.DeleteFunc(p.emptyHosts(), func(n *cluster.Node) bool { return unjoinable(p.cluster, n) != nil })
+func (p *Planner) refillHosts() []*cluster.Node {
+	return slices.DeleteFunc(p.swarm.EmptyHosts(), func(n *cluster.Node) bool { return !p.swarm.CanJoin(n) })
 }
 
-// refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
+// Refills reports whether empty hosts are filled before they join. An interrupted recovery that has data
 // left to restore brings those itself.
-func (p *planner) refills() bool {
-	hasApplications := slices.ContainsFunc(p.in.Config.Backups, func(b schema.Backup) bool { return b.Applications != nil })
+func (p *Planner) Refills() bool {
+	hasApplications := slices.ContainsFunc(p.cluster.Declared.Backups, func(b schema.Backup) bool { return b.Applications != nil })
 	return hasApplications && p.cluster.Usable() && p.recoveryRestore() == nil
 }
 
 // unreadRepository says that the applications' backups can't be seen, nil where they can.
-func (p *planner) unreadRepository(needs []*cluster.Need) *Unmet {
+func (p *Planner) unreadRepository(needs []*cluster.Need) *cluster.Unmet {
 	at := slices.IndexFunc(needs, func(n *cluster.Need) bool { return n.Block.Applications != nil && n.Repo == nil })
 	if at < 0 || len(p.in.Exclude) > 0 {
 		return nil
 	}
-	return &Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", needs[at].Block.Repository),
+	return &cluster.Unmet{Code: diag.BackupUnfit, Reason: fmt.Sprintf("Repository %q can't be read, and may hold data for it.", needs[at].Block.Repository),
 		Remedy: "Make the repository reachable, then plan again. " + withoutRefill}
 }
 
@@ -107,9 +108,9 @@ const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'
 
 // namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
 // as after an interrupted refill, and no step changes that yet.
-func (p *planner) namesLostNode(to *data.Destination) bool {
-	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Adapt })
-	return !isAdapted && !p.partial() && slices.ContainsFunc(to.Services, func(a state.Application) bool {
+func (p *Planner) namesLostNode(to *data.Destination) bool {
+	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
+	return !isAdapted && !p.in.HasTargets && slices.ContainsFunc(to.Services, func(a state.Application) bool {
 		return p.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
 	})
 }
@@ -119,27 +120,27 @@ func wasRestored(d data.Restored) bool {
 	return slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
 }
 
-// refusal says why a host does not join, nil where it does.
-func (f *refill) refusal(n *cluster.Node) *Unmet {
-	if f.unmet == nil {
+// RefillRefusal says why a host does not join, nil where it does.
+func (p *Planner) RefillRefusal(n *cluster.Node) *cluster.Unmet {
+	if p.refill.unmet == nil {
 		return nil
 	}
-	u := *f.unmet
+	u := *p.refill.unmet
 	u.Reason = n.Declared.Name + " does not join yet, so that no service starts without its data. " + u.Reason
 	return &u
 }
 
 // bestCopy returns the newest backup with a good copy of a source, else the newest with any, else nil.
-func (p *planner) bestCopy(listed state.BackupData) *lineage.Candidate {
+func (p *Planner) bestCopy(listed state.BackupData) *lineage.Candidate {
 	isGood := func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) }
-	if c := p.newestUsable(isGood); c != nil {
+	if c := p.NewestUsable(isGood); c != nil {
 		return c
 	}
-	return p.newestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
+	return p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
 // destinationWith returns the swarm that answers, once the hosts have joined it.
-func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.Destination {
+func (p *Planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.Destination {
 	d := p.data.LiveDestination(b)
 	for _, n := range hosts {
 		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
@@ -154,7 +155,7 @@ func (p *planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.
 }
 
 // addRefill adds those of the wanted sources of a backup that the hosts lack.
-func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id string) bool) *Unmet {
+func (p *Planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id string) bool) *cluster.Unmet {
 	b := c.Backup
 	list, u := p.data.Restorable(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
 	if u != nil {
@@ -177,10 +178,10 @@ func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id stri
 		}
 		r.Images = append(r.Images, load)
 	}
-	why := p.unreadable(c)
+	why := p.Unreadable(c)
 	switch {
 	case why != "" && len(r.List) > 0:
-		return &Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. " + withoutRefill}
+		return &cluster.Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. " + withoutRefill}
 	case why == "" && len(r.List)+len(r.Images) > 0:
 		f.restores = append(f.restores, r)
 	}
@@ -189,7 +190,7 @@ func (p *planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id stri
 
 // needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
 // any other node the image would let a service start without its data.
-func (p *planner) needsImage(f *refill, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *Planner) needsImage(f *refill, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	isBound := func(a *state.Application) bool {
 		takers := f.to.Takers(a)
 		hasOther := slices.ContainsFunc(takers, func(o data.DestinationNode) bool { return !slices.Contains(f.hosts, o.Declared) })
@@ -203,7 +204,7 @@ func (p *planner) needsImage(f *refill, n *cluster.Node, b *state.Backup, held s
 
 // wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
 // and whose service has started elsewhere since.
-func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
 		p.lostDump(hosts, b, held)
 		return false
@@ -214,7 +215,7 @@ func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 	}
 	belongs := slices.Contains(hosts, p.cluster.Node(d.Node))
 	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
-		h := Hazard{Code: diag.DataLeftBehind, Node: d.Node,
+		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))}
 		p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
@@ -222,8 +223,8 @@ func (p *planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 	return belongs
 }
 
-// fillSteps are the steps before the hosts join.
-func (p *planner) fillSteps() {
+// FillSteps are the steps before the hosts join.
+func (p *Planner) FillSteps() {
 	for _, r := range p.refill.restores {
 		for _, load := range r.Images {
 			p.data.LoadImageStep(r, load)
@@ -242,8 +243,8 @@ func (p *planner) fillSteps() {
 	p.recordRefillContainers()
 }
 
-// startSteps are the steps after the hosts have joined: services that have no task get theirs.
-func (p *planner) startSteps() {
+// StartSteps are the steps after the hosts have joined: services that have no task get theirs.
+func (p *Planner) StartSteps() {
 	f := &p.refill
 	if len(f.restores) == 0 {
 		return
@@ -254,7 +255,7 @@ func (p *planner) startSteps() {
 	}
 	p.data.AdaptStep(all, nil)
 	p.refillContainerSteps()
-	wait := ServiceWait{Containers: p.data.Awaited(f.containers), Lacks: f.lacks}
+	wait := document.ServiceWait{Containers: p.data.Awaited(f.containers), Lacks: f.lacks}
 	for i := range f.to.Services {
 		a := &f.to.Services[i]
 		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })
@@ -265,11 +266,11 @@ func (p *planner) startSteps() {
 		wait.Services = append(wait.Services, a.Name)
 		for _, d := range all.List {
 			if d.Place.Volume != "" && data.Uses(a, &d.Place) {
-				wait.Volumes = append(wait.Volumes, VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
+				wait.Volumes = append(wait.Volumes, document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
 			}
 		}
 	}
-	p.awaitServices(all, wait)
+	p.AwaitServices(all, wait)
 }
 
 // serves reports whether a restore brings something that a service needs.
@@ -280,11 +281,11 @@ func serves(r data.Restore, a *state.Application) bool {
 }
 
 // lostDump notes a dump of which a replaced host had the only files. It can't be fed before that host has joined.
-func (p *planner) lostDump(hosts []*cluster.Node, b *state.Backup, held state.BackupData) {
+func (p *Planner) lostDump(hosts []*cluster.Node, b *state.Backup, held state.BackupData) {
 	if !slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) || p.data.IsRedundant(b, held, p.wantsPart) {
 		return
 	}
-	h := Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
+	h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
 		Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", b.ID, held.ID())}
 	p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
 }

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // clusterVolumes warns of services whose cluster volume was removed since the backup. The swarm accepts
@@ -25,8 +26,8 @@ func (b *objectsBack) clusterVolumes() {
 		}
 	}
 	for _, source := range gone.what {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas,
-			Text:   fmt.Sprintf("%s will not start: the swarm no longer has the cluster volume %s.", services(gone.names[source]), source),
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
+			Text:   fmt.Sprintf("%s will not start: the swarm no longer has the cluster volume %s.", Services(gone.names[source]), source),
 			Remedy: "No backup has its data. Create it on a manager: docker volume create --driver PLUGIN NAME"})
 	}
 }

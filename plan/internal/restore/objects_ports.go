@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // everywhere are the ports that a service takes on every node.
@@ -104,7 +105,7 @@ func (b *objectsBack) chosenPorts(s state.Spec, stay []state.Spec) {
 			gets, why = "gets", fmt.Sprintf(": %s uses %s now", o.Name, s.ChosenPorts[i])
 		}
 	}
-	b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas,
+	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
 		Text:   fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.", s.Name, gets, words.List(s.ChosenPorts), why),
 		Remedy: "To see the new one: docker service ls --filter name=" + s.Name})
 }

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -9,19 +9,13 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// Declined tells whether somebody has let the services of a restore of data run on what is there,
-// by taking ScaleWaitsLabel off all of them.
-func Declined(st *state.State, restore string) bool {
-	c := &cluster.Cluster{Observed: st}
-	return slices.ContainsFunc(c.PendingRestores(), func(r *cluster.PendingRestore) bool { return r.ID == restore && r.Declined })
-}
-
-// goOnRestoring plans what is left of restores of data that were cut.
-func (p *planner) goOnRestoring() {
-	if !p.cluster.Usable() || len(p.busy) > 0 {
+// Continue plans what is left of restores of data that were cut.
+func (p *Planner) Continue() {
+	if !p.cluster.Usable() || p.swarm.IsBusy() {
 		return
 	}
 	for _, r := range p.cluster.PendingRestores() {
@@ -35,7 +29,7 @@ func (p *planner) goOnRestoring() {
 		} else if r.Backup != "" && len(r.Sources) > 0 {
 			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + data.Flags("only", r.Sources)
 		}
-		p.unmet(Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
+		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
 			Reason: "A restore of their data was interrupted. This plan brings nodes back, and restores no data at the same time."})
 	}
 }
@@ -45,13 +39,13 @@ func goal(r *cluster.PendingRestore) cluster.Goal {
 	return cluster.Goal{Value: "the data of " + cmp.Or(data.Who(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}
 }
 
-func (p *planner) goOnRestore(r *cluster.PendingRestore) {
+func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	who, goal := cmp.Or(data.Who(r), words.List(r.Sources)), goal(r)
-	if p.upToRun(goal) {
+	if p.swarm.LeavesToRun(goal) {
 		return
 	}
 	stuck := func(code, reason, remedy string) {
-		p.unmet(Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
+		p.unmet(cluster.Unmet{Code: code, About: goal, Reason: words.Capital(words.Sentence(reason)), Remedy: remedy})
 	}
 	through := p.cluster.Through()
 	switch {
@@ -68,7 +62,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	end := func(why string) {
-		p.data.Step(through, Resume, Safe, data.ReleaseTimeout, DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
+		p.data.Step(through, document.Resume, document.Safe, data.ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
 	}
 	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.wantsPart(source) })
 	switch {
@@ -86,7 +80,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	c, why := p.backupByID(r.Backup)
-	without := " To start them with the current data instead: " + keepPlaces(wanted)
+	without := " To start them with the current data instead: " + KeepPlaces(wanted)
 	if c == nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
 		return
@@ -110,7 +104,7 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.data.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",
-			"Fix that, then plan again. To go on without the containers: "+keepPlaces(wanted))
+			"Fix that, then plan again. To go on without the containers: "+KeepPlaces(wanted))
 		return
 	}
 	if len(r.Again) == 0 {
@@ -122,9 +116,9 @@ func (p *planner) goOnRestore(r *cluster.PendingRestore) {
 
 // finishRestore plans the rest of an interrupted restore, and the wait for its containers. lacks name those that
 // can't come back.
-func (p *planner) finishRestore(r data.Restore, lacks []string) {
+func (p *Planner) finishRestore(r data.Restore, lacks []string) {
 	p.data.RestoreSteps(r)
-	p.awaitServices(r, ServiceWait{Containers: p.data.Awaited(r), Lacks: lacks})
+	p.AwaitServices(r, document.ServiceWait{Containers: p.data.Awaited(r), Lacks: lacks})
 }
 
 // restoreOvertaken plans for services that somebody has let run before their data came back.
@@ -132,12 +126,12 @@ func (p *planner) finishRestore(r data.Restore, lacks []string) {
 // belong there, and what has come since is set aside once that is approved; it is a restore
 // of its own, which leaves nothing of the former one. Otherwise only who knows the
 // application can tell which of the two is worth more.
-func (p *planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted, lacks []string) {
+func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted, lacks []string) {
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
-	keep := keepPlaces(wanted)
+	keep := KeepPlaces(wanted)
 	if !p.cluster.CameWith(r) {
-		p.unmet(Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
+		p.unmet(cluster.Unmet{Code: diag.RestoreOvertaken, About: cluster.Goal{Value: "the data of " + data.Who(r) + " are back"}, Reason: fmt.Sprintf("%s. The restore began at %s, and the current data may be newer than the backup.", since, words.Time(r.WithheldAt)),
 			Remedy: fmt.Sprintf("Choose. To keep the current data: %[3]s. To go back to the backup and move the current data aside: requeen plan -restore=%[1]s%[2]s", r.Backup, data.Flags("only", wanted), keep)})
 		return
 	}
@@ -145,21 +139,13 @@ func (p *planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	next.Withheld = append(next.Withheld, r.Again...)
 	first := len(p.plan.Steps) + 1
 	p.finishRestore(next, lacks)
-	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
+	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
 		Text: fmt.Sprintf("%s. There were no data when the restore began (%s). What %s has written to %s since then is moved aside, not deleted.",
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})
 }
 
-// keepPlaces is what to type so that services run without these data. An apply that is not
+// KeepPlaces is what to type so that services run without these data. An apply that is not
 // given that very plan would go on with the restore.
-func keepPlaces(sources []string) string {
+func KeepPlaces(sources []string) string {
 	return "requeen plan" + data.Flags("exclude", sources) + " -out now.plan, then requeen apply now.plan"
-}
-
-// outOf names the backup of a restore, where it is known.
-func outOf(backup string) string {
-	if backup == "" {
-		return ""
-	}
-	return " from backup " + backup
 }

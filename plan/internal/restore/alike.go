@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import "github.com/requeen/requeen/internal/words"
 
@@ -18,7 +18,7 @@ func (a *alike) add(what, name string) {
 	a.names[what] = append(a.names[what], name)
 }
 
-// services begin a sentence.
-func services(names []string) string {
+// Services begin a sentence.
+func Services(names []string) string {
 	return words.Plural(len(names), "Service ", "Services ") + words.Few(names, 8)
 }

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -11,12 +11,14 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
 // down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that a
 // service has started anew, unless the backup is named by its ID.
-func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
+func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
 	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || p.meansLatest() && d.Replaces == d.ID() }
 	repository := p.cluster.Observed.Repository(c.Repository)
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
@@ -29,7 +31,7 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if !held.Missing {
 			continue
 		}
-		if earlier := p.newestBefore(&b, func(o *state.Backup) bool { return holdsContainer(o, held.ID()) && p.copyIn(repository, o) != nil }); earlier != nil {
+		if earlier := p.newestBefore(&b, func(o *state.Backup) bool { return holdsContainer(o, held.ID()) && p.CopyIn(repository, o) != nil }); earlier != nil {
 			b.Containers[i] = *earlier.Backup.Container(held.ID())
 			b.Containers[i].Earlier = earlier.Backup.ID
 		}
@@ -39,7 +41,7 @@ func (p *planner) completed(c *lineage.Candidate) *lineage.Candidate {
 			continue
 		}
 		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
-			if !o.Holds(d.ID()) || p.copyIn(repository, o) == nil {
+			if !o.Holds(d.ID()) || p.CopyIn(repository, o) == nil {
 				return false
 			}
 			held := o.Source(d.ID())
@@ -67,7 +69,7 @@ func holdsContainer(b *state.Backup, id string) bool {
 }
 
 // newestBefore returns the newest regular backup that has something, of those before b in its block and on its branch.
-func (p *planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
+func (p *Planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candidate {
 	return p.selector.In(b.Epoch, b.ParentEpoch).WithPartial().Likeliest(func(o *state.Backup) bool {
 		isEarlier := o.Backup == b.Backup && o.TakenAt.Before(b.TakenAt)
 		return isEarlier && o.Kind == state.KindRegular && has(o)
@@ -75,7 +77,7 @@ func (p *planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candi
 }
 
 // deletedEarlier warns of data that an older backup holds, and that were gone before this one was made.
-func (p *planner) deletedEarlier(b *state.Backup) {
+func (p *Planner) deletedEarlier(b *state.Backup) {
 	var ids []string
 	lists := func(d state.BackupData) bool {
 		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
@@ -93,7 +95,7 @@ func (p *planner) deletedEarlier(b *state.Backup) {
 	for _, d := range deleted(older.Backup) {
 		ids = append(ids, d.ID())
 	}
-	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
+	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 		Text:   fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8), words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
 		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing"})
 }
@@ -101,19 +103,19 @@ func (p *planner) deletedEarlier(b *state.Backup) {
 // latestData are the parts that are asked for by name out of the latest backup, where they
 // are data alone: the latest is the newest backup that holds them then. A swarm is never
 // taken further back for the sake of its data.
-func (p *planner) latestData() []string {
-	if p.in.Restore != "latest" || p.wantsPart(PartSwarm) {
+func (p *Planner) latestData() []string {
+	if p.in.Restore != "latest" || p.wantsPart(data.PartSwarm) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(p.in.Only), func(id string) bool {
 		isContainer := strings.HasPrefix(id, state.ContainerPart+".")
-		return id == PartSwarm || IsObject(id) || isContainer || strings.Contains(id, "*") || !p.wantsPart(id)
+		return id == data.PartSwarm || IsObject(id) || isContainer || strings.Contains(id, "*") || !p.wantsPart(id)
 	})
 }
 
 // latestHolding is the newest verified backup that holds all of the sources, and anything
 // of them where one does; nil where none holds any.
-func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
+func (p *Planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	// Each source is to be as good as any backup has it: one that was always empty lowers no other's bar.
 	bars := slices.Clone(lineage.Grades)
 	const whole, some = 0, 1
@@ -121,7 +123,7 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	bar := map[string]int{}
 	for _, id := range sources {
 		bar[id] = slices.IndexFunc(bars, func(holds func(*state.Backup, string) bool) bool {
-			return p.newestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
+			return p.NewestUsable(func(b *state.Backup) bool { return holds(b, id) }) != nil
 		})
 		if bar[id] < 0 {
 			bar[id] = len(bars) - 1 // another branch may hold it
@@ -136,7 +138,7 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	if best == nil {
 		return nil, cmp.Or(why, p.heldApart(sources))
 	}
-	newest := p.newestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular })
+	newest := p.NewestUsable(func(b *state.Backup) bool { return b.Backup == best.Backup.Backup && b.Kind == state.KindRegular })
 	newest = cmp.Or(newest, best)
 	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
 	switch {
@@ -149,11 +151,11 @@ func (p *planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s. The newest of all, %s, holds nothing of %s",
 			best.Backup.ID, words.Span(p.in.Now.Sub(best.Backup.TakenAt)), words.List(sources), newest.Backup.ID, words.List(lacks))
 	}
-	return p.firstCopy(best), ""
+	return p.FirstCopy(best), ""
 }
 
 // holdsGood reports whether a backup has a good copy of a source, or of the databases in it that are asked for.
-func (p *planner) holdsGood(b *state.Backup, id string) bool {
+func (p *Planner) holdsGood(b *state.Backup, id string) bool {
 	if len(p.askedDatabases[id]) == 0 {
 		return b.HoldsWhole(id)
 	}
@@ -169,10 +171,10 @@ func doubtOf(b *state.Backup, sources []string) string {
 }
 
 // heldApart says where sources are that no backup holds together.
-func (p *planner) heldApart(sources []string) string {
+func (p *Planner) heldApart(sources []string) string {
 	var parts []string
 	for _, id := range sources {
-		c := p.newestUsable(func(b *state.Backup) bool { return b.HoldsAny(id) })
+		c := p.NewestUsable(func(b *state.Backup) bool { return b.HoldsAny(id) })
 		if c == nil {
 			return ""
 		}

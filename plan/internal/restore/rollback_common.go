@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
@@ -23,7 +24,7 @@ type commonDirectory struct {
 // commonDirectory reports whether a source is a directory that others use, and of which the applications mount only
 // parts. A database in such a part can't be put back by -files, so the rollback must not go on without it.
 func (b *rollback) commonDirectory(held state.BackupData, users []*state.Application) (commonDirectory, bool) {
-	if held.Kind != state.DataDirectory || NamedBy(b.only, held.ID()) {
+	if held.Kind != state.DataDirectory || state.NamedBy(b.only, held.ID()) {
 		return commonDirectory{}, false
 	}
 	place, _ := b.cluster.PlaceOf(b.from.Backup, held)
@@ -66,6 +67,6 @@ func (b *rollback) warnOfCommon() {
 			flags := lists.Map(dir.own, func(own string) string { return words.Argument("-files=" + own) })
 			remedy = fmt.Sprintf("To put that back too: requeen apply -restore=%s -only=%s %s", b.parts.Backup, words.Argument(dir.id), strings.Join(flags, " "))
 		}
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: text, Remedy: remedy})
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: text, Remedy: remedy})
 	}
 }

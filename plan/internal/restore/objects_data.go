@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
@@ -76,7 +77,7 @@ func (b *objectsBack) fillsFor(a *state.Application, held state.BackupData) bool
 }
 
 func (b *objectsBack) mayFill(held state.BackupData) bool {
-	return held.Kind != state.DataImage && !held.Missing && !NamedBy(b.in.Exclude, held.ID())
+	return held.Kind != state.DataImage && !held.Missing && !state.NamedBy(b.in.Exclude, held.ID())
 }
 
 // gone returns the IDs of the volumes and directories that come back because they are missing.
@@ -98,14 +99,14 @@ func (b *objectsBack) gone() (ids []string) {
 	}
 	isBrought := func(id string) bool { return b.wantsPart(id) || slices.Contains(ids, id) }
 	for _, held := range b.from.Backup.Data {
-		isOpen := held.Dump != nil && !b.wantsPart(held.ID()) && !NamedBy(b.in.Exclude, held.ID())
+		isOpen := held.Dump != nil && !b.wantsPart(held.ID()) && !state.NamedBy(b.in.Exclude, held.ID())
 		if isOpen && b.lacksDump(held, isBrought) {
 			ids = append(ids, held.ID())
 		}
 	}
 	unchecked = append(unchecked, b.uncheckedContainers()...)
 	if len(unchecked) > 0 {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NodeNotChecked,
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NodeNotChecked,
 			Text:   fmt.Sprintf("%s %s not checked, and %[2]s not restored.", words.Few(unchecked, 8), words.Plural(len(unchecked), "is", "are")),
 			Remedy: "To restore one that is gone, name it: -only=" + unchecked[0]})
 	}
@@ -115,7 +116,7 @@ func (b *objectsBack) gone() (ids []string) {
 // uncheckedContainers returns the IDs of the containers of which -only=missing can't know whether they are gone.
 func (b *objectsBack) uncheckedContainers() (ids []string) {
 	for _, held := range b.from.Backup.Containers {
-		isOpen := slices.Contains(b.in.Only, PartMissing) && !b.wantsPart(held.ID()) && !NamedBy(b.in.Exclude, held.ID())
+		isOpen := slices.Contains(b.in.Only, PartMissing) && !b.wantsPart(held.ID()) && !state.NamedBy(b.in.Exclude, held.ID())
 		if isOpen && b.cluster.ContainerPresence(held) == state.Unknown {
 			ids = append(ids, held.ID())
 		}
@@ -124,7 +125,7 @@ func (b *objectsBack) uncheckedContainers() (ids []string) {
 }
 
 // chooseData returns the restore of the data that are named or missing, and of the images that nodes lack.
-func (b *objectsBack) chooseData() (r data.Restore, u *Unmet) {
+func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 	r = data.Restore{ID: b.data.NewRestoreID(b.from), From: b.from, To: b.to, Replace: true, Through: b.through, Why: "You asked for a data restore"}
 	if !b.withData {
 		r.Why = "Data that services use are missing"
@@ -165,7 +166,7 @@ func fillRank(d data.Restored) int {
 
 // missingImages returns the images without which a service that is asked for can't start.
 func (b *objectsBack) missingImages() (list []data.ImageLoad) {
-	unnamed := func(id string) bool { return !b.wantsPart(id) && !NamedBy(b.in.Exclude, id) }
+	unnamed := func(id string) bool { return !b.wantsPart(id) && !state.NamedBy(b.in.Exclude, id) }
 	services := b.services()
 	for _, load := range b.data.ImageLoads(b.from.Backup, b.to, unnamed, false) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return a.Image == load.Held.Image.Reference })
@@ -232,18 +233,18 @@ func (b *objectsBack) adaptNamed(r data.Restore, names []string) {
 
 // awaitCreated plans the wait for the new services that ran when the backup was made.
 func (b *objectsBack) awaitCreated() {
-	var wait ServiceWait
-	var objects []ObjectBack
+	var wait document.ServiceWait
+	var objects []document.ObjectBack
 	for _, o := range b.made {
 		if applicationOf(o.Spec).Ran() {
-			wait.Services, objects = append(wait.Services, o.Name), append(objects, ObjectBack{Name: o.Name, ID: o.ID})
+			wait.Services, objects = append(wait.Services, o.Name), append(objects, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
 	if len(objects) == 0 {
 		return
 	}
 	limit := cmp.Or(b.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	id := b.step(AwaitServices, Safe, "service", objects, "Waits up to %s for %s. The run fails if a service does not run again, and says why",
+	id := b.step(document.AwaitServices, document.Safe, "service", objects, "Waits up to %s for %s. The run fails if a service does not run again, and says why",
 		words.Span(limit), words.Few(wait.Services, 8))
 	b.plan.Steps[id-1].Await, b.plan.Steps[id-1].TimeoutSeconds = &wait, seconds(limit)
 }

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -12,15 +12,16 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // This file finds the parts of a backup that application.NAME stands for.
 
-// applicationPrefix begins the name of a stack, a Compose project, or a service or container on its own.
-const applicationPrefix = "application."
+// ApplicationPrefix begins the name of a stack, a Compose project, or a service or container on its own.
+const ApplicationPrefix = "application."
 
-func isApplication(part string) bool { return strings.HasPrefix(part, applicationPrefix) }
+func isApplication(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
 
 // ownerOf returns the application of an object, "" for none.
 func ownerOf(s state.Spec) string {
@@ -33,13 +34,13 @@ func ownerOf(s state.Spec) string {
 func isService(s state.Spec) bool { return s.Kind == "service" }
 
 // wantsApplication reports whether -only names an application, and -exclude does not.
-func (p *planner) wantsApplication(name string) bool {
-	return name != "" && p.in.request().Names(applicationPrefix+name)
+func (p *Planner) wantsApplication(name string) bool {
+	return name != "" && p.in.request().Names(ApplicationPrefix+name)
 }
 
 // latestOfApplications returns the newest backup without a doubtful copy of the applications' data, else the newest.
 // The blocks that take most of them count. What an old backup holds never makes it the better one.
-func (p *planner) latestOfApplications() (*lineage.Candidate, string) {
+func (p *Planner) latestOfApplications() (*lineage.Candidate, string) {
 	takesApplications := func(b *state.Backup) bool {
 		block := p.cluster.Declared.Backup(b.Backup)
 		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
@@ -53,18 +54,18 @@ func (p *planner) latestOfApplications() (*lineage.Candidate, string) {
 	}
 	c, why := p.latest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
 	if c == nil && why == "" {
-		return p.newestBackup(false)
+		return p.NewestBackup(false)
 	}
 	if c != nil {
 		p.warnOfPassedOver(c.Backup)
 	}
-	return p.firstCopy(c), why
+	return p.FirstCopy(c), why
 }
 
 // flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
-func (p *planner) flawedCopies(b *state.Backup) (ids []string) {
+func (p *Planner) flawedCopies(b *state.Backup) (ids []string) {
 	for _, held := range b.Data {
-		if !held.Missing && !held.IsDoubtful() || NamedBy(p.in.Exclude, held.ID()) {
+		if !held.Missing && !held.IsDoubtful() || state.NamedBy(p.in.Exclude, held.ID()) {
 			continue
 		}
 		place, _ := p.cluster.PlaceOf(b, held) // a manifest names no application of a declared source
@@ -76,12 +77,12 @@ func (p *planner) flawedCopies(b *state.Backup) (ids []string) {
 }
 
 // warnOfPassedOver names the newest backup that latest has passed over for its data.
-func (p *planner) warnOfPassedOver(used *state.Backup) {
+func (p *Planner) warnOfPassedOver(used *state.Backup) {
 	newer := lists.Pointer(p.choice.Newer, func(c *lineage.Candidate) bool { return len(p.flawedCopies(c.Backup)) > 0 })
 	if newer == nil {
 		return
 	}
-	p.plan.Hazards = lists.AppendNew(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData,
+	p.plan.Hazards = lists.AppendNew(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
 		Text: fmt.Sprintf("Uses backup %s (%s old). The newer %s has no good copy of %s.",
 			used.ID, words.Span(p.in.Now.Sub(used.TakenAt)), newer.Backup.ID, words.Some(p.flawedCopies(newer.Backup))),
 		Remedy: "To use that one anyway: -restore=" + newer.Backup.ID})
@@ -101,37 +102,37 @@ func (b *objectsBack) limitToHeld() []string {
 	held := b.heldApplications()
 	for _, name := range slices.Concat(b.cluster.ApplicationNames(), lists.Map(b.parts.Held, ownerOf)) {
 		if b.wantsApplication(name) && !slices.Contains(held, name) {
-			b.in.Exclude = append(slices.Clone(b.in.Exclude), applicationPrefix+name)
+			b.in.Exclude = append(slices.Clone(b.in.Exclude), ApplicationPrefix+name)
 		}
 	}
 	return lists.Filter(held, b.wantsApplication)
 }
 
 // unknownApplications refuses the patterns that name no application of the backup.
-func (b *objectsBack) unknownApplications() *Unmet {
+func (b *objectsBack) unknownApplications() *cluster.Unmet {
 	held := b.heldApplications()
 	unknown := lists.Filter(b.in.Only, func(part string) bool {
-		return isApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return NamedBy([]string{part}, applicationPrefix+name) })
+		return isApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return state.NamedBy([]string{part}, ApplicationPrefix+name) })
 	})
 	if len(unknown) == 0 {
 		return nil
 	}
 	has := "It has no application at all."
 	if len(held) > 0 {
-		has = "It has " + words.Few(held, mostApplications) + "."
+		has = "It has " + words.Few(held, MostApplications) + "."
 	}
 	remedy := "Name one of those, or another backup: requeen backup list"
 	isOfUnknown := func(d state.BackupData) bool {
-		return !d.Missing && d.Application != "" && NamedBy(unknown, applicationPrefix+d.Application)
+		return !d.Missing && d.Application != "" && state.NamedBy(unknown, ApplicationPrefix+d.Application)
 	}
-	if older := b.newestUsable(func(o *state.Backup) bool { return o.ID < b.parts.Backup && slices.ContainsFunc(o.Data, isOfUnknown) }); older != nil {
+	if older := b.NewestUsable(func(o *state.Backup) bool { return o.ID < b.parts.Backup && slices.ContainsFunc(o.Data, isOfUnknown) }); older != nil {
 		remedy = "An older backup has its data: -restore=" + older.Backup.ID
 	}
-	return &Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
+	return &cluster.Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
 }
 
-// mostApplications is how many names of applications a message lists.
-const mostApplications = 50
+// MostApplications is how many names of applications a message lists.
+const MostApplications = 50
 
 // heldUsers returns the services and containers of the backup that are rolled back. A container has its image and mounts.
 func (b *objectsBack) heldUsers() (users []*state.Application) {
@@ -141,7 +142,7 @@ func (b *objectsBack) heldUsers() (users []*state.Application) {
 		}
 	}
 	for _, c := range b.from.Backup.Containers {
-		if b.wantsApplication(c.Application) && !NamedBy(b.in.Exclude, c.ID()) {
+		if b.wantsApplication(c.Application) && !state.NamedBy(b.in.Exclude, c.ID()) {
 			users = append(users, &state.Application{Name: c.Name, Image: c.Image, Mounts: c.Mounts})
 		}
 	}
@@ -171,7 +172,7 @@ func (b *rollback) expandApplications() {
 	backup, users := b.from.Backup, b.heldUsers()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if !b.isOfApplications(held, users) || NamedBy(b.in.Exclude, held.ID()) {
+		if !b.isOfApplications(held, users) || state.NamedBy(b.in.Exclude, held.ID()) {
 			continue
 		}
 		if dir, isCommon := b.commonDirectory(held, users); isCommon {
@@ -188,7 +189,7 @@ func (b *rollback) expandApplications() {
 	}
 	exclude := slices.Clone(b.in.Exclude)
 	for _, held := range backup.Data { // a name without a node also names another application's copy on another node
-		if NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.wantsPart(held.ID()) {
+		if state.NamedBy(ids, held.ID()) && !isOwn(held.ID()) && !b.wantsPart(held.ID()) {
 			exclude = append(exclude, held.ID())
 		}
 	}
@@ -198,7 +199,7 @@ func (b *rollback) expandApplications() {
 		}
 	}
 	b.in.Only, b.in.Exclude = slices.Concat(b.in.Only, ids), exclude
-	b.data = data.NewPlanner(b.in.request(), b.cluster, b.plan, dataBuilder{b.planner})
+	b.resetData()
 }
 
 // liveContainer is a container outside the swarm with its node.
@@ -210,7 +211,7 @@ type liveContainer struct {
 func (c liveContainer) id() string { return state.ContainerID(c.Name, c.node.Declared.Name) }
 
 // liveContainers returns the containers outside the swarm, of the nodes that were observed.
-func (p *planner) liveContainers() (list []liveContainer) {
+func (p *Planner) liveContainers() (list []liveContainer) {
 	for _, n := range p.cluster.Nodes {
 		if n.Host.Storage == nil {
 			continue

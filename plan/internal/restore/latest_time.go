@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -15,19 +15,19 @@ type timed struct {
 	typed   string
 	before  time.Time
 	meaning string // for the end of the summary
-	refusal *Unmet
+	refusal *cluster.Unmet
 }
 
 // admits reports whether a backup is from before the time, if one is named.
 func (t timed) admits(b *state.Backup) bool { return t.typed == "" || b.Taken().Before(t.before) }
 
 // meansLatest reports whether requeen chooses the backup: nobody has named one by its ID.
-func (p *planner) meansLatest() bool {
+func (p *Planner) meansLatest() bool {
 	return p.in.Restore == "" || p.in.Restore == "latest" || p.timed.typed != ""
 }
 
 // limitToTime makes a time in Restore mean latest, among the backups before that time.
-func (p *planner) limitToTime() {
+func (p *Planner) limitToTime() {
 	if before, isTime := state.TimeNamed(p.in.Restore, p.in.Now.In(cmp.Or(p.in.Zone, time.UTC))); isTime {
 		p.timed = timed{typed: p.in.Restore, before: before}
 		p.in.Restore, p.selector.Before = "latest", before
@@ -35,12 +35,12 @@ func (p *planner) limitToTime() {
 }
 
 // resolveTime puts that backup's ID in Restore, so that the rest of the planner need not search by time.
-func (p *planner) resolveTime() {
+func (p *Planner) resolveTime() {
 	if p.timed.typed == "" {
 		return
 	}
 	before := p.timed.before
-	c, why := p.askedBackup()
+	c, why := p.AskedBackup()
 	p.selector.Before = time.Time{}
 	if c != nil {
 		p.in.Restore = c.Backup.ID
@@ -50,5 +50,11 @@ func (p *planner) resolveTime() {
 	if len(p.choice.Newer) == 0 && !p.choice.IsAmbiguous() {
 		why = "no repository that could be read has a good backup from before " + words.LocalTime(before)
 	}
-	p.timed.refusal = new(p.noBackup(cluster.RestoreGoal(p.timed.typed), why))
+	p.timed.refusal = new(p.NoBackup(cluster.RestoreGoal(p.timed.typed), why))
 }
+
+// TimeMeaning returns the end of the summary that says which backup a time means, or "".
+func (p *Planner) TimeMeaning() string { return p.timed.meaning }
+
+// TimeRefusal says why no backup fits the time, nil if one does or no time is named.
+func (p *Planner) TimeRefusal() *cluster.Unmet { return p.timed.refusal }

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/schema"
 )
@@ -27,10 +28,10 @@ type rollback struct {
 }
 
 // rollBack plans -only=application.NAME.
-func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
-	c, why := p.askedBackup()
+func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
+	c, why := p.AskedBackup()
 	if c == nil {
-		p.unmet(p.noBackup(goal, why))
+		p.unmet(p.NoBackup(goal, why))
 		return
 	}
 	parts, u := p.opened(goal, c)
@@ -40,7 +41,7 @@ func (p *planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	}
 	from := p.candidateOf(parts)
 	b := &rollback{only: p.in.Only, exclude: p.in.Exclude,
-		objectsBack: &objectsBack{planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: true}}
+		objectsBack: &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: true}}
 	_, unknown := askedObjects(p.in.Only, nil, parts)
 	if u := cmp.Or(b.unknownApplications(), p.holdsNot(goal, parts, unknown, "Backup "+parts.Backup+" does")); u != nil {
 		p.unmet(*u)
@@ -107,7 +108,7 @@ func (b *rollback) takeOver(r *data.Restore) {
 
 func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.refused = true
-	b.unmet(Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
+	b.unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
 }
 
 // partFlags returns the flags that name parts of a backup.
@@ -117,7 +118,7 @@ func partFlags(only, exclude []string) []string {
 
 // describe says in the plan what is rolled back, and which backup is made first.
 func (b *rollback) describe(r data.Restore) {
-	d := &Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: partFlags(b.only, b.exclude)}
+	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: partFlags(b.only, b.exclude)}
 	b.plan.Rollback = d
 	live := lists.Map(lists.Filter(b.parts.Live, isService), ownerOf)
 	for _, c := range b.liveContainers() {
@@ -126,7 +127,7 @@ func (b *rollback) describe(r data.Restore) {
 	var undone []string
 	for _, name := range b.names {
 		if slices.Contains(live, name) {
-			undone = append(undone, applicationPrefix+name)
+			undone = append(undone, ApplicationPrefix+name)
 		}
 	}
 	if len(undone) > 0 {
@@ -150,12 +151,12 @@ func (b *rollback) describe(r data.Restore) {
 		}
 	}
 	if replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills }); replacesData && d.BackupBlock != "" {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs,
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
 			Text:   "The backup that undoes this rollback is made before " + words.Some(b.names) + " " + words.Plural(len(b.names), "stops", "stop") + ". What is written in between is in no backup, only in the data that are moved aside.",
 			Remedy: "If the undo must lose no write, keep the clients away before you apply the plan."})
 	}
 	if why != "" {
-		b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
 			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status"})
 	}
 }
@@ -178,8 +179,8 @@ func (b *rollback) planSteps(r data.Restore) {
 	}
 	b.data.RestoreSteps(r)
 	added := lists.Map(b.addedContainers(), liveContainer.id)
-	containers := lists.Filter(b.data.Awaited(r), func(c ContainerAt) bool { return !slices.Contains(added, state.ContainerID(c.Name, c.Node)) })
-	b.awaitServices(r, ServiceWait{Services: b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() }), Containers: containers})
+	containers := lists.Filter(b.data.Awaited(r), func(c document.ContainerAt) bool { return !slices.Contains(added, state.ContainerID(c.Name, c.Node)) })
+	b.AwaitServices(r, document.ServiceWait{Services: b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() }), Containers: containers})
 	b.warnOfObjects()
 }
 
@@ -228,7 +229,7 @@ func (b *rollback) addedContainers() []liveContainer {
 		ran := slices.ContainsFunc(b.from.Backup.Containers, func(held state.BackupContainer) bool {
 			return held.Running && held.Name == c.Name && b.cluster.Successor(held.Node, held.NodeID) == c.node
 		})
-		isKept := c.Excluded || NamedBy(b.in.Exclude, c.id()) || !b.takesContainer(c)
+		isKept := c.Excluded || state.NamedBy(b.in.Exclude, c.id()) || !b.takesContainer(c)
 		return b.wantsApplication(c.Application()) && b.isUp(c) && !ran && !isKept
 	})
 }
@@ -244,21 +245,21 @@ func (b *rollback) takesContainer(c liveContainer) bool {
 
 // stopAdded plans that what was added stays stopped. Until this step a rollback that is given up starts it again.
 func (b *rollback) stopAdded(r data.Restore) {
-	work := DataRestore{ID: r.ID, Backup: b.parts.Backup}
+	work := document.DataRestore{ID: r.ID, Backup: b.parts.Backup}
 	for _, list := range words.Alike(b.addedContainers(), func(c liveContainer) string { return c.node.Declared.Name }) {
-		id := b.data.Step(list[0].node, StopContainers, Interrupts, createTimeout, work, "Leaves %s stopped, which did not run when the backup was made. Nothing is removed",
+		id := b.data.Step(list[0].node, document.StopContainers, document.Interrupts, createTimeout, work, "Leaves %s stopped, which did not run when the backup was made. Nothing is removed",
 			words.List(lists.Map(list, func(c liveContainer) string { return c.Name })))
-		b.plan.Steps[id-1].Containers = lists.Map(list, func(c liveContainer) ContainerWork { return ContainerWork{Name: c.Name} })
+		b.plan.Steps[id-1].Containers = lists.Map(list, func(c liveContainer) document.ContainerWork { return document.ContainerWork{Name: c.Name} })
 	}
 	if work.Services = b.added; len(b.added) > 0 {
-		id := b.data.Step(b.through, Adapt, Interrupts, data.ReleaseTimeout, work, "Stops %s, which %s added since the backup. Nothing is removed",
+		id := b.data.Step(b.through, document.Adapt, document.Interrupts, data.ReleaseTimeout, work, "Stops %s, which %s added since the backup. Nothing is removed",
 			words.List(b.added), words.Plural(len(b.added), "was", "were"))
-		b.plan.Steps[id-1].Adapt = &Adaptation{Stopped: b.added}
+		b.plan.Steps[id-1].Adapt = &document.Adaptation{Stopped: b.added}
 	}
 }
 
-// rollbackSummary names the applications that are rolled back.
-func (p *planner) rollbackSummary() string {
+// RollbackSummary names the applications that are rolled back.
+func (p *Planner) RollbackSummary() string {
 	r := p.plan.Rollback
 	if r.BackupBlock == "" {
 		return fmt.Sprintf("roll %s back to backup %s", words.Some(r.Applications), r.Backup)

@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -35,8 +36,8 @@ func (b *objectsBack) volumesOf(s state.Spec) (list []*cluster.Source) {
 // another backup: it would begin on an empty one, and nothing would restore the data then.
 func (b *objectsBack) refuseEmptyStart(s state.Spec) {
 	for _, d := range b.volumesOf(s) {
-		other := b.newestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
-		if other == nil || NamedBy(b.in.Exclude, d.ID()) {
+		other := b.NewestUsable(func(o *state.Backup) bool { return o.HoldsAny(d.ID()) })
+		if other == nil || state.NamedBy(b.in.Exclude, d.ID()) {
 			continue
 		}
 		n := b.cluster.Node(d.Node)
@@ -99,14 +100,14 @@ func (b *objectsBack) untied(o objectMade) {
 		if away := state.Unfulfilled(n.Entry, b.constraints(s)); len(away) > 0 {
 			isItsVolume := d.Found || slices.Contains(d.Quiesce, s.Name) // else it may have one of its own
 			if s.Fields["mode"].Value != state.ModeGlobal && isItsVolume {
-				b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
+				b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 					Text:   fmt.Sprintf("Service %s can't start on %s, which is to have its volume %s: %s %s it away.", s.Name, d.Node, d.Volume, words.List(away), words.Plural(len(away), "keeps", "keep")),
 					Remedy: b.data.LetStart(n, away, s.Name, false)})
 			}
 			continue
 		}
 		if b.startsElsewhere(s, d) {
-			b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Node: d.Node,
+			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 				Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
 				Remedy: fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)})
 		}
@@ -157,11 +158,11 @@ each:
 	}
 	for _, constraint := range one.what {
 		who := one.names[constraint]
-		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more", services(who), words.Plural(len(who), "its", "their"), constraint)
+		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no node meets %s constraint %s any more", Services(who), words.Plural(len(who), "its", "their"), constraint)
 	}
 	for _, constraints := range together.what {
 		who := together.names[constraints]
-		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)", services(who), words.Plural(len(who), "its", "their"), constraints)
+		b.hazard(diag.NotAsItWas, 0, "", "%s will not start: no active node meets all of %s constraints (%s)", Services(who), words.Plural(len(who), "its", "their"), constraints)
 	}
 }
 
@@ -189,7 +190,7 @@ func (b *objectsBack) meansAnotherID(s state.Spec, constraint string) bool {
 	if only {
 		text, sign = "will not start", "=="
 	}
-	b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
+	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Text: fmt.Sprintf("Service %s %s: its constraint %s means %s, which has another ID since it joined again.", s.Name, text, constraint, now[0].Name),
 		Remedy: fmt.Sprintf("Once the service is there: docker service update --constraint-rm '%s' --constraint-add 'node.id%s%s' %s", constraint, sign, now[0].ID, s.Name)})
 	return true
 }

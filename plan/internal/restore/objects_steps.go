@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -12,12 +12,13 @@ import (
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // objectsBack are the single objects that a plan brings back.
 type objectsBack struct {
-	*planner
+	*Planner
 	parts   *state.Parts
 	from    *lineage.Candidate
 	to      *data.Destination
@@ -49,7 +50,7 @@ type objectMade struct {
 // choose decides what becomes of each object that is asked for.
 func (b *objectsBack) choose() {
 	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
-	if b.refusesPartial(b.goal, b.from.Backup, b.asked) {
+	if b.RefusesPartial(b.goal, b.from.Backup, b.asked) {
 		b.refused = true
 		return
 	}
@@ -61,19 +62,19 @@ func (b *objectsBack) choose() {
 }
 
 func (b *objectsBack) nothingToDo() {
-	b.allThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
+	b.AllThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
 	if len(b.asked) == 0 {
-		b.allThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
+		b.AllThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
 	}
 	if b.in.Restore == "latest" {
-		b.allThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
+		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
 	}
 }
 
 func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
 	b.refused = true
-	u := Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
-	if !slices.ContainsFunc(b.plan.Unmet, func(o Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
+	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
+	if !slices.ContainsFunc(b.plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
 		b.unmet(u)
 	}
 }
@@ -146,7 +147,7 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 func (b *objectsBack) named(s state.Spec) bool {
 	return slices.ContainsFunc(b.in.Only, func(part string) bool {
 		pattern, _ := Renamed(part)
-		return NamedBy([]string{pattern}, s.Part())
+		return state.NamedBy([]string{pattern}, s.Part())
 	})
 }
 
@@ -231,7 +232,7 @@ func (b *objectsBack) steps(r data.Restore) {
 	b.specSteps(r, servers)
 	b.adaptServices(r, servers)
 	b.awaitCreated()
-	b.awaitServices(r, ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
+	b.AwaitServices(r, document.ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
 	b.warnOfObjects()
 }
 
@@ -306,7 +307,7 @@ func (b *objectsBack) warnOfObjects() {
 	for _, settings := range lost.what {
 		who := lost.names[settings]
 		b.hazard(diag.NotAsItWas, 0, "", "%s %s back without %s %s: this swarm's engines are older than Docker 29, which has that setting",
-			services(who), words.Plural(len(who), "comes", "come"), words.Plural(len(who), "its", "their"), settings)
+			Services(who), words.Plural(len(who), "comes", "come"), words.Plural(len(who), "its", "their"), settings)
 	}
 }
 
@@ -317,7 +318,7 @@ func (b *objectsBack) update(is func(objectMade) bool) {
 		for _, c := range o.changes {
 			changes = append(changes, changed(c))
 		}
-		id := b.step(UpdateService, Destructive, o.Kind, []ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest()}},
+		id := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest()}},
 			"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
 		b.hazard(diag.ServiceReplaced, id, b.through.Declared.Name, "%s: %s", o.Name, strings.Join(changes, "; "))
 	}
@@ -332,10 +333,10 @@ func (b *objectsBack) createSome(kind string, is func(objectMade) bool) {
 
 // create plans the step for the objects of one kind.
 func (b *objectsBack) create(kind string, list []objectMade) {
-	var objects []ObjectBack
+	var objects []document.ObjectBack
 	var named, along []string
 	for _, o := range list {
-		object := ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
+		object := document.ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
 		text := o.Name
 		if o.as != "" {
 			text += " as " + o.as
@@ -357,12 +358,12 @@ func (b *objectsBack) create(kind string, list []objectMade) {
 		"secret":  ". Their values go only from the backup to a manager",
 		"service": ". Tasks start once their nodes have the images",
 	}[kind]
-	b.step(CreateObjects, Safe, kind, objects, "%s", reason)
+	b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
 }
 
-func (b *objectsBack) step(kind Kind, risk Risk, of string, objects []ObjectBack, format string, args ...any) int {
-	return b.add(b.through, Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(createTimeout), Repository: b.parts.Repository,
-		Objects: &ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))})
+func (b *objectsBack) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) int {
+	return b.swarm.Add(b.through, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(createTimeout), Repository: b.parts.Repository,
+		Objects: &document.ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))})
 }
 
 // images says whose images may be others by now.
@@ -397,7 +398,7 @@ func (b *objectsBack) logins() {
 	if len(names) == 1 {
 		who = names[0]
 	}
-	b.plan.Hazards = append(b.plan.Hazards, Hazard{Code: diag.NotAsItWas,
+	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
 		Text:   fmt.Sprintf("The registry login of %s comes from the backup, and may have expired.", words.Few(names, 8)),
 		Remedy: "If an image can't be pulled, log in on a manager (docker login), then: docker service update --with-registry-auth " + who})
 }

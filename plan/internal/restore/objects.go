@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"fmt"
@@ -11,6 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
@@ -28,34 +30,18 @@ func IsObject(part string) bool {
 	return part == PartMissing || named && (kind == "stack" || isApplication(part) || slices.Contains(ObjectKinds, kind))
 }
 
-// AskedBy are the flags that ask for parts of a backup, in one order.
-func AskedBy(restore string, only, exclude []string) []string {
-	list := []string{"-restore=" + restore}
-	for _, part := range only {
-		list = append(list, "-only="+part)
-	}
-	for _, part := range exclude {
-		list = append(list, "-exclude="+part)
-	}
-	slices.Sort(list)
-	return slices.Compact(list)
-}
-
 // Renamed takes a part apart that gives an object another name: secret.old=new.
 func Renamed(part string) (pattern, as string) {
 	pattern, as, _ = strings.Cut(part, "=")
 	return pattern, as
 }
 
-// NamedBy tells whether one of the patterns names a part; * stands for anything.
-func NamedBy(patterns []string, part string) bool { return state.NamedBy(patterns, part) }
-
 // names tells whether a pattern names an object, by itself, its stack or its application.
 func names(pattern string, s state.Spec) bool {
 	if isApplication(pattern) {
-		return ownerOf(s) != "" && NamedBy([]string{pattern}, applicationPrefix+ownerOf(s))
+		return ownerOf(s) != "" && state.NamedBy([]string{pattern}, ApplicationPrefix+ownerOf(s))
 	}
-	return NamedBy([]string{pattern}, s.Part()) || s.Stack() != "" && NamedBy([]string{pattern}, "stack."+s.Stack())
+	return state.NamedBy([]string{pattern}, s.Part()) || s.Stack() != "" && state.NamedBy([]string{pattern}, "stack."+s.Stack())
 }
 
 // excluded tells whether somebody wants an object to stay away.
@@ -136,42 +122,42 @@ func counterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
 
 // restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
 // data first, so that no service begins without them, then of single objects.
-func (p *planner) restorePartsAsked() {
+func (p *Planner) restorePartsAsked() {
 	if !slices.ContainsFunc(p.in.Only, IsObject) {
 		p.restoreDataAsked()
 		return
 	}
-	if len(p.busy) > 0 {
+	if p.swarm.IsBusy() {
 		return
 	}
 	goal := cluster.Goal{Value: "bring back " + words.Some(p.in.Only) + " from backup " + p.in.Restore}
 	through := p.cluster.Through()
 	switch {
-	case p.in.Restore == "latest" && p.behind(goal), p.refusesTwoVersions(goal):
+	case p.in.Restore == "latest" && p.RefusesClock(goal), p.refusesTwoVersions(goal):
 		return
 	case !p.cluster.Usable() || through == nil:
-		p.unmet(Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
+		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
 			Remedy: "Bring the swarm back first: requeen plan"})
 		return
 	case p.in.NoLock:
-		p.unmet(Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
+		p.unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
 		return
 	case slices.ContainsFunc(p.in.Only, isApplication):
 		p.rollBack(goal, through)
 		return
 	}
-	data := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != PartSwarm && !IsObject(part) })
-	parts, u := p.partsToUse(goal, data)
+	withData := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != data.PartSwarm && !IsObject(part) })
+	parts, u := p.partsToUse(goal, withData)
 	if u != nil {
 		p.unmet(*u)
 		return
 	}
 	from := p.candidateOf(parts)
-	b := &objectsBack{planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: data}
+	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: withData}
 	b.choose()
 	for _, o := range b.updated {
-		if data { // they would be back before the release that they belong to
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+applicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+		if withData { // they would be back before the release that they belong to
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
 	r, u := b.chooseData()
@@ -186,13 +172,13 @@ func (p *planner) restorePartsAsked() {
 		b.nothingToDo()
 	default:
 		b.steps(r)
-		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
+		p.NewerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }
 
 // candidateOf returns the backup that was opened.
-func (p *planner) candidateOf(parts *state.Parts) *lineage.Candidate {
-	backups := p.in.State.Repository(parts.Repository).Backups
+func (p *Planner) candidateOf(parts *state.Parts) *lineage.Candidate {
+	backups := p.cluster.Observed.Repository(parts.Repository).Backups
 	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
 	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
 }
@@ -202,11 +188,11 @@ const mostSearched = 10
 
 // partsToUse are what was read of the backup that is asked for. Of latest that is the newest that
 // holds all that is named: a backup that was made after the loss lacks it.
-func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet) {
+func (p *Planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *cluster.Unmet) {
 	if data || p.in.Restore != "latest" {
-		c, why := p.askedBackup()
+		c, why := p.AskedBackup()
 		if c == nil {
-			return nil, new(p.noBackup(goal, why))
+			return nil, new(p.NoBackup(goal, why))
 		}
 		parts, u := p.opened(goal, c)
 		if u == nil {
@@ -220,23 +206,23 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	}
 	var searched []string
 	var newest *state.Parts
-	var damaged *Unmet // of the newest backup that is
+	var damaged *cluster.Unmet // of the newest backup that is
 	further := false
 	for {
 		c, why := p.latest(p.selector, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
 		if isExhausted := len(searched) > 0 && p.choice.IsAmbiguous(); why != "" && !isExhausted {
-			return nil, new(p.noBackup(goal, why))
+			return nil, new(p.NoBackup(goal, why))
 		}
 		if further = c != nil && len(searched) == mostSearched; c == nil || further {
 			break
 		}
 		searched = append(searched, c.Backup.ID)
-		parts, u := p.opened(goal, p.firstCopy(c))
+		parts, u := p.opened(goal, p.FirstCopy(c))
 		if u != nil && (parts == nil || !parts.Damaged) {
 			return nil, u
 		}
 		if u != nil { // an older one may serve
-			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.OlderHoldsData, Text: u.Reason, Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + c.Backup.ID})
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData, Text: u.Reason, Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + c.Backup.ID})
 			if damaged == nil {
 				damaged = u
 			}
@@ -247,7 +233,7 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 			if newest != nil || damaged != nil {
 				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
 			}
-			p.usesOneBranch(c.Backup, p.otherBranch())
+			p.UsesOneBranch(c.Backup, p.OtherBranch())
 			return parts, nil
 		}
 		if newest == nil {
@@ -258,8 +244,8 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 	case newest == nil && damaged != nil:
 		return nil, damaged
 	case newest == nil:
-		_, why := p.newestBackup(false)
-		return nil, new(p.noBackup(goal, why))
+		_, why := p.NewestBackup(false)
+		return nil, new(p.NoBackup(goal, why))
 	}
 	_, nothing := askedObjects(p.in.Only, nil, newest)
 	who := "The newest backup, " + newest.Backup + ", does"
@@ -277,12 +263,12 @@ func (p *planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *Unmet
 }
 
 // olderWith is the newest backup before another that holds the data which are asked for, too.
-func (p *planner) olderWith(than *state.Backup) *state.Backup {
+func (p *Planner) olderWith(than *state.Backup) *state.Backup {
 	data := p.latestData()
 	if len(data) == 0 {
 		return nil
 	}
-	c := p.newestUsable(func(b *state.Backup) bool {
+	c := p.NewestUsable(func(b *state.Backup) bool {
 		return b.TakenAt.Before(than.TakenAt) && !slices.ContainsFunc(data, func(id string) bool { return !b.HoldsAny(id) })
 	})
 	if c == nil {
@@ -292,15 +278,15 @@ func (p *planner) olderWith(than *state.Backup) *state.Backup {
 }
 
 // opened is what was read of a backup, or why it was not.
-func (p *planner) opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *Unmet) {
-	parts := p.in.State.PartsOf(c.Repository, c.Backup.ID)
+func (p *Planner) opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
+	parts := p.cluster.Observed.PartsOf(c.Repository, c.Backup.ID)
 	switch {
 	case parts == nil:
-		p.plan.Opens = &BackupAt{Repository: c.Repository, ID: c.Backup.ID}
-		return nil, &Unmet{Code: diag.PartUnfit, About: goal, Reason: "Backup " + c.Backup.ID + " was not opened, so its content can't be compared with the running swarm.",
+		p.plan.Opens = &document.BackupAt{Repository: c.Repository, ID: c.Backup.ID}
+		return nil, &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: "Backup " + c.Backup.ID + " was not opened, so its content can't be compared with the running swarm.",
 			Remedy: "Plan without -state, on a machine that can reach the hosts."}
 	case parts.Problem != nil:
-		return parts, &Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s", c.Backup.ID, parts.Problem.Text)),
+		return parts, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s", c.Backup.ID, parts.Problem.Text)),
 			Remedy: words.Sentence(firstOf(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit)))}
 	}
 	return parts, nil
@@ -314,7 +300,7 @@ func firstOf(text, otherwise string) string {
 }
 
 // holdsNot names what no object of a backup is called, with the names that are near.
-func (p *planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string, who string) *Unmet {
+func (p *Planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string, who string) *cluster.Unmet {
 	if len(nothing) == 0 {
 		return nil
 	}
@@ -322,7 +308,7 @@ func (p *planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []stri
 	if near := near(nothing[0], parts.Held); len(near) > 0 {
 		remedy = "It has " + words.Few(near, 8) + ". " + remedy
 	}
-	return &Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("%s not hold %s. Nothing is changed.", who, words.List(nothing)), Remedy: remedy}
+	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("%s not hold %s. Nothing is changed.", who, words.List(nothing)), Remedy: remedy}
 }
 
 // near are the parts that may have been meant: of the same kind, those that share most with the
@@ -359,17 +345,17 @@ func shared(a, b string) (n int) {
 // createTimeout is the time in which a step makes its objects: hundreds take seconds.
 const createTimeout = 10 * time.Minute
 
-// objectsSummary names what comes back.
-func (p *planner) objectsSummary() string {
+// ObjectsSummary names what comes back.
+func (p *Planner) ObjectsSummary() string {
 	var made []string
 	backup := ""
 	for _, s := range p.plan.Steps {
-		if s.Objects == nil || s.Kind == AwaitServices {
+		if s.Objects == nil || s.Kind == document.AwaitServices {
 			continue
 		}
 		backup = s.Objects.Backup
 		n := len(s.Objects.Objects)
-		if s.Kind == UpdateService {
+		if s.Kind == document.UpdateService {
 			made = append(made, "restore service "+s.Objects.Objects[0].Name)
 			continue
 		}

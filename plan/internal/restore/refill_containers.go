@@ -1,4 +1,4 @@
-package plan
+package restore
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
@@ -14,9 +15,9 @@ import (
 
 const recordTimeout = 5 * time.Minute
 
-func (p *planner) chooseRefillContainers(newest *lineage.Candidate) {
+func (p *Planner) chooseRefillContainers(newest *lineage.Candidate) {
 	f := &p.refill
-	f.containers = data.Restore{ID: p.data.ContainersRestoreID(newest), From: p.completed(newest), To: f.to, WithoutImages: p.unreadable(newest) != ""}
+	f.containers = data.Restore{ID: p.data.ContainersRestoreID(newest), From: p.completed(newest), To: f.to, WithoutImages: p.Unreadable(newest) != ""}
 	for _, r := range p.cluster.PendingRestores() {
 		if p.awaitsRefill(r) {
 			f.containers.InPlaceOf = append(f.containers.InPlaceOf, r.ID)
@@ -30,9 +31,9 @@ func (p *planner) chooseRefillContainers(newest *lineage.Candidate) {
 
 // awaitsRefill reports whether an interrupted restore brings containers alone, and the host of one has still to join.
 // The refill of that host takes the restore's place.
-func (p *planner) awaitsRefill(r *cluster.PendingRestore) bool {
+func (p *Planner) awaitsRefill(r *cluster.PendingRestore) bool {
 	c, _ := p.backupByID(r.Backup)
-	if c == nil || !p.refills() || len(r.Stopped) > 0 || slices.ContainsFunc(r.Sources, func(id string) bool { return c.Backup.Container(id) == nil }) {
+	if c == nil || !p.Refills() || len(r.Stopped) > 0 || slices.ContainsFunc(r.Sources, func(id string) bool { return c.Backup.Container(id) == nil }) {
 		return false
 	}
 	hosts := p.refillHosts()
@@ -43,17 +44,17 @@ func (p *planner) awaitsRefill(r *cluster.PendingRestore) bool {
 }
 
 // recordRefillContainers plans the last step before the hosts join.
-func (p *planner) recordRefillContainers() {
+func (p *Planner) recordRefillContainers() {
 	if r := p.refill.containers; len(r.Containers) > 0 {
-		p.data.Step(p.cluster.Through(), Quiesce, Safe, recordTimeout, DataRestore{ID: r.ID, Backup: r.From.Backup.ID, InPlaceOf: r.InPlaceOf},
+		p.data.Step(p.cluster.Through(), document.Quiesce, document.Safe, recordTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, InPlaceOf: r.InPlaceOf},
 			"Notes in the swarm which containers come back after the join. If this run is interrupted, the next plan makes them")
 	}
 }
 
-func (p *planner) refillContainerSteps() {
+func (p *Planner) refillContainerSteps() {
 	if r := p.refill.containers; len(r.Containers) > 0 {
 		p.data.ContainerSteps(r, r.Containers, nil)
-		p.data.Step(p.cluster.Through(), Resume, Safe, recordTimeout, DataRestore{ID: r.ID, Backup: r.From.Backup.ID, InPlaceOf: r.InPlaceOf},
+		p.data.Step(p.cluster.Through(), document.Resume, document.Safe, recordTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, InPlaceOf: r.InPlaceOf},
 			"Removes the note about the containers from the swarm")
 	}
 }

@@ -1,0 +1,201 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// AfterRestore ends the restore of a swarm with its applications: images, data, and the
+// wait for the services.
+func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Destination) {
+	list, _ := p.data.Restorable(c, p.data.ComesAlong(c)) // restorable has refused the plan otherwise
+	for i := range list {
+		list[i].Fills = p.plan.Move != nil && list[i].Held.Shared // the old side may need its share again
+	}
+	p.applicationSteps(data.Restore{From: c, List: list, Replace: p.in.Restore != "", Through: target, To: to}, nil)
+}
+
+// AfterForce brings the applications back after a new cluster was made of a survivor, where a block
+// protects them. Hosts that are new or were wiped get their data from the newest backup.
+func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Destination) {
+	var lost, lacks []string
+	for _, held := range c.Backup.Data {
+		d, _ := p.cluster.PlaceOf(c.Backup, held)
+		switch n := p.cluster.Node(d.Node); {
+		case held.Kind == state.DataImage || !p.data.ComesAlong(c)(held.ID()):
+		case held.Dump != nil:
+			lost = append(lost, held.ID())
+		case n != nil && n.Host.Looked == state.Present:
+			if u := p.data.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.cluster.Nodes); u != nil { // the other data do not wait for that
+				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
+					u.Reason, c.Backup.ID, words.Argument(held.ID())))
+			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
+				lost = append(lost, held.ID())
+			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
+				lacks = append(lacks, text)
+			}
+		case !held.Shared && (n == nil || n.IsManager()) && mayMove(survivor.Host.SwarmDir.Store, held):
+			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service starts without it. To restore it on another node, remove the block of %[2]s, "+
+				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, c.Backup.ID, words.Argument(held.ID())))
+		}
+	}
+	r := data.Restore{From: c, Through: survivor, To: to}
+	list, u := p.data.Restorable(c, func(id string) bool { return slices.Contains(lost, id) })
+	if why := p.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that
+		r.WithoutImages = true
+		if u != nil {
+			why = u.Reason
+		}
+		if len(lost) > 0 {
+			lacks = append(lacks, fmt.Sprintf("%s %s not restored. %s Once that is fixed: requeen plan -restore=%s%s", words.Few(lost, 8), words.Plural(len(lost), "is", "are"), why, c.Backup.ID, data.Flags("only", lost)))
+		}
+	} else {
+		r.List = list
+		p.NewerPartialHazards(c.Backup, goodCopies(list, false))
+	}
+	p.applicationSteps(r, lacks)
+}
+
+// AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
+// init declares a broken one, or none has been made.
+func (p *Planner) AwaitUnprotected(survivor *cluster.Node) {
+	disk, blocks := survivor.Host.SwarmDir, p.cluster.Declared.Backups
+	takesSwarmAlone := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
+	if disk.Store == nil || takesSwarmAlone {
+		return
+	}
+	isOnLostManager := func(t state.PlannedTask) bool {
+		isThere := slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) })
+		return slices.Contains(disk.Raft.ManagerNodes, t.NodeID) && !isThere
+	}
+	isOwnVolume := func(m state.DataMount) bool { return m.Type == state.MountVolume && !m.Shared && !m.ReadOnly }
+	var wait document.ServiceWait
+	for _, a := range disk.Store.Applications {
+		if !a.Ran() {
+			continue
+		}
+		wait.Services = append(wait.Services, a.Name)
+		if at := slices.IndexFunc(a.Mounts, isOwnVolume); at >= 0 && a.Mode == state.ModeReplicated && slices.ContainsFunc(a.Tasks, isOnLostManager) {
+			text := fmt.Sprintf("Service %s had its volume %s on a lost manager, and may start without its data.", a.Name, a.Mounts[at].Source)
+			wait.Lacks = append(wait.Lacks, text)
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "No backup has these data. The swarm comes back, and the run ends as a failure."})
+		}
+	}
+	p.AwaitServices(data.Restore{Through: survivor, Recovers: true}, wait)
+}
+
+// mayMove reports whether a service that the swarm would start elsewhere may use a source. store may be nil.
+func mayMove(store *state.Store, held state.BackupData) bool {
+	if store == nil {
+		return true
+	}
+	d := &cluster.Source{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
+	if v, isOfService := held.ServiceVolume(); isOfService {
+		d.Replaces = &v
+	}
+	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
+		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || data.Uses(&a, d))
+	})
+}
+
+// applicationSteps are the steps after the new cluster is made. lacks say which data
+// are known not to come back.
+func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
+	b := r.From.Backup
+	r.ID, r.Recovers = p.plan.Recovery.ID, true
+	if !r.WithoutImages {
+		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
+	}
+	lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
+	lacks = append(lacks, lost...)
+	p.data.RestoreSteps(r)
+	p.data.ContainersHazard(r)
+	p.data.LostDatabasesHazard(b)
+	wait := document.ServiceWait{All: !r.To.Known, Containers: p.data.Awaited(r), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
+	for _, text := range wait.Lacks {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
+	}
+	p.data.Forecast(r)
+	for _, s := range p.plan.Services {
+		if s.Ran {
+			wait.Services = append(wait.Services, s.Name)
+		}
+	}
+	p.AwaitServices(r, wait)
+}
+
+// lackingFound says which found data the backup was made without, and that no surviving host has.
+func (p *Planner) lackingFound(r data.Restore) (texts []string) {
+	b := r.From.Backup
+	for _, held := range b.Data {
+		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
+			continue
+		}
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
+			continue
+		}
+		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
+		if other := p.data.Holding(held.ID(), b, b.Backup); other != nil {
+			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
+		}
+		texts = append(texts, text)
+	}
+	return texts
+}
+
+// workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
+func (p *Planner) workingVolumes(b *state.Backup, to *data.Destination) (list []document.VolumeAt) {
+	for _, held := range b.Data {
+		d, placed := p.cluster.PlaceOf(b, held)
+		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
+			continue
+		}
+		if slices.ContainsFunc(to.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || p.restoresSource(held)) {
+			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
+		}
+	}
+	return list
+}
+
+// restoresSource reports whether a step restores a volume or directory.
+func (p *Planner) restoresSource(held state.BackupData) bool {
+	return slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool {
+		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
+	})
+}
+
+// AwaitServices plans the wait for the services, where there may be any.
+func (p *Planner) AwaitServices(r data.Restore, wait document.ServiceWait) {
+	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
+		return
+	}
+	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	which := "the " + words.Count(len(wait.Services), "service", "services")
+	if wait.All {
+		which = "the services"
+	}
+	named := wait.Services
+	if len(wait.Containers) > 0 {
+		which += " and " + words.Count(len(wait.Containers), "container", "containers")
+		named = slices.Concat(named, lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name }))
+	}
+	if r.Recovers {
+		p.swarm.Add(r.Through, document.Step{Kind: document.AwaitServices, Recovery: p.plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: seconds(limit), Await: &wait,
+			Reason: fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), which)})
+		return
+	}
+	id := p.data.Step(r.Through, document.AwaitServices, document.Safe, limit, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
+		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(named), "the services"))
+	p.plan.Steps[id-1].Await = &wait
+}

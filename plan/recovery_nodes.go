@@ -1,0 +1,180 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// completeNodes plans the nodes that applications need after a new cluster is made of a store, which may be nil.
+// It returns the resulting swarm.
+func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Destination {
+	p.bringsApplications = true
+	p.joinNewWorkers()
+	p.replaceLostNodes(b, store)
+	return p.recoveredDestination(b, store)
+}
+
+// forceApplications brings the applications back after a new cluster was made of a survivor.
+func (p *recovering) forceApplications(survivor *cluster.Node) {
+	if c := p.restores.FirstCopy(p.restores.NewestUsable(p.restores.ProtectsApplications)); c != nil {
+		p.restores.AfterForce(c, survivor, p.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
+	} else {
+		p.restores.AwaitUnprotected(survivor)
+	}
+}
+
+// joinNewWorkers plans that the declared workers join that are in no swarm.
+func (p *recovering) joinNewWorkers() {
+	for _, n := range p.cluster.Workers() {
+		if isNewWorker(n) && !p.joins(n.Declared.Name) {
+			p.joinNewWorker(n)
+		}
+	}
+}
+
+// isNewWorker reports whether a declared worker is in no swarm, and can join one.
+func isNewWorker(n *cluster.Node) bool {
+	isFree := n.Fresh() && n.Fenceable() && n.FencedBy() == ""
+	return isFree && canJoin(n)
+}
+
+func (p *recovering) joinNewWorker(n *cluster.Node) {
+	p.step(n, Fence, Safe, holdTimeout, "%s is in no swarm. Checks that once more, and stops its engine only if it may be in one after all", n.Declared.Name)
+	p.add(n, Step{Kind: Join, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(joinTimeout), Join: &JoinAs{Role: schema.RoleWorker},
+		Reason: fmt.Sprintf("%s joins at %s as a new worker.", n.Declared.Name, cmp.Or(p.plan.Recovery.Address, "a manager"))})
+}
+
+// canJoin reports whether a host's clock and engine let it join. The next plan says why one can't.
+func canJoin(n *cluster.Node) bool {
+	return n.Host.ClockSkew.Abs() <= cluster.MaxSkew && !n.Host.HasLiveRestore()
+}
+
+// replaceLostNodes gives each new node what its predecessor's entry had, and removes that entry: the swarm
+// would wait for it, and its tasks would seem to run.
+func (p *recovering) replaceLostNodes(b *state.Backup, store *state.Store) {
+	has := func(kind Kind, is func(Step) bool) bool {
+		return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == kind && is(s) })
+	}
+	isNew := func(n *cluster.Node) bool {
+		return p.recoveredID(n, b) == data.NewID(n) && !has(UpdateNode, func(s Step) bool { return s.Node == n.Declared.Name })
+	}
+	for _, f := range p.cluster.FormerNodes(b, store) {
+		n := f.Successor
+		isKept := slices.ContainsFunc(p.cluster.Nodes, func(o *cluster.Node) bool { return p.recoveredID(o, b) == f.NodeID })
+		switch {
+		case isKept || p.recoveredID(n, b) == "" || !isListed(store, f.NodeID) || has(RemoveNode, func(s Step) bool { return s.Entry == f.NodeID }):
+		case isNew(n):
+			p.replaceEntry(n, f.NodeID)
+		default:
+			p.add(n, Step{Kind: RemoveNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout), Entry: f.NodeID,
+				Reason: fmt.Sprintf("Removes the entry %s of the lost node %s, whose place %s takes.", f.NodeID, f.Name, n.Declared.Name)})
+		}
+	}
+	for _, n := range p.cluster.Nodes {
+		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && isNew(n) {
+			p.add(n, Step{Kind: UpdateNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout),
+				Join:   &JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})
+		}
+	}
+}
+
+// isListed reports whether a store has a node, or is not known.
+func isListed(store *state.Store, nodeID string) bool {
+	if store == nil {
+		return true
+	}
+	_, listed := store.Nodes[nodeID]
+	return listed
+}
+
+// recoveredDestination returns the swarm that the steps so far make of a store, which may be nil.
+func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *data.Destination {
+	d := &data.Destination{Known: store != nil, Formers: p.cluster.FormerNodes(b, store)}
+	for _, n := range p.cluster.Nodes {
+		id := p.recoveredID(n, b)
+		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
+			continue
+		}
+		labels, areKnown := p.recoveredLabels(n, b, store)
+		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
+		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
+	}
+	if store != nil {
+		d.Services = store.Applications
+		d.AddUnseen(store)
+	}
+	for _, f := range d.Formers {
+		if id := p.recoveredID(f.Successor, b); id != "" {
+			d.AddSuccessor(f, id, f.Successor.Host.Hostname)
+		}
+	}
+	return d
+}
+
+// recoveredLabels returns the labels of a node in the new cluster: the declared ones, or those of the entry that it
+// keeps or takes over.
+func (p *recovering) recoveredLabels(n *cluster.Node, b *state.Backup, store *state.Store) (labels map[string]string, areKnown bool) {
+	if n.Declared.Labels != nil || store == nil {
+		return n.Declared.Labels, n.Declared.Labels != nil
+	}
+	id := p.recoveredID(n, b)
+	for _, s := range p.plan.Steps {
+		if s.Kind == UpdateNode && s.Node == n.Declared.Name && s.Entry != "" {
+			id = s.Entry
+		}
+	}
+	_, isListed := store.Nodes[id]
+	return store.NodeLabels[id], isListed && store.NodeLabels != nil
+}
+
+// recoveredID returns the ID of a node in the new cluster, "" where it is not known to take part.
+func (p *recovering) recoveredID(n *cluster.Node, b *state.Backup) string {
+	r := p.plan.Recovery
+	isTarget := n.Declared.Name == r.Node
+	switch {
+	case isTarget && r.FreshIdentity, p.joinsAsNew(n):
+		return data.NewID(n)
+	case isTarget && r.Rung == RungRestore:
+		return b.NodeID
+	}
+	return n.NodeID()
+}
+
+// joinsAsNew reports whether a step lets a node join without its certificates.
+func (p *planner) joinsAsNew(n *cluster.Node) bool {
+	return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Join && s.Node == n.Declared.Name && !s.Join.Keep })
+}
+
+// unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
+// constraints are planned for the nodes of the swarm, so they join first.
+func (p *planner) unjoinedWorkers() []*cluster.Node {
+	if p.restores.UnfinishedFrom() == nil || p.restores.Refills() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
+}
+
+// withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
+// recovery was interrupted before it removed them. Their hostnames may differ.
+func (p *planner) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
+	from := p.restores.UnfinishedFrom()
+	if from == nil {
+		return left
+	}
+	for _, f := range p.cluster.FormerNodes(from.Backup, nil) {
+		old, n := p.cluster.EntryOf(f.NodeID), f.Successor
+		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
+		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.cluster.InSwarm(n)
+		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
+			left[n] = append(left[n], old.ID)
+		}
+	}
+	return left
+}
