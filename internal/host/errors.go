@@ -14,6 +14,8 @@ import (
 var (
 	// ErrGuard: the host is not in the state that the command was made for.
 	ErrGuard = errors.New("guard refused")
+	// ErrUnpack is the ErrGuard of data that tar or restic could not unpack. The backup may be damaged.
+	ErrUnpack = fmt.Errorf("%w: the data can't be unpacked", ErrGuard)
 	// ErrToken: the host has seen a higher run token.
 	ErrToken = errors.New("run token refused")
 	// ErrRunInFlight: another run of the cluster is under way on the host.
@@ -103,6 +105,7 @@ var refusals = map[int]struct {
 	112: {ErrGuard, "", "Use that requeen, or a newer one."},
 	111: {ErrHeld, diag.UnfinishedRun, "Plan again: the recovery that holds the engine has to be finished first."},
 	117: {ErrIncomplete, diag.HostIncomplete, "Try again later, or name another node."},
+	118: {ErrUnpack, diag.DataUnfit, "Fix what the message names, then run it again. To check the backup: requeen backup verify -read-all ID"},
 	115: {ErrIncomplete, diag.HostIncomplete, "Name another manager in the backup's from, or give that host a system with systemd 236 or newer."},
 }
 

@@ -273,7 +273,7 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	case $said in
 	*[Nn]'o space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;
 	esac
-	refuse 101 "the data can't be unpacked: $(reason "$said")"
+	refuse 118 "the data can't be unpacked: $(reason "$said")"
 }
 
 # A container may have been started since the place was found unused: unpacking takes
