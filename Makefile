@@ -21,7 +21,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed browser-test bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed browser-test bench fmt clean go-version restic
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -71,10 +71,13 @@ recording: build
 # torture, with lab, for the scenarios that make test has no time for. A tag adds files and leaves out none.
 ALL_TAGS := slow,lab,torture
 
+# The pattern for the tests in some files.
+tests_in = ^($(shell grep -Eho '^func (Test|Fuzz|Example)\w*' $(1) | cut -c6- | paste -sd'|'))$$
+
 # ONLY_SLOW runs the tests of the files with the tag, so that make test does not run the quick ones twice.
 SLOW_FILES = $(shell grep -rlx --include='*_test.go' '//go:build slow' .)
 SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
-ONLY_SLOW = -tags slow -count=1 -run "^($$(grep -Eho '^func (Test|Fuzz)\w*' $(SLOW_FILES) | cut -c6- | paste -sd'|'))$$"
+ONLY_SLOW = -tags slow -count=1 -run '$(call tests_in,$(SLOW_FILES))'
 # The slow tests of these packages start processes by the thousand, and run before the labs. Those of
 # the others only compute, and run beside the labs, which mostly wait.
 SCRIPTED := ./internal/host/% ./internal/cli/%
@@ -158,10 +161,20 @@ torture: go-version
 	@mkdir -p bin && touch bin/torture.report
 	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' bin/torture.report | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
 	  echo "# RQ_SEED=$$RQ_SEED" | tee -a bin/torture.report; \
-	  $(MAKE) --no-print-directory -j 2 -k torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed browser-test; status=$$?; \
+	  $(MAKE) --no-print-directory -j 2 -k torture-parts; status=$$?; \
 	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
 
-TORTURE := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -tags lab,torture -count=1 -timeout 8h -v ./internal/lab/scenario
+torture-parts: torture-rest torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed browser-test
+
+TORTURE_TEST := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -count=1 -timeout 8h -v
+TORTURE := $(TORTURE_TEST) -tags lab,torture ./internal/lab/scenario
+
+# Every test with the tag lab or torture, in any package, unless a target below names it. torture-seed runs all
+# others. So a new test needs no entry here. TestEveryTestHasATarget checks that.
+LAB_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build .*(lab|torture)' .)
+NAMED_BELOW := RecoveryOn(20|28|29)|ApplicationsOn29|PageInChromium|RecoveryOfLiveCopies|PanelDokploy|DatabaseKinds|UsualDatabases|Dumps|OneMoment
+torture-rest:
+	@$(TORTURE_TEST) -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip '^Test($(NAMED_BELOW))$$' $(sort $(dir $(LAB_FILES)))
 
 torture-kills:
 	RQ_LAB_SUFFIX=k $(TORTURE) -run 'TestRecoveryOn28$$/^killed_in'
@@ -174,15 +187,7 @@ torture-20:
 torture-others:
 	RQ_TORTURE=1 $(GO) test -tags slow -count=1 -timeout 1h -run 'CutAnywhere|TestForgetData' ./internal/host
 	RQ_TORTURE=1 GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
-	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v ./internal/lab
-	$(TORTURE) -run '(Plain|Autolocked)On(20|28)$$'
-	$(TORTURE) -run 'TestRecovery(On28|Shapes|Refused|WithOthers)|TestShapePorts|TestClosedPort|TestStalledSwarm|TestIncrementalUpkeep|TestRescue|TestPackage$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
-	$(TORTURE) -run 'TestEngineFailures$$'
-	$(TORTURE) -run 'TestOrdinaryServer$$|TestPanelAcrossEngines|TestPanelCapRover'
-	$(TORTURE) -run 'TestRecoveryOfMounts|TestVolumesOfAManagedPlugin|TestServicesComeBackOnOneHost|TestFirstHourAndWorstDayWithANAS'
-	$(TORTURE) -run 'TestSchedule(AndNewNode|Rehearsal|Authorize|AfterRecovery)|TestNotifications|TestVerdicts|TestTimesAndTrial|TestArchitectures|TestContainer'
-	$(TORTURE) -run 'TestData$$|TestOneFile|TestRollback|TestKeptOn28|TestApplications$$'
-	RQ_TORTURE=1 $(GO) test -tags lab,torture -count=1 -v -run 'Test(Google|Azure)$$' ./internal/lab/objectstore
+	RQ_LAB_SUFFIX=o $(TORTURE) -run 'TestRecoveryOn28$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
 # Four seeds in a row draw every kind of cluster in TestEveryEmergency.
 torture-seed:
