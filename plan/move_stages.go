@@ -46,7 +46,7 @@ func (p *planner) moveStage() {
 	case document.StageStart:
 		s.start()
 	case document.StageReturn:
-		s.restores.AwaitServices(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.cluster.Through()}, s.wait(nil))
+		s.data.Await(data.Restore{ID: s.move.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: cmp.Or(s.move.Backup, s.move.ID)}}, Through: p.cluster.Through(), Wait: s.wait(nil)})
 	case document.StageRetire:
 		s.expel(s.move.Origins())
 	case document.StageExpel:
@@ -156,9 +156,6 @@ func (s staging) redirected() data.Restore {
 		s.unmet(*u)
 		return data.Restore{}
 	}
-	for i := range list {
-		list[i].Place.Quiesce = nil // the move has stopped them
-	}
 	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.cluster.Through()}
 	r.Images = s.data.ImageLoads(c.Backup, r.To, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
@@ -197,8 +194,8 @@ func (s staging) predecessors(n *cluster.Node) (entries []*state.SwarmNode) {
 }
 
 // destination returns the swarm as it is after the move, with the services that leave the old nodes.
-func (s staging) destination() *data.Destination {
-	d, entries := &data.Destination{Known: true}, map[string]state.SwarmNode{}
+func (s staging) destination() *data.Target {
+	d, entries := &data.Target{Known: true, Arriving: s.targets()}, map[string]state.SwarmNode{}
 	for _, n := range s.cluster.Nodes {
 		isTarget := slices.Contains(s.move.Targets(), n.Declared.Name)
 		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: inherited(n, s.predecessors(n)).Labels}
@@ -206,7 +203,7 @@ func (s staging) destination() *data.Destination {
 			entry = *n.Entry
 		}
 		if stays := s.move.Successors()[n.Declared.Name] == "" && entry.TakesTasks(); isTarget || stays {
-			d.Nodes, entries[n.Declared.Name] = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: true}), entry
+			d.Nodes, entries[n.Declared.Name] = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: true}), entry
 		}
 	}
 	for _, a := range s.cluster.Observed.Swarm.Applications {
@@ -282,14 +279,7 @@ func (s staging) restore() {
 	if r.From == nil {
 		return
 	}
-	for _, load := range r.Images {
-		s.data.LoadImageStep(r, load)
-	}
-	for _, d := range r.List {
-		s.data.RestoreVolumeStep(r, d)
-	}
-	s.data.ExcludedSteps(r, s.targets())
-	s.data.SharedVolumeSteps(r, s.targets())
+	s.data.Swap(r)
 	if stopped := lists.Map(s.move.Stopped(), func(o state.MovedService) string { return o.Name }); len(stopped) > 0 {
 		s.data.AdaptStep(r, stopped)
 	}
@@ -322,9 +312,10 @@ func (s staging) start() {
 				r.Containers = append(r.Containers, data.Container{Held: held, Node: n})
 			}
 		}
-		s.data.ContainerSteps(r, r.Containers, nil)
+		s.data.Define(r)
 	}
-	s.restores.AwaitServices(r, s.wait(s.move.Successors()))
+	r.Containers, r.Wait = nil, s.wait(s.move.Successors()) // the record knows which ran steadily
+	s.data.Await(r)
 }
 
 // wait returns what has to run on the nodes that successors name, or for nil on the old ones.

@@ -13,11 +13,11 @@ import (
 
 // completeNodes plans the nodes that applications need after a new cluster is made of a store, which may be nil.
 // It returns the resulting swarm.
-func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Destination {
+func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Target {
 	p.bringsApplications = true
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
-	return p.recoveredDestination(b, store)
+	return p.recoveredTarget(b, store)
 }
 
 // forceApplications brings the applications back after a new cluster was made of a survivor.
@@ -94,9 +94,9 @@ func isListed(store *state.Store, nodeID string) bool {
 	return listed
 }
 
-// recoveredDestination returns the swarm that the steps so far make of a store, which may be nil.
-func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *data.Destination {
-	d := &data.Destination{Known: store != nil, Formers: p.cluster.FormerNodes(b, store)}
+// recoveredTarget returns the swarm that the steps so far make of a store, which may be nil.
+func (p *recovering) recoveredTarget(b *state.Backup, store *state.Store) *data.Target {
+	d := &data.Target{Known: store != nil, Formers: p.cluster.FormerNodes(b, store)}
 	for _, n := range p.cluster.Nodes {
 		id := p.recoveredID(n, b)
 		if id == "" || n.Declared.Availability != "" && n.Declared.Availability != schema.AvailabilityActive {
@@ -104,7 +104,7 @@ func (p *recovering) recoveredDestination(b *state.Backup, store *state.Store) *
 		}
 		labels, areKnown := p.recoveredLabels(n, b, store)
 		entry := state.SwarmNode{ID: id, Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: labels}
-		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
+		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: areKnown})
 	}
 	if store != nil {
 		d.Services = store.Applications

@@ -36,7 +36,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		if a.Finished && !r.Recovers { // a change would run it again
+		if a.Finished && r.Purpose != Recovery { // a change would run it again
 			continue
 		}
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
@@ -75,12 +75,12 @@ func volumeHazard(v state.ServiceVolume) document.Hazard {
 // dropConstraints takes the constraints from a service that ran, if a recovery leaves no node for it. It drops those
 // that keep the service from the node with its data, or else the fewest.
 func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
-	ran := r.Recovers && r.ran(a) || r.Continues && p.cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
+	ran := r.Purpose == Recovery && r.ran(a) || r.Purpose == Continuation && p.cluster.Observed.Swarm.Epoch == r.ID && (a.IsToRun() || slices.Contains(r.Withheld, a.Name))
 	if !ran || len(r.To.Takers(a)) > 0 || slices.ContainsFunc(p.cluster.Nodes, r.To.lacks) {
 		return nil
 	}
-	nodes := lists.Filter(r.To.Nodes, func(n DestinationNode) bool { return n.Declared != nil })
-	withData := lists.Filter(nodes, func(n DestinationNode) bool {
+	nodes := lists.Filter(r.To.Nodes, func(n TargetNode) bool { return n.Declared != nil })
+	withData := lists.Filter(nodes, func(n TargetNode) bool {
 		return slices.ContainsFunc(r.List, func(d Restored) bool { return d.Node == n.Declared && !d.Held.Shared && Uses(a, &d.Place) })
 	})
 	if len(withData) > 0 {
@@ -89,7 +89,7 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 	if len(nodes) == 0 {
 		return nil
 	}
-	nearest := slices.MinFunc(nodes, func(x, y DestinationNode) int { return len(r.To.unfulfilled(a, x)) - len(r.To.unfulfilled(a, y)) })
+	nearest := slices.MinFunc(nodes, func(x, y TargetNode) int { return len(r.To.unfulfilled(a, x)) - len(r.To.unfulfilled(a, y)) })
 	if r.To.dropped == nil {
 		r.To.dropped = map[string][]string{}
 	}
@@ -98,13 +98,13 @@ func (p *Planner) dropConstraints(r Restore, a *state.Application) []string {
 }
 
 // lacks reports whether a declared node that is to take tasks is not among the nodes. It may still come.
-func (d *Destination) lacks(n *cluster.Node) bool {
+func (d *Target) lacks(n *cluster.Node) bool {
 	takesTasks := n.Declared.Availability == "" || n.Declared.Availability == schema.AvailabilityActive
-	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o DestinationNode) bool { return o.Declared == n })
+	return takesTasks && !slices.ContainsFunc(d.Nodes, func(o TargetNode) bool { return o.Declared == n })
 }
 
 // Adaptation says what changes of a service, "" where nothing does.
-func Adaptation(a *state.Application, to *Destination, images []string) string {
+func Adaptation(a *state.Application, to *Target, images []string) string {
 	var changes []string
 	own := to.keptConstraints(a)
 	for i, c := range to.constraints(a) {

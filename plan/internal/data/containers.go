@@ -58,12 +58,12 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 	b := r.From.Backup
 	for _, held := range b.Containers {
 		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
-		isSettled := func() bool { return !r.Recovers && c.IsThere() && (c.namesake().Running || !held.Running) }
+		isSettled := func() bool { return r.Purpose != Recovery && c.IsThere() && (c.namesake().Running || !held.Running) }
 		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
 			return slices.Contains(r.InPlaceOf, o.ID) && slices.Contains(o.Sources, held.ID())
 		})
-		isContinued := r.Continues && p.cluster.IsPending(held.ID())
-		isAskedFor := p.in.Names(held.ID()) || r.Recovers && p.in.Wants(held.ID())
+		isContinued := r.Purpose == Continuation && p.cluster.IsPending(held.ID())
+		isAskedFor := p.in.Names(held.ID()) || r.Purpose == Recovery && p.in.Wants(held.ID())
 		switch {
 		case state.NamedBy(p.in.Exclude, held.ID()):
 		case !isInReach(c.Node):
@@ -72,7 +72,7 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 					held.Name, held.Node, b.ID, held.ID()))
 			}
 		case !wanted(c) && !isOwed || isSettled():
-		case !r.Recovers && p.awaitsData(r, c):
+		case r.Purpose != Recovery && p.awaitsData(r, c):
 			if wanted(c) {
 				lacks = append(lacks, fmt.Sprintf("Container %s is not restored: an interrupted restore has still to bring its data. To finish that: requeen apply.", held.Name))
 			}
@@ -86,7 +86,7 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 			r.Containers = append(r.Containers, c)
 		}
 	}
-	if r.Recovers || len(r.Containers) == 0 { // a recovery brings all that is gone
+	if r.Purpose == Recovery || len(r.Containers) == 0 { // a recovery brings all that is gone
 		return lacks, nil
 	}
 	return lacks, p.addNeeds(r)
@@ -186,7 +186,7 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 
 func (p *Planner) stopContainersSteps(r Restore, byNode map[*cluster.Node][]document.ContainerWork) {
 	which := "the containers outside the swarm that use the data"
-	if r.RollsBack {
+	if r.Purpose == Rollback {
 		which = "the applications' containers outside the swarm"
 	}
 	for _, n := range p.cluster.Nodes {
@@ -202,8 +202,8 @@ func namesOf(list []document.ContainerWork) []string {
 	return lists.Map(list, func(c document.ContainerWork) string { return c.Name })
 }
 
-// ContainerSteps plan those of the containers whose applications need none of the pending data, and return the others.
-func (p *Planner) ContainerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
+// containerSteps plan those of the containers whose applications need none of the pending data, and return the others.
+func (p *Planner) containerSteps(r Restore, containers []Container, pending []Restored) (later []Container) {
 	waits := func(c Container) bool {
 		return slices.ContainsFunc(pending, func(d Restored) bool { return c.Held.Guest || d.IsDump() || c.uses(d.Held, &d.Place) })
 	}
@@ -215,7 +215,9 @@ func (p *Planner) ContainerSteps(r Restore, containers []Container, pending []Re
 			now = append(now, application...)
 		}
 	}
-	for _, list := range words.Alike(now, func(c Container) string { return c.Node.Declared.Name }) {
+	for _, list := range words.Alike(now, func(c Container) string {
+		return c.Node.Declared.Name + " " + p.Holder(r.From, c.Held.Earlier).Repository
+	}) {
 		p.containerStep(r, list)
 	}
 	return later
@@ -252,7 +254,7 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 			words.List(replaced), r.ID))
 	}
 	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))
-	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = r.From.Repository, work
+	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].Containers = p.Holder(r.From, list[0].Held.Earlier).Repository, work
 }
 
 func (r Restore) loadsImageOf(c Container) bool {
@@ -277,8 +279,8 @@ func (p *Planner) renamedVolumes(b *state.Backup, c Container) (names map[string
 	return names
 }
 
-// Awaited returns the containers that a restore starts, without those that ended again and again before.
-func (p *Planner) Awaited(r Restore) (list []document.ContainerAt) {
+// awaitedContainers returns the containers that a restore starts, without those that ended again and again before.
+func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	for _, c := range r.Containers {
 		if c.Held.Running && !c.Held.Restarting {
 			list = append(list, document.ContainerAt{Name: c.Held.Name, Node: c.Node.Declared.Name, Unhealthy: c.Held.Unhealthy})
@@ -293,7 +295,9 @@ func (p *Planner) Awaited(r Restore) (list []document.ContainerAt) {
 			}
 		}
 	}
-	return list
+	return slices.DeleteFunc(list, func(c document.ContainerAt) bool {
+		return r.Objects != nil && slices.Contains(r.Objects.StayStopped, state.ContainerID(c.Name, c.Node))
+	})
 }
 
 // ContainersHazard names the containers outside the swarm whose data come back, and which the backup does not hold.

@@ -100,8 +100,8 @@ func (p *Planner) dumpRefusal(b *state.Backup, d *schema.Dump) (reason, remedy s
 }
 
 func (p *Planner) restoreDumpStep(r Restore, d Restored) {
-	b, dump := r.From.Backup, DumpOf(d.Place.Dump)
-	isLost := r.Recovers && p.cluster.DumpedFiles(d.Held) == state.Absent
+	b, dump := holderOf(r.From.Backup, d.Held), DumpOf(d.Place.Dump)
+	isLost := r.Purpose == Recovery && p.cluster.DumpedFiles(d.Held) == state.Absent
 	isNew := !r.Replace || d.Fills || isLost
 	risk, current := document.Destructive, "The current data are dumped to a file on "+d.Place.Node+" first"
 	remedy := "To keep them, plan with -exclude=" + d.Held.ID() + "."
@@ -123,7 +123,7 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: d.Place.Quiesce, Kind: d.Place.Kind, Name: d.Place.Name,
 		Dump: dump, ObjectSHA256: d.object.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
 		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
-	p.plan.Steps[id-1].Repository = r.From.Repository
+	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
 	p.disturbed(id, r.From, d.Held)
 	if !isNew {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -17,6 +18,19 @@ func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
 		return b
 	}
 	return &state.Backup{ID: held.Earlier, TakenAt: held.TakenAt}
+}
+
+// Holder returns the backup from which c has borrowed a part, or c for the ID "". It prefers the repository of c.
+func (p *Planner) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
+	if id == "" {
+		return c
+	}
+	for _, r := range append([]*state.Repository{p.cluster.Observed.Repository(c.Repository)}, p.cluster.PlacesFirst()...) {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && lineage.Fault(b, p.in.Now) == "" }); b != nil {
+			return &lineage.Candidate{Backup: b, Repository: r.Name}
+		}
+	}
+	return c
 }
 
 // earlierHazard names the data of a restore that are older than its backup.

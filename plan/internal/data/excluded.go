@@ -66,13 +66,8 @@ func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
 		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == e.node && mounts(c.Held.Mounts, place) })
-		return (r.Recovers || r.Continues || isMounted) && e.mayBeMissing()
+		return (r.Purpose == Recovery || r.Purpose == Continuation || isMounted) && e.mayBeMissing()
 	})
-}
-
-// ExcludedSteps make the excluded directories of empty hosts, once these have their data.
-func (p *Planner) ExcludedSteps(r Restore, hosts []*cluster.Node) {
-	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(hosts, e.node) && e.mayBeMissing() })
 }
 
 // excludedSteps make the chosen directories, empty. A file is only named: an empty one could start its

@@ -67,7 +67,7 @@ func noNode(constraints []string) string {
 }
 
 // forecastData notes the data that a service gets and lacks, and returns the nodes that it starts on then.
-func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application, r Restore, takers []DestinationNode) []DestinationNode {
+func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) []TargetNode {
 	var homes []*cluster.Node
 	isFed := false
 	for _, d := range r.List {
@@ -80,7 +80,7 @@ func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application
 		f.Data = append(f.Data, d.Held.ID())
 		switch {
 		case d.Held.Shared || slices.Contains(homes, d.Node):
-		case slices.ContainsFunc(takers, func(n DestinationNode) bool { return n.Declared == d.Node }):
+		case slices.ContainsFunc(takers, func(n TargetNode) bool { return n.Declared == d.Node }):
 			homes = append(homes, d.Node)
 		case len(takers) > 0:
 			f.Problems = append(f.Problems, fmt.Sprintf("%s goes to %s, where it can't start", d.Held.ID(), d.Place.Node))
@@ -90,7 +90,7 @@ func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application
 		f.Problems = append(f.Problems, fmt.Sprintf("its tasks have their data on %s, and the swarm chooses where each one starts", cluster.Names(homes)))
 	}
 	if len(homes) == 1 && a.Mode == state.ModeReplicated {
-		takers = slices.DeleteFunc(takers, func(n DestinationNode) bool { return n.Declared != homes[0] })
+		takers = slices.DeleteFunc(takers, func(n TargetNode) bool { return n.Declared != homes[0] })
 	}
 	if areAllNew(takers) && !isFed {
 		f.Problems = append(f.Problems, p.unrestored(a, r, takers)...)
@@ -99,18 +99,18 @@ func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application
 }
 
 // areAllNew reports whether there are nodes, and all are hosts that have nothing of a swarm.
-func areAllNew(nodes []DestinationNode) bool {
-	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n DestinationNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
+func areAllNew(nodes []TargetNode) bool {
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
 }
 
 // unrestored says which mounts of a service nothing fills on new hosts.
-func (p *Planner) unrestored(a *state.Application, r Restore, takers []DestinationNode) (problems []string) {
+func (p *Planner) unrestored(a *state.Application, r Restore, takers []TargetNode) (problems []string) {
 	for _, m := range a.Mounts {
 		one := &state.Application{Mounts: []state.DataMount{m}}
 		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
 			return Uses(one, &d.Place) && (m.Type == state.MountVolume || !state.Within(d.Place.Path, m.Source) || d.Place.Path == m.Source)
 		})
-		isThere := slices.ContainsFunc(takers, func(n DestinationNode) bool { return hasSource(n.Declared.Host.Storage, m) })
+		isThere := slices.ContainsFunc(takers, func(n TargetNode) bool { return hasSource(n.Declared.Host.Storage, m) })
 		switch {
 		case isRestored || isThere || p.isMadeEmpty(r, m.Directory()) || m.Shared:
 		case m.Directory() != "" && applications.IsData(m.Directory(), ""):
@@ -141,11 +141,11 @@ func hasSource(storage *state.Storage, m state.DataMount) bool {
 }
 
 // forecastImage notes where the image of a service comes from.
-func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []DestinationNode) {
+func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) {
 	isItsImage := func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == a.Image }
 	if at := slices.IndexFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) }); at >= 0 {
 		f.Image = document.ImageFromBackup
-		fits := func(n DestinationNode) bool {
+		fits := func(n TargetNode) bool {
 			return n.Declared == nil || slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return isItsImage(l.Held) && runsThere(l.Held.Image, n.Declared) })
 		}
 		if len(takers) > 0 && !slices.ContainsFunc(takers, fits) {
@@ -153,7 +153,7 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 		}
 		return
 	}
-	if slices.ContainsFunc(takers, func(n DestinationNode) bool {
+	if slices.ContainsFunc(takers, func(n TargetNode) bool {
 		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: a.Image}, nil, false)
 	}) {
 		f.Image = document.ImageOnNodes

@@ -28,7 +28,7 @@ type ImageLoad struct {
 
 // ImageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
-func (p *Planner) ImageLoads(b *state.Backup, to *Destination, wanted func(id string) bool, replace bool) (list []ImageLoad) {
+func (p *Planner) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
 	held := lists.Filter(b.Data, func(d state.BackupData) bool {
 		isStored := d.Image != nil && !d.Missing
 		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
@@ -70,7 +70,7 @@ func (p *Planner) ImageLoads(b *state.Backup, to *Destination, wanted func(id st
 }
 
 // UsersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
-func UsersOfImage(to *Destination, reference string) (list []*state.Application) {
+func UsersOfImage(to *Target, reference string) (list []*state.Application) {
 	for i := range to.Services {
 		if a := &to.Services[i]; a.Image == reference || state.IsPinned(reference) && a.Image == state.LocalTag(reference) {
 			list = append(list, a)
@@ -80,7 +80,7 @@ func UsersOfImage(to *Destination, reference string) (list []*state.Application)
 }
 
 // imageTakers returns the nodes in reach on which one of the services may start; all where none is known.
-func imageTakers(to *Destination, users []*state.Application) (list []*cluster.Node) {
+func imageTakers(to *Target, users []*state.Application) (list []*cluster.Node) {
 	takes := map[string]bool{}
 	for _, a := range users {
 		for _, n := range to.Takers(a) {
@@ -148,13 +148,13 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
-	if r.Recovers {
+	if r.Purpose == Recovery {
 		work.Services = load.Waiting
 	}
 	moved := ""
 	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
 		moved = ". Another image that has the tag now stays, under a new tag"
-		if !r.RollsBack {
+		if r.Purpose != Rollback {
 			moved += ". Tasks that run on it are not restarted"
 		}
 	}
@@ -166,9 +166,9 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
-	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = r.From.Repository, slices.Clip(names[1:])
+	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = p.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
 	p.plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).TakenAt}
-	if r.RollsBack && load.MovesTag() {
+	if r.Purpose == Rollback && load.MovesTag() {
 		p.plan.Steps[id-1].Risk = document.Destructive
 		p.hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.in.Now.Sub(b.TakenAt)))
 	}

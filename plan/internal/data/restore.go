@@ -25,116 +25,6 @@ const (
 	ReleaseTimeout     = 5 * time.Minute
 )
 
-// Restore is a restore of data that is being planned.
-type Restore struct {
-	ID         string
-	From       *lineage.Candidate
-	List       []Restored
-	Images     []ImageLoad
-	Containers []Container
-	To         *Destination
-	Replace    bool
-	Through    *cluster.Node // the manager by which the swarm is told
-	Why        string
-	// Withheld are the names of services that wait for it already, or will when
-	// they are first there.
-	Withheld         []string
-	InPlaceOf        []string // the IDs of former restores that end with it
-	Recovers         bool     // the swarm is restored before it, with its services withheld
-	Continues        bool     // the swarm has a record of it, which ends with it
-	WithObjects      bool     // services are adapted once they are restored
-	BeforeDumps      func()   // plans what the services of its dumps need; may be nil
-	BeforeContainers func()   // plans the swarm's networks, which containers may need; may be nil
-	BeforeResume     func()   // plans what else its services wait for; may be nil
-	RollsBack        bool     // whole applications wait for it, and not only the users of its data
-	UpdatesServices  bool     // withheld services get other specs, so it is recorded even if it brings nothing
-	Stopped          []string // the IDs of containers that are stopped for it, whatever they mount
-	WithoutImages    bool     // the backup can't be read for them
-}
-
-// RestoreSteps plan a restore of data: its services are without tasks from before the
-// first of them is touched until all are in their places. In a recovery apply starts an application as soon as
-// its own data are back.
-func (p *Planner) RestoreSteps(r Restore) {
-	services := slices.Clone(r.Withheld)
-	var files, dumps []Restored
-	for _, d := range r.List {
-		if d.IsDump() {
-			d.Place.Quiesce = clientsOf(d.Place.Dump, r.To.Services)
-			dumps = append(dumps, d)
-		} else {
-			files = append(files, d)
-		}
-		services = append(services, d.Place.Quiesce...)
-	}
-	slices.Sort(services)
-	services = slices.Compact(services)
-	inTheWay := p.containersInTheWay(r)
-	brings := r.Brings() || r.UpdatesServices
-	hasContainers := len(inTheWay)+len(r.Containers) > 0 || p.hasStoppedContainers(r)
-	isRecorded := len(services)+len(dumps) > 0 || hasContainers // an interrupted dump is half restored, whoever waits for it
-	if brings && !r.Recovers && isRecorded {
-		how := "Notes the restore in the swarm"
-		if which := "the services that use the data"; len(services) > 0 {
-			if r.RollsBack {
-				which = "the applications' services"
-			}
-			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
-		}
-		p.Step(r.Through, document.Quiesce, document.Interrupts, withholdTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: services, InPlaceOf: r.InPlaceOf},
-			"%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
-	}
-	p.stopContainersSteps(r, inTheWay)
-	for _, load := range r.Images {
-		p.LoadImageStep(r, load)
-	}
-	if !r.WithObjects {
-		p.AdaptStep(r, nil)
-	}
-	first := files
-	if r.Recovers {
-		first, dumps = startOrder(slices.Concat(files, dumps), r.To.Services)
-	}
-	p.mountSteps(r, nil, first)
-	containers := r.Containers
-	for i, d := range first {
-		if r.Recovers && d.Held.Bytes >= largeData { // no proxy waits for a media library
-			containers = p.ContainerSteps(r, containers, slices.Concat(first[i:], dumps))
-		}
-		if d.IsDump() {
-			p.restoreDumpStep(r, d)
-		} else {
-			p.RestoreVolumeStep(r, d)
-			p.mountSteps(r, &d, first[i+1:])
-		}
-	}
-	if len(dumps) > 0 && r.BeforeDumps != nil {
-		r.BeforeDumps()
-	}
-	for _, d := range dumps {
-		p.restoreDumpStep(r, d)
-	}
-	if r.BeforeContainers != nil && len(containers) > 0 {
-		r.BeforeContainers()
-	}
-	p.ContainerSteps(r, containers, nil)
-	if r.BeforeResume != nil {
-		r.BeforeResume()
-	}
-	p.earlierHazard(r)
-	isInSwarm := brings && r.Recovers || isRecorded
-	if isInSwarm || r.Continues && len(r.List) == 0 {
-		words := "Scales the services back up, now that their data are restored"
-		if r.RollsBack {
-			words = "Scales the services back up, now that they are rolled back"
-		}
-		if len(inTheWay) > 0 || p.hasStoppedContainers(r) {
-			words += ", and starts the containers that were stopped for them"
-		}
-		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: services, InPlaceOf: r.InPlaceOf}, "%s", words)
-	}
-}
-
 // hasStoppedContainers reports whether an interrupted run of the restore, or of one that it ends, has stopped containers.
 func (p *Planner) hasStoppedContainers(r Restore) bool {
 	return slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
@@ -153,13 +43,13 @@ func (p *Planner) disturbed(step int, from *lineage.Candidate, held state.Backup
 	}
 	if held.IsSuspect() {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Step: step, Remedy: "If that was not meant, restore the better copy afterwards, or name that backup with -restore.",
-			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), from.Backup.ID, held.Doubt(), better))})
+			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), holderOf(from.Backup, held).ID, held.Doubt(), better))})
 		return
 	}
-	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), from.Backup.ID, held.Doubt(), better)
+	p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), holderOf(from.Backup, held).ID, held.Doubt(), better)
 }
 
-func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
+func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	b, where := holderOf(r.From.Backup, d.Held), fmt.Sprintf("volume %q", d.Place.Volume)
 	if d.Place.Kind == schema.DataDirectory {
 		where = d.Place.Path
@@ -183,7 +73,7 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 	default:
 		what = "If there are data in that place, they are kept and nothing is restored"
 	}
-	if !r.Recovers {
+	if r.Purpose != Recovery {
 		what += p.finishedWords(d)
 	}
 	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
@@ -198,16 +88,16 @@ func (p *Planner) RestoreVolumeStep(r Restore, d Restored) {
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
-	p.plan.Steps[id-1].Repository = r.From.Repository
+	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
 	p.plan.Steps[id-1].Origin = &origin
 	p.disturbed(id, r.From, d.Held)
 	p.lackHazards(d.Held)
 	p.readElsewhere(r.From, d.Held)
-	if !r.Recovers && !back {
+	if r.Purpose != Recovery && !back {
 		p.findsNot(id, d)
 	}
 	other := ""
-	if p.in.Restore == "latest" && !r.Recovers { // else the swarm's own restore tells of it
+	if p.in.Restore == "latest" && r.Purpose != Recovery { // else the swarm's own restore tells of it
 		other = p.builder.OtherBranch()
 	}
 	switch {

@@ -12,9 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// Brings reports whether a restore has any data, image or container.
-func (r Restore) Brings() bool { return len(r.List)+len(r.Images)+len(r.Containers) > 0 }
-
 // IsNeeded reports whether a source comes back with the wanted ones if nobody names it.
 func (p *Planner) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
 	return !p.IsRedundant(b, held, wanted) && !p.isNeedless(held)

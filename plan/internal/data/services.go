@@ -53,9 +53,9 @@ func (p *Planner) displacedWords(r Restore, d Restored) string {
 	a := p.cluster.Application(v.Service)
 	isOwnHost := !d.Node.Fresh() && d.Held.Machine == state.MachineMark(d.Node.Host.MachineID)
 	switch {
-	case !r.Recovers && p.hasAnonymousNow(d):
+	case r.Purpose != Recovery && p.hasAnonymousNow(d):
 		return keptAnonymous
-	case !r.Recovers && a != nil && !a.MountsVolume(v.Named()), r.Recovers && isOwnHost && d.IsGone():
+	case r.Purpose != Recovery && a != nil && !a.MountsVolume(v.Named()), r.Purpose == Recovery && isOwnHost && d.IsGone():
 		return fmt.Sprintf("The volume or directory that %s has at %s now is not deleted, but the service no longer uses it", v.Service, v.Target)
 	}
 	return ""

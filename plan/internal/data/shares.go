@@ -115,15 +115,6 @@ func (p *Planner) sharedVolumeSteps(r Restore) {
 	}
 }
 
-// SharedVolumeSteps make the volumes that stand for a directory of a share on hosts that are to join.
-func (p *Planner) SharedVolumeSteps(r Restore, hosts []*cluster.Node) {
-	for _, held := range r.From.Backup.Data {
-		if place, _ := p.cluster.PlaceOf(r.From.Backup, held); !held.Missing && p.in.Wants(held.ID()) {
-			p.makeSharedVolume(r, held, place, p.sharersAmong(held, hosts))
-		}
-	}
-}
-
 func (p *Planner) makeSharedVolume(r Restore, held state.BackupData, place *cluster.Source, nodes []*cluster.Node) {
 	for _, n := range nodes {
 		if !held.Shared || place.Volume == "" || n.Content(place) == cluster.ContentData {
@@ -131,6 +122,6 @@ func (p *Planner) makeSharedVolume(r Restore, held state.BackupData, place *clus
 		}
 		id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: holderOf(r.From.Backup, held).ID},
 			"Makes volume %q on %s, whose data lie on a share", place.Volume, n.Declared.Name)
-		p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].SharedVolume = r.From.Repository, held.ID()
+		p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].SharedVolume = p.Holder(r.From, held.Earlier).Repository, held.ID()
 	}
 }

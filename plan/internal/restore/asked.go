@@ -79,7 +79,7 @@ func (p *Planner) restoreDataAsked() {
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})
 		return
 	}
-	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveDestination(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
+	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
 	r.Images = p.data.ImageLoads(c.Backup, r.To, p.wantsPart, true)
 	var lacks []string
 	if r.InPlaceOf, r.Withheld, u = p.data.Former(goal, list); u == nil {
@@ -93,7 +93,6 @@ func (p *Planner) restoreDataAsked() {
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.data.RestoreSteps(r)
 		p.NewerPartialHazards(c.Backup, goodCopies(r.List, false))
-		p.AwaitServices(r, document.ServiceWait{Containers: p.data.Awaited(r)})
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
 		p.AllThere = "the containers are as in backup " + c.Backup.ID
 	default:

@@ -50,18 +50,25 @@ func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if earlier == nil {
 			continue
 		}
-		b.Data[i] = *earlier.Backup.Source(d.ID())
-		b.Data[i].Earlier, b.Data[i].TakenAt = earlier.Backup.ID, earlier.Backup.TakenAt
+		b.Data[i] = borrow(&b, earlier.Backup, *earlier.Backup.Source(d.ID()))
 		if !d.Missing { // the data go where the service is
 			b.Data[i].TakePlaceOf(d)
 		}
-		if object := lists.Pointer(earlier.Backup.Stored, func(o *state.StoredObject) bool { return o.Name == b.Data[i].Object }); object != nil {
-			b.Stored = append(b.Stored, *object)
-			b.Data[i].Object = earlier.Backup.ID + "/" + object.Name // b may have another object of that name
-			b.Stored[len(b.Stored)-1].Name = b.Data[i].Object
-		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// borrow returns a source of another backup as a source of b, and adds its stored object to b.
+func borrow(b, other *state.Backup, d state.BackupData) state.BackupData {
+	if other.ID == b.ID {
+		return d
+	}
+	d.Earlier, d.TakenAt = other.ID, other.TakenAt
+	if object := lists.Find(other.Stored, func(o state.StoredObject) bool { return o.Name == d.Object }); object.Name != "" {
+		object.Name = other.ID + "/" + object.Name // b may have another object of that name
+		b.Stored, d.Object = append(slices.Clip(b.Stored), object), object.Name
+	}
+	return d
 }
 
 func holdsContainer(b *state.Backup, id string) bool {

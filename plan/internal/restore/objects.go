@@ -153,7 +153,7 @@ func (p *Planner) restorePartsAsked() {
 		return
 	}
 	from := p.candidateOf(parts)
-	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: withData}
+	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
 	b.choose()
 	for _, o := range b.updated {
 		if withData { // they would be back before the release that they belong to

@@ -1,19 +1,16 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/schema"
 )
 
 // applicationOf returns a service of a backup with what it needs to run.
@@ -58,7 +55,7 @@ func (b *objectsBack) holdersFor(a *state.Application, held state.BackupData) []
 }
 
 func (b *objectsBack) mayStartOn(a *state.Application, n *cluster.Node) bool {
-	return slices.ContainsFunc(b.to.Takers(a), func(o data.DestinationNode) bool { return o.Declared == n })
+	return slices.ContainsFunc(b.to.Takers(a), func(o data.TargetNode) bool { return o.Declared == n })
 }
 
 // fillsFor reports whether a source is restored for a service that comes back. A path that its host was not
@@ -211,42 +208,6 @@ func (b *objectsBack) homeOf(s state.Spec, restored []data.Restored) string {
 		return ""
 	}
 	return homes[0].Entry.ID
-}
-
-// adaptServices plans the changes without which the services that come back, or wait for an image, can't run.
-// Those of the names in adapted have their step already.
-func (b *objectsBack) adaptServices(r data.Restore, adapted []string) {
-	names := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
-	for _, load := range r.Images {
-		names = append(names, load.Waiting...)
-	}
-	b.adaptNamed(r, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(adapted, name) }))
-}
-
-func (b *objectsBack) adaptNamed(r data.Restore, names []string) {
-	to := *r.To
-	to.Services = slices.DeleteFunc(slices.Clone(to.Services), func(a state.Application) bool { return !slices.Contains(names, a.Name) })
-	slices.Sort(names)
-	r.To = &to
-	b.data.AdaptStep(r, slices.Compact(names))
-}
-
-// awaitCreated plans the wait for the new services that ran when the backup was made.
-func (b *objectsBack) awaitCreated() {
-	var wait document.ServiceWait
-	var objects []document.ObjectBack
-	for _, o := range b.made {
-		if applicationOf(o.Spec).Ran() {
-			wait.Services, objects = append(wait.Services, o.Name), append(objects, document.ObjectBack{Name: o.Name, ID: o.ID})
-		}
-	}
-	if len(objects) == 0 {
-		return
-	}
-	limit := cmp.Or(b.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	id := b.step(document.AwaitServices, document.Safe, "service", objects, "Waits up to %s for %s. The run fails if a service does not run again, and says why",
-		words.Span(limit), words.Few(wait.Services, 8))
-	b.plan.Steps[id-1].Await, b.plan.Steps[id-1].TimeoutSeconds = &wait, seconds(limit)
 }
 
 // isAdaptation reports whether a field of a living service differs from the backup only as a restore has changed it.

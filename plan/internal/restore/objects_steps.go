@@ -21,7 +21,7 @@ type objectsBack struct {
 	*Planner
 	parts   *state.Parts
 	from    *lineage.Candidate
-	to      *data.Destination
+	to      *data.Target
 	goal    cluster.Goal
 	through *cluster.Node // the manager by which the swarm is told
 	asked   []state.Spec  // by name, not by a service that needs them
@@ -227,73 +227,60 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 
 // steps bring all of it back: data, images and what services refer to come before them.
 func (b *objectsBack) steps(r data.Restore) {
-	servers := b.prepare(&r)
+	adapted := lists.Map(b.services(), func(a *state.Application) string { return a.Name })
+	for _, load := range r.Images {
+		adapted = append(adapted, load.Waiting...)
+	}
+	r.Objects, r.Wait.Lacks = b.definitions(r, adapted), b.lacks
+	for _, o := range b.made {
+		if applicationOf(o.Spec).Ran() {
+			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
+		}
+	}
 	b.data.RestoreSteps(r)
-	b.specSteps(r, servers)
-	b.adaptServices(r, servers)
-	b.awaitCreated()
-	b.AwaitServices(r, document.ServiceWait{Containers: b.data.Awaited(r), Lacks: b.lacks})
 	b.warnOfObjects()
 }
 
-// prepare has a restore bring the objects that its dumps and containers need. It returns the servers of the dumps,
-// which are made and fed before their clients.
-func (b *objectsBack) prepare(r *data.Restore) (servers []string) {
-	r.WithObjects = true
+// definitions returns the steps of the objects. The servers of a restore's dumps are made and fed before their clients.
+func (b *objectsBack) definitions(r data.Restore, adapted []string) *data.Objects {
 	for i, o := range b.made {
 		b.made[i].home = b.homeOf(o.Spec, r.List)
 	}
-	for _, d := range r.List {
-		if d.IsDump() {
-			servers = append(servers, d.Place.Dump.Service)
-		}
+	all := &data.Objects{}
+	servers := lists.Map(lists.Filter(r.List, data.Restored.IsDump), func(d data.Restored) string { return d.Place.Dump.Service })
+	all.Servers.Adapted, all.Rest.Adapted = servers, lists.Filter(adapted, func(name string) bool { return !slices.Contains(servers, name) })
+	for _, list := range []*data.Definitions{&all.Servers, &all.Networks, &all.Rest} {
+		list.Steps = b.objectSteps(func(o objectMade) bool {
+			switch {
+			case len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name)):
+				return list == &all.Servers
+			case o.Kind == "network" && len(r.Containers) > 0:
+				return list == &all.Networks
+			}
+			return list == &all.Rest
+		})
 	}
-	r.BeforeContainers = func() { b.objectSteps(*r, servers, beforeContainers) }
-	r.BeforeDumps = func() {
-		b.objectSteps(*r, servers, beforeDumps)
-		b.adaptNamed(*r, servers)
-	}
-	return servers
+	return all
 }
 
-// stage is the point of a restore at which an object comes back.
-type stage int
-
-const (
-	beforeDumps stage = iota
-	beforeContainers
-	afterData
-)
-
-// objectSteps plans the objects of one stage.
-func (b *objectsBack) objectSteps(r data.Restore, servers []string, now stage) {
-	isDue := func(o objectMade) bool {
-		switch {
-		case len(servers) > 0 && (o.Kind != "service" || slices.Contains(servers, o.Name)):
-			return now == beforeDumps
-		case o.Kind == "network" && len(r.Containers) > 0:
-			return now == beforeContainers
-		}
-		return now == afterData
-	}
+// objectSteps returns the steps of some objects, in the order of their needs.
+func (b *objectsBack) objectSteps(isDue func(objectMade) bool) (steps []data.Definition) {
 	for _, kind := range ObjectKinds {
 		if kind == "service" { // one that is made may need a port which an update frees
-			b.update(isDue)
+			steps = append(steps, lists.Map(lists.Filter(b.updated, isDue), b.update)...)
 		}
-		b.createSome(kind, isDue)
+		if list := lists.Filter(b.made, func(o objectMade) bool { return o.Kind == kind && isDue(o) }); len(list) > 0 {
+			steps = append(steps, b.create(kind, list))
+		}
 	}
-}
-
-// specSteps plans the objects that wait for all data.
-func (b *objectsBack) specSteps(r data.Restore, servers []string) {
-	for _, o := range slices.Concat(b.made, b.updated) {
-		b.untied(o)
-	}
-	b.objectSteps(r, servers, afterData)
+	return steps
 }
 
 // warnOfObjects says what of the objects can't be as it was.
 func (b *objectsBack) warnOfObjects() {
+	for _, o := range slices.Concat(b.made, b.updated) {
+		b.untied(o)
+	}
 	b.drivers()
 	b.clusterVolumes()
 	b.images()
@@ -311,28 +298,16 @@ func (b *objectsBack) warnOfObjects() {
 	}
 }
 
-// update plans a step for some of the services that are there and differ.
-func (b *objectsBack) update(is func(objectMade) bool) {
-	for _, o := range lists.Filter(b.updated, is) {
-		var changes []string
-		for _, c := range o.changes {
-			changes = append(changes, changed(c))
-		}
-		id := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest()}},
-			"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
-		b.hazard(diag.ServiceReplaced, id, b.through.Declared.Name, "%s: %s", o.Name, strings.Join(changes, "; "))
-	}
+// update returns the step for a service that is there and differs.
+func (b *objectsBack) update(o objectMade) data.Definition {
+	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest()}},
+		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
+	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
+	return d
 }
 
-// createSome plans the step for some objects of a kind, if there are any.
-func (b *objectsBack) createSome(kind string, is func(objectMade) bool) {
-	if list := slices.DeleteFunc(slices.Clone(b.made), func(o objectMade) bool { return o.Kind != kind || !is(o) }); len(list) > 0 {
-		b.create(kind, list)
-	}
-}
-
-// create plans the step for the objects of one kind.
-func (b *objectsBack) create(kind string, list []objectMade) {
+// create returns the step for the objects of one kind.
+func (b *objectsBack) create(kind string, list []objectMade) data.Definition {
 	var objects []document.ObjectBack
 	var named, along []string
 	for _, o := range list {
@@ -358,12 +333,12 @@ func (b *objectsBack) create(kind string, list []objectMade) {
 		"secret":  ". Their values go only from the backup to a manager",
 		"service": ". Tasks start once their nodes have the images",
 	}[kind]
-	b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
+	return b.step(document.CreateObjects, document.Safe, kind, objects, "%s", reason)
 }
 
-func (b *objectsBack) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) int {
-	return b.swarm.Add(b.through, document.Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(createTimeout), Repository: b.parts.Repository,
-		Objects: &document.ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))})
+func (b *objectsBack) step(kind document.Kind, risk document.Risk, of string, objects []document.ObjectBack, format string, args ...any) data.Definition {
+	return data.Definition{Node: b.through, Step: document.Step{Kind: kind, Risk: risk, TimeoutSeconds: seconds(createTimeout), Repository: b.parts.Repository,
+		Objects: &document.ObjectsBack{Backup: b.parts.Backup, Kind: of, Objects: objects}, Reason: words.Sentence(fmt.Sprintf(format, args...))}}
 }
 
 // images says whose images may be others by now.

@@ -93,10 +93,10 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
-	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Continues: true}
-	next.To = p.data.LiveDestination(c.Backup)
+	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
+	next.To = p.data.LiveTarget(c.Backup)
 	next.Images = p.data.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
-	lacks, u := p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
+	next.Wait.Lacks, u = p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
@@ -108,17 +108,10 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	if len(r.Again) == 0 {
-		p.finishRestore(next, lacks)
+		p.data.RestoreSteps(next)
 		return
 	}
-	p.restoreOvertaken(r, next, wanted, lacks)
-}
-
-// finishRestore plans the rest of an interrupted restore, and the wait for its containers. lacks name those that
-// can't come back.
-func (p *Planner) finishRestore(r data.Restore, lacks []string) {
-	p.data.RestoreSteps(r)
-	p.AwaitServices(r, document.ServiceWait{Containers: p.data.Awaited(r), Lacks: lacks})
+	p.restoreOvertaken(r, next, wanted)
 }
 
 // restoreOvertaken plans for services that somebody has let run before their data came back.
@@ -126,7 +119,7 @@ func (p *Planner) finishRestore(r data.Restore, lacks []string) {
 // belong there, and what has come since is set aside once that is approved; it is a restore
 // of its own, which leaves nothing of the former one. Otherwise only who knows the
 // application can tell which of the two is worth more.
-func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted, lacks []string) {
+func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore, wanted []string) {
 	names, its := words.List(r.Again), words.Plural(len(r.Again), "its", "their")
 	since := fmt.Sprintf("Someone started %s again (perhaps with docker stack deploy) before %s data from backup %s were restored", names, its, r.Backup)
 	keep := KeepPlaces(wanted)
@@ -138,7 +131,7 @@ func (p *Planner) restoreOvertaken(r *cluster.PendingRestore, next data.Restore,
 	next.ID, next.Replace, next.InPlaceOf, next.Why = p.data.NewRestoreID(next.From), true, []string{r.ID}, since
 	next.Withheld = append(next.Withheld, r.Again...)
 	first := len(p.plan.Steps) + 1
-	p.finishRestore(next, lacks)
+	p.data.RestoreSteps(next)
 	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.WrittenSince, Step: first, Remedy: "Approve this, or keep the current data: " + keep,
 		Text: fmt.Sprintf("%s. There were no data when the restore began (%s). What %s has written to %s since then is moved aside, not deleted.",
 			since, words.Time(r.WithheldAt), names, words.List(wanted))})

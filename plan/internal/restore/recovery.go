@@ -1,14 +1,12 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -18,7 +16,7 @@ import (
 
 // AfterRestore ends the restore of a swarm with its applications: images, data, and the
 // wait for the services.
-func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Destination) {
+func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
 	list, _ := p.data.Restorable(c, p.data.ComesAlong(c)) // restorable has refused the plan otherwise
 	for i := range list {
 		list[i].Fills = p.plan.Move != nil && list[i].Held.Shared // the old side may need its share again
@@ -28,7 +26,7 @@ func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *d
 
 // AfterForce brings the applications back after a new cluster was made of a survivor, where a block
 // protects them. Hosts that are new or were wiped get their data from the newest backup.
-func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Destination) {
+func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
 	var lost, lacks []string
 	for _, held := range c.Backup.Data {
 		d, _ := p.cluster.PlaceOf(c.Backup, held)
@@ -92,7 +90,7 @@ func (p *Planner) AwaitUnprotected(survivor *cluster.Node) {
 			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "No backup has these data. The swarm comes back, and the run ends as a failure."})
 		}
 	}
-	p.AwaitServices(data.Restore{Through: survivor, Recovers: true}, wait)
+	p.data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, Wait: wait})
 }
 
 // mayMove reports whether a service that the swarm would start elsewhere may use a source. store may be nil.
@@ -113,26 +111,18 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 // are known not to come back.
 func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	b := r.From.Backup
-	r.ID, r.Recovers = p.plan.Recovery.ID, true
+	r.ID, r.Purpose = p.plan.Recovery.ID, data.Recovery
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
 	}
 	lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
-	lacks = append(lacks, lost...)
+	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, lost, p.lackingFound(r), p.data.LackingDumps(r))}
 	p.data.RestoreSteps(r)
 	p.data.ContainersHazard(r)
 	p.data.LostDatabasesHazard(b)
-	wait := document.ServiceWait{All: !r.To.Known, Containers: p.data.Awaited(r), Volumes: append(p.workingVolumes(b, r.To), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, p.lackingFound(r), p.data.LackingDumps(r))}
-	for _, text := range wait.Lacks {
+	for _, text := range r.Wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
-	p.data.Forecast(r)
-	for _, s := range p.plan.Services {
-		if s.Ran {
-			wait.Services = append(wait.Services, s.Name)
-		}
-	}
-	p.AwaitServices(r, wait)
 }
 
 // lackingFound says which found data the backup was made without, and that no surviving host has.
@@ -155,13 +145,15 @@ func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 }
 
 // workingVolumes returns the volumes on the nodes' own disks that tasks worked with, with their nodes now.
-func (p *Planner) workingVolumes(b *state.Backup, to *data.Destination) (list []document.VolumeAt) {
+func (p *Planner) workingVolumes(r data.Restore) (list []document.VolumeAt) {
+	b := r.From.Backup
 	for _, held := range b.Data {
 		d, placed := p.cluster.PlaceOf(b, held)
 		if held.Kind != state.DataVolume || held.Shared || held.Missing || !placed || !p.wantsPart(held.ID()) {
 			continue
 		}
-		if slices.ContainsFunc(to.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || p.restoresSource(held)) {
+		isRestored := p.restoresSource(held) || slices.ContainsFunc(r.List, func(o data.Restored) bool { return o.Held.ID() == held.ID() })
+		if slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return data.WorkedWith(&a, d, held) }) && (d.Replaces == nil || isRestored) {
 			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
 		}
 	}
@@ -173,29 +165,4 @@ func (p *Planner) restoresSource(held state.BackupData) bool {
 	return slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool {
 		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
 	})
-}
-
-// AwaitServices plans the wait for the services, where there may be any.
-func (p *Planner) AwaitServices(r data.Restore, wait document.ServiceWait) {
-	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
-		return
-	}
-	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	which := "the " + words.Count(len(wait.Services), "service", "services")
-	if wait.All {
-		which = "the services"
-	}
-	named := wait.Services
-	if len(wait.Containers) > 0 {
-		which += " and " + words.Count(len(wait.Containers), "container", "containers")
-		named = slices.Concat(named, lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name }))
-	}
-	if r.Recovers {
-		p.swarm.Add(r.Through, document.Step{Kind: document.AwaitServices, Recovery: p.plan.Recovery.ID, Risk: document.Safe, TimeoutSeconds: seconds(limit), Await: &wait,
-			Reason: fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), which)})
-		return
-	}
-	id := p.data.Step(r.Through, document.AwaitServices, document.Safe, limit, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},
-		"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), cmp.Or(words.Some(named), "the services"))
-	p.plan.Steps[id-1].Await = &wait
 }

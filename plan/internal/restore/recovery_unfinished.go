@@ -1,16 +1,13 @@
 package restore
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/schema"
 )
 
 // UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
@@ -51,7 +48,7 @@ func (p *Planner) FinishRecovery(needs []*cluster.Need) {
 		return // their refill waits for the services
 	}
 	swarm := p.cluster.Observed.Swarm
-	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.data.LiveDestination(from.Backup)}
+	r := data.Restore{ID: swarm.Epoch, From: from, Through: through, To: p.data.LiveTarget(from.Backup)}
 	continues := slices.ContainsFunc(p.plan.Steps, document.Step.RestoresData)
 	if !continues && len(p.cluster.PendingRestores()) > 0 {
 		return // an unmet goal says why it can't continue
@@ -62,10 +59,13 @@ func (p *Planner) FinishRecovery(needs []*cluster.Need) {
 	if !slices.ContainsFunc(p.plan.Steps, document.Step.RestoresData) && !slices.ContainsFunc(swarm.Applications, p.lacksTask) {
 		return
 	}
-	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
-	id := p.data.Step(through, document.AwaitServices, document.Safe, limit, document.DataRestore{ID: r.ID, Backup: from.Backup.ID},
-		"Recovery %s has not ended with a backup. Waits up to %s for the services. The run fails if one does not run, and says why", r.ID, words.Span(limit))
-	p.plan.Steps[id-1].Await = &document.ServiceWait{All: true, Volumes: p.workingVolumes(from.Backup, r.To)}
+	if last := len(p.plan.Steps) - 1; continues && p.plan.Steps[last].Await != nil { // one wait serves both
+		r.Wait, p.plan.Steps = *p.plan.Steps[last].Await, p.plan.Steps[:last]
+	}
+	r.Wait.All, r.Wait.Services, r.Wait.Volumes = true, nil, p.workingVolumes(r)
+	p.data.Await(r)
+	s := &p.plan.Steps[len(p.plan.Steps)-1]
+	s.Reason = "Recovery " + r.ID + " has not ended with a backup. " + s.Reason
 	for _, n := range needs { // what is found before the data are back is not what a backup is to hold
 		isOpen := n.Due && !n.Met && !n.Unmet
 		if continues && isOpen && n.Block.Applications != nil {

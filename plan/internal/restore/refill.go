@@ -1,12 +1,14 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -14,15 +16,14 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// refill is what empty hosts get before they join a swarm that lives: the data and images of the nodes whose
-// places they take. No task runs there yet, so none can start without them, and no service has to be stopped.
+// refill brings back what was lost with the nodes whose places empty hosts take in a swarm that lives.
 type refill struct {
-	hosts      []*cluster.Node
-	to         *data.Destination
-	restores   []data.Restore // one for each backup
-	containers data.Restore   // of the newest backup, with its containers alone
-	lacks      []string       // say which data do not come back
-	unmet      *cluster.Unmet // why the data can't come
+	// before has the files and images, which the hosts get before they join. No task can start without them then.
+	before data.Restore
+	// after has the containers, which may need the swarm. The hosts are not empty by then, so the swarm records this
+	// restore before they join, and a new plan continues it like any other.
+	after data.Restore
+	unmet *cluster.Unmet // why the data can't come
 }
 
 // ProtectsApplications reports whether a backup is of a block that has applications, and holds all of them.
@@ -44,35 +45,11 @@ func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 		f.unmet = p.unreadRepository(needs)
 		return
 	}
-	f.hosts, f.to = hosts, p.destinationWith(newest.Backup, hosts)
-	if len(hosts) == 0 && !p.namesLostNode(f.to) {
+	to := p.targetWith(newest.Backup, hosts)
+	if len(hosts) == 0 && !p.namesLostNode(to) {
 		return
 	}
-	all := p.withNewerSources(newest.Backup)
-	if f.unmet = p.data.UnmountedShares(all, p.wantsPart, hosts); f.unmet != nil {
-		return
-	}
-	var backups []*lineage.Candidate
-	from := map[string][]string{} // the sources by the IDs of their backups
-	for _, listed := range all.Data {
-		c := p.bestCopy(listed)
-		if c == nil || !p.wantsPart(listed.ID()) {
-			continue
-		}
-		if from[c.Backup.ID] == nil {
-			backups = append(backups, c)
-		}
-		from[c.Backup.ID] = append(from[c.Backup.ID], c.Backup.CopyOf(listed).ID())
-	}
-	for _, c := range backups {
-		if f.unmet = p.addRefill(f, c, func(id string) bool { return slices.Contains(from[c.Backup.ID], id) }); f.unmet != nil {
-			f.restores = nil
-			return
-		}
-	}
-	p.chooseRefillContainers(newest)
-	if len(f.restores) == 0 { // constraints may name the lost nodes all the same
-		f.restores = []data.Restore{{ID: p.data.NewRestoreID(newest), From: newest, To: f.to, Through: p.cluster.Through()}}
+	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() {
 		return
 	}
 	for _, n := range wanted {
@@ -108,7 +85,7 @@ const withoutRefill = "To join without the data: -exclude='volume.*,directory.*'
 
 // namesLostNode reports whether a service has no task because a constraint names a node that has been replaced,
 // as after an interrupted refill, and no step changes that yet.
-func (p *Planner) namesLostNode(to *data.Destination) bool {
+func (p *Planner) namesLostNode(to *data.Target) bool {
 	isAdapted := slices.ContainsFunc(p.plan.Steps, func(s document.Step) bool { return s.Kind == document.Adapt })
 	return !isAdapted && !p.in.HasTargets && slices.ContainsFunc(to.Services, func(a state.Application) bool {
 		return p.lacksTask(a) && data.Adaptation(&a, to, nil) != ""
@@ -139,12 +116,13 @@ func (p *Planner) bestCopy(listed state.BackupData) *lineage.Candidate {
 	return p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
 }
 
-// destinationWith returns the swarm that answers, once the hosts have joined it.
-func (p *Planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.Destination {
-	d := p.data.LiveDestination(b)
+// targetWith returns the swarm that answers, once the hosts have joined it.
+func (p *Planner) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
+	d := p.data.LiveTarget(b)
+	d.Arriving = hosts
 	for _, n := range hosts {
 		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
-		d.Nodes = append(d.Nodes, data.DestinationNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
+		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.cluster.FormerNodes(b, nil) {
 		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && (old == nil || old.Lost()) {
@@ -154,52 +132,70 @@ func (p *Planner) destinationWith(b *state.Backup, hosts []*cluster.Node) *data.
 	return d
 }
 
-// addRefill adds those of the wanted sources of a backup that the hosts lack.
-func (p *Planner) addRefill(f *refill, c *lineage.Candidate, wanted func(id string) bool) *cluster.Unmet {
-	b := c.Backup
-	list, u := p.data.Restorable(c, func(id string) bool { return wanted(id) && p.wasLostWith(f.hosts, b, *b.Source(id)) })
-	if u != nil {
+// withBestCopies returns a backup with the best copy of each source, also of those that only newer partial backups have.
+func (p *Planner) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
+	b := *p.completed(newest).Backup
+	b.Data = nil
+	for _, listed := range p.withNewerSources(newest.Backup).Data {
+		if c := p.bestCopy(listed); c != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {
+			b.Data = append(b.Data, borrow(&b, c.Backup, *c.Backup.CopyOf(listed)))
+		}
+	}
+	return &lineage.Candidate{Backup: &b, Repository: newest.Repository}
+}
+
+// chooseRefill chooses the parts of a backup that the arriving hosts lack.
+func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.Unmet {
+	b, f := c.Backup, &p.refill
+	list, u := p.data.Restorable(c, func(id string) bool { return p.wantsPart(id) && p.wasLostWith(to.Arriving, b, *b.Source(id)) })
+	if u = cmp.Or(p.data.UnmountedShares(b, p.wantsPart, to.Arriving), u); u != nil {
 		return u
 	}
-	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, To: f.to, Through: p.cluster.Through()}
+	unreadable := func(held state.BackupData) string { return p.Unreadable(p.data.Holder(c, held.Earlier)) }
+	before := data.Restore{ID: p.data.NewRestoreID(c), From: c, To: to, Through: p.cluster.Through(), WithoutImages: p.Unreadable(c) != ""}
+	after := before
+	after.ID, after.Why = p.data.ContainersRestoreID(c), "More comes back after the join"
 	for _, d := range list {
-		isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d)
-		if d.Place.Quiesce = nil; d.IsGone() || !isItsOwn {
-			r.List = append(r.List, d)
+		switch isItsOwn := d.Held.Machine == state.MachineMark(d.Node.Host.MachineID) || wasRestored(d); {
+		case isItsOwn && !d.IsGone():
+		case unreadable(d.Held) != "":
+			return &cluster.Unmet{Code: diag.BackupUnfit, Reason: unreadable(d.Held), Remedy: "Plan where the identity is. " + withoutRefill}
+		default:
+			before.List = append(before.List, d)
 		}
 	}
-	for _, load := range p.data.ImageLoads(b, f.to, wanted, false) {
-		onHosts := slices.DeleteFunc(slices.Clone(load.Nodes), func(n *cluster.Node) bool { return !p.needsImage(f, n, b, load.Held) })
-		if len(onHosts) == 0 {
-			continue
-		}
+	for _, load := range p.data.ImageLoads(b, to, p.wantsPart, false) {
+		onHosts := lists.Filter(load.Nodes, func(n *cluster.Node) bool { return p.needsImage(to, n, b, load.Held) })
 		if !state.IsPinned(load.Held.Image.Reference) {
 			load.Nodes = onHosts
 		}
-		r.Images = append(r.Images, load)
+		if len(onHosts) > 0 && unreadable(load.Held) == "" {
+			before.Images = append(before.Images, load)
+		}
 	}
-	why := p.Unreadable(c)
-	switch {
-	case why != "" && len(r.List) > 0:
-		return &cluster.Unmet{Code: diag.BackupUnfit, Reason: why, Remedy: "Plan where the identity is. " + withoutRefill}
-	case why == "" && len(r.List)+len(r.Images) > 0:
-		f.restores = append(f.restores, r)
+	for _, r := range lists.Filter(p.cluster.PendingRestores(), p.awaitsRefill) {
+		after.InPlaceOf = append(after.InPlaceOf, r.ID)
 	}
+	lost, _ := p.data.ChooseContainers(&after, func(c data.Container) bool {
+		return slices.Contains(to.Arriving, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
+	})
+	after.List, after.Wait.Lacks = nil, append(f.after.Wait.Lacks, lost...) // the containers' files come before the join
+	f.before, f.after = before, after
 	return nil
 }
 
 // needsImage reports whether one of the hosts had an image, or a service can't run without it there. On
 // any other node the image would let a service start without its data.
-func (p *Planner) needsImage(f *refill, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
+func (p *Planner) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, held state.BackupData) bool {
 	isBound := func(a *state.Application) bool {
-		takers := f.to.Takers(a)
-		hasOther := slices.ContainsFunc(takers, func(o data.DestinationNode) bool { return !slices.Contains(f.hosts, o.Declared) })
+		takers := to.Takers(a)
+		hasOther := slices.ContainsFunc(takers, func(o data.TargetNode) bool { return !slices.Contains(to.Arriving, o.Declared) })
 		return a.Mode == state.ModeGlobal || !hasOther
 	}
 	hadIt := p.cluster.Successor(held.Node, held.NodeID) == n || slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
 		return c.Image == held.Image.Reference && p.cluster.Successor(c.Node, c.NodeID) == n
 	})
-	return slices.Contains(f.hosts, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(f.to, held.Image.Reference), isBound))
+	return slices.Contains(to.Arriving, n) && (hadIt || slices.ContainsFunc(data.UsersOfImage(to, held.Image.Reference), isBound))
 }
 
 // wasLostWith reports whether a volume or directory belongs on one of the hosts. It warns of one that was there,
@@ -218,59 +214,44 @@ func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
 			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))}
-		p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
+		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
 }
 
 // FillSteps are the steps before the hosts join.
 func (p *Planner) FillSteps() {
-	for _, r := range p.refill.restores {
-		for _, load := range r.Images {
-			p.data.LoadImageStep(r, load)
-		}
-		for _, d := range r.List {
-			p.data.RestoreVolumeStep(r, d)
-		}
-		p.data.ContainersHazard(r)
+	if f := p.refill; f.before.From != nil && len(f.before.To.Arriving) > 0 {
+		p.data.Swap(f.before)
+		p.data.ContainersHazard(f.before)
+		p.data.Stop(f.after)
 	}
-	if len(p.refill.restores) > 0 && p.refill.containers.From != nil {
-		p.data.ExcludedSteps(p.refill.containers, p.refill.hosts)
-		if !p.refill.containers.WithoutImages { // the identity is here
-			p.data.SharedVolumeSteps(p.refill.containers, p.refill.hosts)
-		}
-	}
-	p.recordRefillContainers()
 }
 
 // StartSteps are the steps after the hosts have joined: services that have no task get theirs.
 func (p *Planner) StartSteps() {
-	f := &p.refill
-	if len(f.restores) == 0 {
+	before, after, to := p.refill.before, p.refill.after, p.refill.before.To
+	if before.From == nil {
 		return
 	}
-	all := f.restores[0]
-	for _, r := range f.restores[1:] {
-		all.List, all.Images = slices.Concat(all.List, r.List), slices.Concat(all.Images, r.Images)
-	}
-	p.data.AdaptStep(all, nil)
-	p.refillContainerSteps()
-	wait := document.ServiceWait{Containers: p.data.Awaited(f.containers), Lacks: f.lacks}
-	for i := range f.to.Services {
-		a := &f.to.Services[i]
-		isTaken := slices.ContainsFunc(f.to.Takers(a), func(n data.DestinationNode) bool { return slices.Contains(f.hosts, n.Declared) })
+	for i := range to.Services {
+		a := &to.Services[i]
+		isTaken := slices.ContainsFunc(to.Takers(a), func(n data.TargetNode) bool { return slices.Contains(to.Arriving, n.Declared) })
 		isDown := a.Replicas > 0 && !a.Finished && p.data.IsAdrift(a)
-		if !isTaken && len(f.hosts) > 0 || !isDown || !serves(all, a) {
+		if !isTaken && len(to.Arriving) > 0 || !isDown || !serves(before, a) {
 			continue
 		}
-		wait.Services = append(wait.Services, a.Name)
-		for _, d := range all.List {
+		after.Wait.Services = append(after.Wait.Services, a.Name)
+		for _, d := range before.List {
 			if d.Place.Volume != "" && data.Uses(a, &d.Place) {
-				wait.Volumes = append(wait.Volumes, document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
+				after.Wait.Volumes = append(after.Wait.Volumes, document.VolumeAt{Volume: d.Place.Volume, Node: d.Place.Node})
 			}
 		}
 	}
-	p.AwaitServices(all, wait)
+	p.data.AdaptStep(before, nil)
+	p.data.Define(after)
+	p.data.Start(after)
+	p.data.Await(after)
 }
 
 // serves reports whether a restore brings something that a service needs.
@@ -287,5 +268,19 @@ func (p *Planner) lostDump(hosts []*cluster.Node, b *state.Backup, held state.Ba
 	}
 	h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
 		Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", b.ID, held.ID())}
-	p.plan.Hazards, p.refill.lacks = append(p.plan.Hazards, h), append(p.refill.lacks, h.Text+" "+h.Remedy)
+	p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+}
+
+// awaitsRefill reports whether an interrupted restore brings containers alone, and the host of one has still to join.
+// The refill of that host takes the restore's place.
+func (p *Planner) awaitsRefill(r *cluster.PendingRestore) bool {
+	c, _ := p.backupByID(r.Backup)
+	if c == nil || !p.Refills() || len(r.Stopped) > 0 || slices.ContainsFunc(r.Sources, func(id string) bool { return c.Backup.Container(id) == nil }) {
+		return false
+	}
+	hosts := p.refillHosts()
+	return slices.ContainsFunc(r.Sources, func(id string) bool {
+		held := c.Backup.Container(id)
+		return slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
+	})
 }

@@ -41,7 +41,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	}
 	from := p.candidateOf(parts)
 	b := &rollback{only: p.in.Only, exclude: p.in.Exclude,
-		objectsBack: &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveDestination(from.Backup), goal: goal, through: through, withData: true}}
+		objectsBack: &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
 	_, unknown := askedObjects(p.in.Only, nil, parts)
 	if u := cmp.Or(b.unknownApplications(), p.holdsNot(goal, parts, unknown, "Backup "+parts.Backup+" does")); u != nil {
 		p.unmet(*u)
@@ -161,7 +161,7 @@ func (b *rollback) describe(r data.Restore) {
 	}
 }
 
-// planSteps plans in this order: withhold, images, data, specs, release, await.
+// planSteps completes the request, and plans it.
 func (b *rollback) planSteps(r data.Restore) {
 	if r.Brings() || len(r.InPlaceOf) > 0 {
 		r.Withheld, r.Stopped = append(r.Withheld, b.runningServices()...), b.runningContainers()
@@ -170,17 +170,12 @@ func (b *rollback) planSteps(r data.Restore) {
 	updated := lists.Filter(b.runningServices(), func(name string) bool {
 		return slices.ContainsFunc(b.updated, func(o objectMade) bool { return o.Name == name })
 	})
-	r.Withheld, r.UpdatesServices, r.RollsBack = append(r.Withheld, updated...), len(updated) > 0, true
-	servers := b.prepare(&r)
-	r.BeforeResume = func() {
-		b.stopAdded(r)
-		b.specSteps(r, servers)
-		b.adaptNamed(r, lists.Filter(b.heldServices(func(state.Spec) bool { return true }), func(name string) bool { return !slices.Contains(servers, name) }))
-	}
+	r.Withheld, r.Purpose = append(r.Withheld, updated...), data.Rollback
+	r.Objects = b.definitions(r, b.heldServices(func(state.Spec) bool { return true }))
+	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
+	r.Objects.StayStopped = lists.Map(b.addedContainers(), liveContainer.id)
+	r.Wait.Services = b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() })
 	b.data.RestoreSteps(r)
-	added := lists.Map(b.addedContainers(), liveContainer.id)
-	containers := lists.Filter(b.data.Awaited(r), func(c document.ContainerAt) bool { return !slices.Contains(added, state.ContainerID(c.Name, c.Node)) })
-	b.AwaitServices(r, document.ServiceWait{Services: b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() }), Containers: containers})
 	b.warnOfObjects()
 }
 
@@ -243,19 +238,26 @@ func (b *rollback) takesContainer(c liveContainer) bool {
 	return slices.ContainsFunc(b.cluster.ContainersOf(*block), func(o state.BackupContainer) bool { return o.ID() == c.id() })
 }
 
-// stopAdded plans that what was added stays stopped. Until this step a rollback that is given up starts it again.
-func (b *rollback) stopAdded(r data.Restore) {
-	work := document.DataRestore{ID: r.ID, Backup: b.parts.Backup}
+// stopAdded returns the steps that keep added services and containers stopped. Until then a rollback that is given up
+// starts them again.
+func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 	for _, list := range words.Alike(b.addedContainers(), func(c liveContainer) string { return c.node.Declared.Name }) {
-		id := b.data.Step(list[0].node, document.StopContainers, document.Interrupts, createTimeout, work, "Leaves %s stopped, which did not run when the backup was made. Nothing is removed",
-			words.List(lists.Map(list, func(c liveContainer) string { return c.Name })))
-		b.plan.Steps[id-1].Containers = lists.Map(list, func(c liveContainer) document.ContainerWork { return document.ContainerWork{Name: c.Name} })
+		names := lists.Map(list, func(c liveContainer) string { return c.Name })
+		steps = append(steps, data.Definition{Node: list[0].node, Step: document.Step{Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: seconds(createTimeout),
+			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Containers: lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} }),
+			Reason: "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed."}})
 	}
-	if work.Services = b.added; len(b.added) > 0 {
-		id := b.data.Step(b.through, document.Adapt, document.Interrupts, data.ReleaseTimeout, work, "Stops %s, which %s added since the backup. Nothing is removed",
-			words.List(b.added), words.Plural(len(b.added), "was", "were"))
-		b.plan.Steps[id-1].Adapt = &document.Adaptation{Stopped: b.added}
+	if len(b.added) > 0 {
+		steps = append(steps, stopServices(r, b.added, words.Plural(len(b.added), "was", "were")+" added since the backup"))
 	}
+	return steps
+}
+
+// stopServices returns the step after which services have no tasks for good. why follows "which".
+func stopServices(r data.Restore, names []string, why string) data.Definition {
+	return data.Definition{Node: r.Through, Step: document.Step{Kind: document.Adapt, Risk: document.Interrupts, TimeoutSeconds: seconds(data.ReleaseTimeout),
+		DataRestore: &document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: names}, Adapt: &document.Adaptation{Stopped: names},
+		Reason: "Stops " + words.List(names) + ", which " + why + ". Nothing is removed."}}
 }
 
 // RollbackSummary names the applications that are rolled back.

@@ -12,13 +12,15 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// Destination is the swarm that applications are restored into: the one that answers, or the one that the
+// Target is the swarm that applications are restored into: the one that answers, or the one that the
 // plan's recovery makes.
-type Destination struct {
+type Target struct {
 	// Services are its services; Known is false where the backup was not opened.
 	Services []state.Application
 	Known    bool
-	Nodes    []DestinationNode // that take tasks
+	Nodes    []TargetNode // that take tasks
+	// Arriving are the hosts that get their data before they take tasks, as in a refill or a move.
+	Arriving []*cluster.Node
 	Formers  []cluster.Former
 	// successors are for the plan, and Successions are the same with the IDs of nodes.
 	successors  []document.Successor
@@ -27,8 +29,8 @@ type Destination struct {
 	dropped map[string][]string
 }
 
-// DestinationNode is a node as placement constraints see it.
-type DestinationNode struct {
+// TargetNode is a node as placement constraints see it.
+type TargetNode struct {
 	state.SwarmNode
 	Declared    *cluster.Node // nil where no node block declares it
 	LabelsKnown bool
@@ -37,13 +39,13 @@ type DestinationNode struct {
 // NewID stands for the ID of a node that gets one when it joins.
 func NewID(n *cluster.Node) string { return "(new ID of " + n.Declared.Name + ")" }
 
-// LiveDestination returns the swarm that answers.
-func (p *Planner) LiveDestination(b *state.Backup) *Destination {
+// LiveTarget returns the swarm that answers.
+func (p *Planner) LiveTarget(b *state.Backup) *Target {
 	swarm := p.cluster.Observed.Swarm
-	d := &Destination{Services: swarm.Applications, Known: true}
+	d := &Target{Services: swarm.Applications, Known: true}
 	for _, n := range swarm.Nodes {
 		if n.TakesTasks() {
-			d.Nodes = append(d.Nodes, DestinationNode{SwarmNode: n, Declared: p.cluster.DeclaredAs(n.ID), LabelsKnown: true})
+			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: n, Declared: p.cluster.DeclaredAs(n.ID), LabelsKnown: true})
 		}
 	}
 	for _, f := range p.cluster.FormerNodes(b, b.Opening.Content()) {
@@ -57,20 +59,20 @@ func (p *Planner) LiveDestination(b *state.Backup) *Destination {
 
 // AddUnseen adds the nodes of a store that no declared node stands for, and the workers whose hosts requeen has
 // no way to. They may come back by themselves.
-func (d *Destination) AddUnseen(store *state.Store) {
+func (d *Target) AddUnseen(store *state.Store) {
 	for _, id := range slices.Sorted(maps.Keys(store.Nodes)) {
 		isDeclared := slices.ContainsFunc(d.Formers, func(f cluster.Former) bool { return f.NodeID == id && !f.Successor.Declared.Connection.None })
 		if !isDeclared {
-			d.Nodes = append(d.Nodes, DestinationNode{SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker}})
+			d.Nodes = append(d.Nodes, TargetNode{SwarmNode: state.SwarmNode{ID: id, Hostname: store.Nodes[id].Hostname, Role: state.RoleWorker}})
 		}
 	}
 }
 
 // AddSuccessor notes what is different of the node that stands for a former one. A hostname that a node
 // has now names that node.
-func (d *Destination) AddSuccessor(f cluster.Former, id, hostname string) {
+func (d *Target) AddSuccessor(f cluster.Former, id, hostname string) {
 	s := state.Succession{FormerID: f.NodeID, ID: id}
-	isInUse := slices.ContainsFunc(d.Nodes, func(n DestinationNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
+	isInUse := slices.ContainsFunc(d.Nodes, func(n TargetNode) bool { return n.Declared != nil && strings.EqualFold(n.Hostname, f.Hostname) })
 	if !isInUse && !strings.EqualFold(f.Hostname, hostname) {
 		s.FormerHostname, s.Hostname = f.Hostname, hostname
 	}
@@ -81,22 +83,22 @@ func (d *Destination) AddSuccessor(f cluster.Former, id, hostname string) {
 }
 
 // constraints returns the placement constraints of a service's owner, as they are once it is adapted.
-func (d *Destination) constraints(a *state.Application) []string {
+func (d *Target) constraints(a *state.Application) []string {
 	return state.WithSuccessors(d.keptConstraints(a), d.Successions)
 }
 
-func (d *Destination) keptConstraints(a *state.Application) []string {
+func (d *Target) keptConstraints(a *state.Application) []string {
 	return slices.DeleteFunc(state.OwnConstraints(a.Constraints), func(c string) bool { return slices.Contains(d.dropped[a.Name], c) })
 }
 
 // Takers returns the nodes that a service may start on. A constraint on labels that are not known keeps it
 // from none.
-func (d *Destination) Takers(a *state.Application) (list []DestinationNode) {
-	return lists.Filter(d.Nodes, func(n DestinationNode) bool { return len(d.unfulfilled(a, n)) == 0 })
+func (d *Target) Takers(a *state.Application) (list []TargetNode) {
+	return lists.Filter(d.Nodes, func(n TargetNode) bool { return len(d.unfulfilled(a, n)) == 0 })
 }
 
 // unfulfilled returns the constraints that keep a service from a node, as its spec has them now.
-func (d *Destination) unfulfilled(a *state.Application, n DestinationNode) []string {
+func (d *Target) unfulfilled(a *state.Application, n TargetNode) []string {
 	return lists.Filter(d.keptConstraints(a), func(c string) bool {
 		isJudged := n.LabelsKnown || !strings.HasPrefix(strings.TrimSpace(c), "node.labels.")
 		return isJudged && len(state.Unfulfilled(&n.SwarmNode, state.WithSuccessors([]string{c}, d.Successions))) > 0

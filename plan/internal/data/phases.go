@@ -1,0 +1,192 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// RestoreSteps plans a restore in its phases. The run stages before the first step. A refill and a move call the
+// phases one by one, because their hosts join in between.
+func (p *Planner) RestoreSteps(r Restore) {
+	p.Stop(r)
+	p.Define(p.Swap(r))
+	p.Start(r)
+	p.Await(r)
+}
+
+// isRecorded reports whether the swarm keeps a record of a restore. An interrupted dump is half restored, whoever waits for it.
+func (p *Planner) isRecorded(r Restore) bool {
+	return len(r.stoppedServices())+len(r.dumps())+len(r.Containers) > 0 || p.stopsContainers(r)
+}
+
+func (p *Planner) stopsContainers(r Restore) bool {
+	return len(p.containersInTheWay(r)) > 0 || p.hasStoppedContainers(r)
+}
+
+// Stop plans the swarm's record of a restore, and the stop of its services and containers.
+func (p *Planner) Stop(r Restore) {
+	changes := r.Brings() || r.Purpose == Rollback && slices.ContainsFunc(r.Objects.Rest.Steps, func(d Definition) bool { return d.Changes != "" })
+	if changes && r.Purpose != Recovery && p.isRecorded(r) {
+		risk, how := document.Interrupts, "Notes the restore in the swarm"
+		if services, which := r.stoppedServices(), "the services that use the data"; len(services) > 0 {
+			if r.Purpose == Rollback {
+				which = "the applications' services"
+			}
+			how = "Scales " + which + " to 0 (" + words.List(services) + "). The swarm remembers their scale"
+		} else if len(r.To.Arriving) > 0 {
+			risk = document.Safe
+		}
+		p.Step(r.Through, document.Quiesce, risk, withholdTimeout, r.record(), "%s. %s. If this run is interrupted, the next plan continues it", r.Why, how)
+	}
+	p.stopContainersSteps(r, p.containersInTheWay(r))
+}
+
+// Swap plans that images and files take their places. It returns the restore with the dumps and containers that are
+// left for Define: a recovery brings those of small applications before large data.
+func (p *Planner) Swap(r Restore) Restore {
+	for _, load := range r.Images {
+		p.LoadImageStep(r, load)
+	}
+	if len(r.To.Arriving) > 0 {
+		p.fillArriving(r)
+		return r
+	}
+	if r.Objects == nil {
+		p.AdaptStep(r, nil)
+	}
+	first, dumps, containers := r.files(), r.dumps(), r.Containers
+	if r.Purpose == Recovery {
+		first, dumps = startOrder(slices.Concat(first, dumps), r.To.Services)
+	}
+	p.mountSteps(r, nil, first)
+	for i, d := range first {
+		if r.Purpose == Recovery && d.Held.Bytes >= largeData { // no proxy waits for a media library
+			containers = p.containerSteps(r, containers, slices.Concat(first[i:], dumps))
+		}
+		if d.IsDump() {
+			p.restoreDumpStep(r, d)
+		} else {
+			p.restoreVolumeStep(r, d)
+			p.mountSteps(r, &d, first[i+1:])
+		}
+	}
+	r.List, r.Containers = append(r.files(), dumps...), containers
+	return r
+}
+
+// fillArriving restores the files of hosts that take no task yet, and then makes their other mounts.
+func (p *Planner) fillArriving(r Restore) {
+	for _, d := range r.files() {
+		d.Place.Quiesce = nil
+		p.restoreVolumeStep(r, d)
+	}
+	p.excludedSteps(r, func(e excluded) bool { return slices.Contains(r.To.Arriving, e.node) && e.mayBeMissing() })
+	for _, held := range r.From.Backup.Data {
+		if place, _ := p.cluster.PlaceOf(r.From.Backup, held); !r.WithoutImages && !held.Missing && p.in.Wants(held.ID()) {
+			p.makeSharedVolume(r, held, place, p.sharersAmong(held, r.To.Arriving))
+		}
+	}
+}
+
+// Define plans the dumps with their servers, the containers with their networks, and the specs of a rollback.
+func (p *Planner) Define(r Restore) {
+	objects := cmp.Or(r.Objects, &Objects{})
+	p.define(r, objects.Servers)
+	for _, d := range r.dumps() {
+		p.restoreDumpStep(r, d)
+	}
+	p.define(r, objects.Networks)
+	p.containerSteps(r, r.Containers, nil)
+	if r.Purpose != Parts {
+		p.define(r, objects.Rest)
+	}
+}
+
+func (p *Planner) define(r Restore, list Definitions) {
+	for _, d := range list.Steps {
+		if id := p.builder.Add(d.Node, d.Step); d.Changes != "" {
+			p.hazard(diag.ServiceReplaced, id, d.Node.Declared.Name, "%s", d.Changes)
+		}
+	}
+	if len(list.Adapted) > 0 {
+		to := *r.To
+		to.Services = lists.Filter(to.Services, func(a state.Application) bool { return slices.Contains(list.Adapted, a.Name) })
+		r.To = &to
+		p.AdaptStep(r, lists.Set(list.Adapted))
+	}
+}
+
+// Start plans that the stopped services and containers run again. Single objects come back only then, so that a
+// failure of theirs keeps no other service down.
+func (p *Planner) Start(r Restore) {
+	p.earlierHazard(r)
+	hasRecord := r.Purpose == Recovery && r.Brings() || r.Purpose == Continuation && len(r.List) == 0
+	if hasRecord || p.isRecorded(r) {
+		text := "Scales the services back up, now that their data are restored"
+		if r.Purpose == Rollback {
+			text = "Scales the services back up, now that they are rolled back"
+		} else if len(r.To.Arriving) > 0 && len(r.stoppedServices()) == 0 {
+			text = "Removes the note about the restore from the swarm"
+		}
+		if p.stopsContainers(r) {
+			text += ", and starts the containers that were stopped for them"
+		}
+		p.Step(r.Through, document.Resume, document.Safe, ReleaseTimeout, r.record(), "%s", text)
+	}
+	if r.Purpose == Parts && r.Objects != nil {
+		p.define(r, r.Objects.Rest)
+	}
+}
+
+// Await plans the wait for the services and containers of a restore, where there may be any.
+func (p *Planner) Await(r Restore) {
+	wait := r.Wait
+	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
+	if r.Purpose == Recovery && r.To != nil {
+		p.Forecast(r)
+		for _, s := range p.plan.Services {
+			if s.Ran {
+				wait.Services = append(wait.Services, s.Name)
+			}
+		}
+	}
+	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
+		return
+	}
+	limit := cmp.Or(p.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout)
+	named := slices.Concat(wait.Services, lists.Map(wait.Containers, func(c document.ContainerAt) string { return c.Name }))
+	if wait.All {
+		named = nil
+	}
+	s := document.Step{Kind: document.AwaitServices, Risk: document.Safe, TimeoutSeconds: seconds(limit), Await: &wait,
+		Reason: fmt.Sprintf("Waits up to %s for %s. The run fails if one does not run, and says why.", words.Span(limit), cmp.Or(words.Some(named), "the services"))}
+	switch {
+	case r.Purpose == Recovery:
+		s.Recovery = p.plan.Recovery.ID
+		s.Reason = fmt.Sprintf("Waits up to %s for %s that ran before. The recovery fails if one does not run again, and says why.", words.Span(limit), countOf(wait))
+	case r.Objects != nil && len(r.Objects.Services) > 0 && !r.Brings():
+		s.Repository, s.Objects = r.From.Repository, &document.ObjectsBack{Backup: r.From.Backup.ID, Kind: "service", Objects: r.Objects.Services}
+	default:
+		s.DataRestore = new(r.work())
+	}
+	p.builder.Add(r.Through, s)
+}
+
+func countOf(wait document.ServiceWait) string {
+	text := "the " + words.Count(len(wait.Services), "service", "services")
+	if wait.All {
+		text = "the services"
+	}
+	if len(wait.Containers) > 0 {
+		text += " and " + words.Count(len(wait.Containers), "container", "containers")
+	}
+	return text
+}
