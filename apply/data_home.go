@@ -25,6 +25,7 @@ type serviceState struct {
 	scaledBack []string              // a dead run had left them without tasks
 	recovered  bool                  // those of a recovered swarm have their scale back
 	awaited    bool                  // a step has waited for all services
+	restoredBy *task                 // the resume step of a restore into a living swarm, which fails for a service away from its data
 	images     heldImages
 }
 
@@ -278,6 +279,9 @@ func (r *runner) untieLater(ctx context.Context) error {
 		if n := t.homeNode(s.Home); n != nil && n.Ready() && !r.services.awaited {
 			t.comesUp(ctx, name, "it is tied to the node that has its data", late)
 		}
+	}
+	if resume := r.services.restoredBy; resume != nil {
+		return t.untie(ctx, r.services.tied, resume.complain)
 	}
 	return t.untie(ctx, r.services.tied, t.mention)
 }

@@ -16,16 +16,11 @@ import (
 // startsAway is a swarm that starts db on m3 once it has its scale back. Its volume pgdata is on another node, and m3 makes
 // an empty one of that name.
 type startsAway struct {
-	apply.Data
 	apply.Observer
 	home string // the ID of the node that has its data
 	back bool
 }
 
-func (a *startsAway) ServiceResumed(ctx context.Context, s apply.Shape) (bool, string, error) {
-	a.back = true
-	return a.Data.ServiceResumed(ctx, s)
-}
 
 func (a *startsAway) Observe(ctx context.Context) (*state.State, error) {
 	st, err := a.Observer.Observe(ctx)
@@ -58,8 +53,12 @@ func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
 			w, p, home := world()
 			process := w.Process()
 			ports := process.Ports()
-			away := &startsAway{Data: ports.Data, Observer: ports.Observer, home: home}
-			ports.Data, ports.Observer = away, away
+			away := &startsAway{Observer: ports.Observer, home: home}
+			ports.Observer = away
+			w.Hook = func(c applytest.Call) error {
+				away.back = away.back || c.Port == "ServiceResumed" || c.Port == "Released"
+				return nil
+			}
 			_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
 			if !away.back {
 				t.Fatal("db was never scaled back: ", err)

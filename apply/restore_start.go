@@ -6,10 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/apply/internal/restore"
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -23,52 +21,6 @@ func releaseServices(ctx context.Context, t *task) error {
 	}
 	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
 	return t.dataTell(ctx, "Scaling the services back", t.Recoverer.Release)
-}
-
-// waitReleased waits for the tasks, too, where a swarm that lives gets data back: that they do not come is told
-// at the run's end.
-func waitReleased(ctx context.Context, t *task) (string, error) {
-	t.releaseImagesLater(t.step.DataRestore.Services...)
-	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
-	if err != nil || t.Data == nil || t.try.givesUp {
-		return seen, err
-	}
-	if t.plan.Recovery != nil {
-		t.services.tied = append(t.services.tied, t.waitFor(t.step.DataRestore)...)
-		return seen, nil
-	}
-	return seen, t.awaitRestored(ctx)
-}
-
-// startTime is how long services may take to start once their data are back, before that is a complaint.
-const startTime = 5 * time.Minute
-
-// awaitRestored waits for the tasks of services whose data are back, and records which have none.
-func (t *task) awaitRestored(ctx context.Context) error {
-	late, told := t.Clock.Now().Add(startTime), map[string]bool{}
-	for _, name := range t.step.DataRestore.Services {
-		if t.comesUp(ctx, name, "the data are back", late) {
-			continue
-		}
-		if ctx.Err() != nil || t.stopAsked() {
-			return ctx.Err()
-		}
-		told[name] = true
-		if err := t.record(journal.Record{Type: journal.Complain, Service: name, Text: name + " does not have all its tasks, though its data are back"}); err != nil {
-			return err
-		}
-	}
-	if t.look(ctx) != nil || t.seen.Swarm == nil {
-		return ctx.Err()
-	}
-	for _, name := range t.step.DataRestore.Services { // a service for which there is no node is waited for by nobody
-		if s := t.seen.Swarm.Service(name); s != nil && s.Home == "" && !told[name] && s.Unplaced > 0 && len(s.RunsOn) == 0 {
-			if err := t.record(journal.Record{Type: journal.Complain, Text: name + " has its data and no task: the swarm finds no node for it"}); err != nil {
-				return err
-			}
-		}
-	}
-	return t.untie(ctx, t.step.DataRestore.Services, t.complain)
 }
 
 // startContainers complains of each container that does not start.
@@ -136,4 +88,23 @@ func (r *runner) staysStopped(name, node string) bool {
 	return r.plan.Rollback != nil && slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
 		return restore.LeavesStopped(s, name, node) && r.journal.Done(s.ID)
 	})
+}
+
+// waitReleased waits until the services have their scale back. It also waits for those that no later step waits for.
+func waitReleased(ctx context.Context, t *task) (string, error) {
+	t.releaseImagesLater(t.step.DataRestore.Services...)
+	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
+	if err != nil || t.Data == nil || t.try.givesUp {
+		return seen, err
+	}
+	t.services.tied = append(t.services.tied, t.waitFor(t.step.DataRestore)...)
+	if t.plan.Recovery == nil {
+		t.services.restoredBy = t
+	}
+	if names := restore.Unawaited(t.plan, t.step); len(names) > 0 {
+		defer t.boundWaits(t.req.ServiceTimeout)()
+		t.step.Await = &plan.ServiceWait{Services: names}
+		return awaitAll(ctx, t)
+	}
+	return seen, nil
 }

@@ -53,7 +53,7 @@ func (t *task) feedDump(ctx context.Context, report func(StoreProgress)) (DataRe
 
 // awaitServer returns the declared node on which the only task of a service runs.
 func (t *task) awaitServer(ctx context.Context, service string) (node string, err error) {
-	defer t.boundWaits(startTime)()
+	defer t.boundWaits(t.req.ServiceTimeout)()
 	err = t.poll(ctx, service+" runs one task on a declared node", func(ctx context.Context) (bool, error) {
 		if err := t.look(ctx); err != nil || t.seen.Swarm == nil {
 			return false, err

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -356,6 +357,8 @@ type Request struct {
 	NoLock bool
 	// PollEvery bounds how often a wait looks; 0 is DefaultPollEvery.
 	PollEvery time.Duration
+	// ServiceTimeout bounds a wait for services for which the plan names no time; 0 is five minutes.
+	ServiceTimeout time.Duration
 	// Unprotected is asked when all steps are done. It returns a sentence for each application that the run was to
 	// back up and could not plan for; the run fails then. It may be nil.
 	Unprotected func(Result) []string
@@ -405,6 +408,7 @@ func (q Request) complete() (Request, error) {
 	if q.PollEvery <= 0 {
 		q.PollEvery = DefaultPollEvery
 	}
+	q.ServiceTimeout = cmp.Or(q.ServiceTimeout, 5*time.Minute)
 	return q, nil
 }
 

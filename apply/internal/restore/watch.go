@@ -1,0 +1,195 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+const (
+	// steadyTime is how long a task has to run until it counts. A restored swarm lists the tasks of the
+	// backup's time as running until their nodes report, and a program that can't start ends at once.
+	steadyTime = 4 * time.Second
+	// unplacedTime is how long the swarm may find no node for a service, and refusals how often nodes may
+	// refuse its tasks, until no more waiting helps.
+	unplacedTime = 30 * time.Second
+	refusals     = 4
+	// A program has failed once it has ended crashLimit times, over at least crashTime.
+	crashLimit = 4
+	crashTime  = 30 * time.Second
+)
+
+// Watch judges whether one service, or one container outside the swarm, runs: it has to stay up for steadyTime, and
+// pass its health check. The swarm reports a task as running only once that check has passed.
+type Watch struct {
+	Name      string
+	Node      string    // of a container
+	PlannedAt time.Time // an older task that completes was ended by the run, and is no success
+
+	Runs     bool   // or it has finished
+	HasEnded bool   // nothing starts it again
+	Dropped  bool   // it is a job, or somebody has removed it or scaled it to 0
+	Reason   string // why it does not run
+	Failure  string // the engine's latest error, "" for none
+
+	running    map[string]time.Time // since when, by the ID of a task
+	refused    []string             // the IDs of tasks that their nodes refused
+	ended      []string             // the IDs of tasks that have ended
+	crashes    []time.Time          // when an end was observed
+	unplaced   time.Time            // since when the swarm finds no node
+	fitsNoNode bool                 // no node of the swarm fulfils its constraints
+}
+
+// ObserveService adds an observation in which the swarm has answered.
+func (w *Watch) ObserveService(st *state.State, now time.Time) {
+	a := state.FindApplication(st.Swarm.Applications, w.Name)
+	scale := st.Swarm.Service(w.Name)
+	isAtRest := scale != nil && (scale.Scale != "" || scale.Waits != "")
+	isScaledDown := a != nil && a.Mode == state.ModeReplicated && a.Replicas == 0 && !isAtRest
+	if w.Dropped = a == nil || a.IsJob() || isScaledDown; w.Dropped {
+		return
+	}
+	running := map[string]time.Time{}
+	w.HasEnded = a.Finished && a.LastTaskAt.Before(w.PlannedAt)
+	w.Runs = a.Finished && !w.HasEnded
+	for _, task := range a.Tasks {
+		if task.Running && slices.ContainsFunc(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.ID == task.NodeID && n.Ready() }) {
+			since, known := w.running[task.ID]
+			if !known {
+				since = now
+			}
+			running[task.ID], w.Runs = since, w.Runs || now.Sub(since) >= steadyTime
+		}
+	}
+	w.setRunning(running, a.FailedTask, now)
+	w.Reason, w.fitsNoNode = a.Failure, len(a.UnmetConstraints(st.Swarm.Nodes)) > 0
+	unmet := a.UnmetConstraints(lists.Filter(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
+	if len(unmet) > 0 {
+		w.Reason = "no node that takes tasks fulfils " + words.List(unmet)
+	}
+	switch {
+	case len(running) > 0 || !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0:
+		w.unplaced = time.Time{}
+	case w.unplaced.IsZero():
+		w.unplaced = now
+	}
+	if a.IsRefused() {
+		w.refused = lists.AppendNew(w.refused, a.FailedTask)
+	}
+	w.Failure = w.Reason
+	getsTasks := len(a.Tasks) > 0 && !a.IsRefused() && w.unplaced.IsZero()
+	switch {
+	case getsTasks && len(w.ended) > 1:
+		w.Reason = "it ends again and again (" + cmp.Or(a.Failure, "without an error") + "). To see why: docker service logs " + a.Name
+	case w.Reason == "":
+		w.Reason = noFailure(a, isAtRest)
+	}
+}
+
+// ObserveContainer adds an observation of a container.
+func (w *Watch) ObserveContainer(s state.ContainerState, mayBeUnhealthy bool, now time.Time) {
+	since, isKnown := w.running[s.Started]
+	if !isKnown {
+		since = now
+	}
+	running := map[string]time.Time{}
+	if s.Started != "" {
+		running[s.Started] = since
+	}
+	w.setRunning(running, "", now)
+	if s.Restarts { // it may end too quickly to be observed running
+		w.crashes, w.Failure = append(w.crashes, now), s.Problem
+	}
+	isSteady := s.Started != "" && now.Sub(since) >= steadyTime
+	isAsHealthyAsBefore := !s.Unhealthy || mayBeUnhealthy
+	w.Runs = s.Completed || isSteady && isAsHealthyAsBefore
+	w.HasEnded = s.Started == "" && !s.Restarts
+	if w.Reason = s.Problem; s.Problem == "" {
+		w.Reason = "it is not there"
+	}
+}
+
+// noFailure says why a service does not run where the engine has no reason.
+func noFailure(a *state.Application, isAtRest bool) string {
+	switch {
+	case a.Finished:
+		return "its task has ended, and its restart condition starts no other. To start one: docker service update --force " + a.Name
+	case isAtRest && len(a.Tasks) == 0:
+		return "an interrupted run keeps it at 0"
+	case len(a.Tasks) == 0:
+		return "the swarm has no task for it"
+	}
+	return "its task is still starting, or its node is down"
+}
+
+// IsHopeless reports whether the swarm has given the same answer for long enough.
+func (w *Watch) IsHopeless(now time.Time) bool {
+	patience := unplacedTime
+	if w.fitsNoNode { // a node that has just joined reports its hostname within moments
+		patience = steadyTime
+	}
+	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= patience
+	getsNoTask := len(w.running) == 0 && (len(w.refused) >= refusals || findsNoNode)
+	keepsCrashing := len(w.crashes) >= crashLimit && w.crashes[len(w.crashes)-1].Sub(w.crashes[0]) >= crashTime
+	return w.HasEnded || getsNoTask || keepsCrashing
+}
+
+// Tally says how many run.
+func Tally(list []*Watch) string {
+	services := lists.Filter(list, func(w *Watch) bool { return w.Node == "" })
+	containers := lists.Filter(list, func(w *Watch) bool { return w.Node != "" })
+	count := func(list []*Watch, one, many string) string {
+		return fmt.Sprintf("%d of %s", len(lists.Filter(list, func(w *Watch) bool { return w.Runs })), words.Count(len(list), one, many))
+	}
+	switch {
+	case len(containers) == 0:
+		return count(services, "service runs", "services run")
+	case len(services) == 0:
+		return count(containers, "container runs", "containers run")
+	}
+	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " run"
+}
+
+// setRunning records the tasks that run now, and counts those that have ended. failed is the ID of one that may never
+// have been observed running.
+func (w *Watch) setRunning(running map[string]time.Time, failed string, now time.Time) {
+	for _, id := range append(slices.Collect(maps.Keys(w.running)), failed) {
+		if _, runs := running[id]; id != "" && !runs && !slices.Contains(w.ended, id) {
+			w.ended, w.crashes = append(w.ended, id), append(w.crashes, now)
+		}
+	}
+	w.running = running
+}
+
+// ForgetCrashes counts anew. A program may have ended only because another one was not up yet.
+func (w *Watch) ForgetCrashes() { w.crashes = nil }
+
+// Progress returns the tally, and the first error of something that does not run.
+func Progress(list []*Watch) string {
+	for _, w := range list {
+		if !w.Runs && w.Failure != "" {
+			return Tally(list) + "; " + w.Name + ": " + w.Failure
+		}
+	}
+	return Tally(list)
+}
+
+// Unawaited returns the services that a restore into a living swarm starts, and for which no step waits. Older plans
+// have such services.
+func Unawaited(p *plan.Plan, resume plan.Step) []string {
+	if p.Recovery != nil || p.Rollback != nil || resume.Kind != plan.Resume || !resume.RestoresData() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(resume.DataRestore.Services), func(name string) bool {
+		return slices.ContainsFunc(p.Steps, func(s plan.Step) bool {
+			return s.Await != nil && (s.Await.All || slices.Contains(s.Await.Services, name))
+		})
+	})
+}

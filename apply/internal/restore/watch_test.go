@@ -1,0 +1,75 @@
+package restore
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+func TestHowLongAServiceIsWaitedFor(t *testing.T) {
+	pending := []state.PlannedTask{{ID: "t1", Slot: 1}}
+	nodes := []state.SwarmNode{{ID: "m1", Role: state.RoleManager, Status: "ready"}, {ID: "w1", Role: state.RoleWorker, Status: "down"}}
+	const limit = time.Minute
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		service state.Application
+		waits   time.Duration
+		reason  string // "" of a success
+	}{
+		"it has finished": {service: state.Application{Finished: true, LastTaskAt: began}},
+		"the run ended it": {state.Application{Finished: true, LastTaskAt: began.Add(-time.Hour)}, 0,
+			"its task has ended, and its restart condition starts no other. To start one: docker service update --force db"},
+		"no node fits":     {state.Application{Tasks: pending, Constraints: []string{"node.id==w2"}}, steadyTime, "no node that takes tasks fulfils node.id==w2"},
+		"its node is down": {state.Application{Tasks: pending, Constraints: []string{"node.id==w1"}}, unplacedTime, "no node that takes tasks fulfils node.id==w1"},
+		"it is starting":   {state.Application{Tasks: pending, Constraints: []string{"node.id==m1"}}, limit, "its task is still starting, or its node is down"},
+	} {
+		c.service.Name, c.service.Mode, c.service.Replicas = "db", state.ModeReplicated, 1
+		st := &state.State{Swarm: &state.Swarm{Nodes: nodes, Applications: []state.Application{c.service}}}
+		w := &Watch{Name: "db", PlannedAt: began}
+		var waited time.Duration
+		for ; waited < limit; waited += time.Second {
+			if w.ObserveService(st, began.Add(waited)); w.Runs || w.IsHopeless(began.Add(waited)) {
+				break
+			}
+		}
+		if waited != c.waits || w.Runs != (c.reason == "") || !w.Runs && w.Reason != c.reason {
+			t.Errorf("%s: after %s it is a success: %v, because %s", name, waited, w.Runs, w.Reason)
+		}
+	}
+}
+
+func TestAProgramThatEndsAfterTwoSecondsDoesNotRun(t *testing.T) {
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	service := func(failure string) func(*Watch, int, bool, time.Time) {
+		return func(w *Watch, start int, isUp bool, now time.Time) {
+			a := state.Application{Name: "db", Replicas: 1, Failure: failure, Tasks: []state.PlannedTask{{ID: fmt.Sprint(start), NodeID: "m1", Running: isUp}}}
+			w.ObserveService(&state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{ID: "m1", Status: "ready"}}, Applications: []state.Application{a}}}, now)
+		}
+	}
+	for reason, observe := range map[string]func(w *Watch, start int, isUp bool, now time.Time){
+		"(non-zero exit). To see why: docker service logs db": service("non-zero exit"),
+		"ends again and again (without an error)":             service(""),
+		"status 1": func(w *Watch, start int, isUp bool, now time.Time) {
+			s := state.ContainerState{Restarts: true, Problem: "it ends with status 1"}
+			if isUp {
+				s = state.ContainerState{Started: fmt.Sprint(start)}
+			}
+			w.ObserveContainer(s, false, now)
+		},
+	} {
+		w, now := &Watch{Name: "db"}, began
+		for second := 0; second < 300 && !w.Runs && !w.IsHopeless(now); second++ {
+			now = began.Add(time.Duration(second) * time.Second)
+			observe(w, second/7, second%7 < 2, now)
+		}
+		if waited := now.Sub(began); w.Runs || waited < crashTime || waited > time.Minute || !strings.Contains(w.Reason, reason) {
+			t.Errorf("after %s: %+v, want the reason %q", waited, w, reason)
+		}
+		if w.ForgetCrashes(); w.IsHopeless(now) {
+			t.Errorf("%s: it gets no further try once its database is up", reason)
+		}
+	}
+}
