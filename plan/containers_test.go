@@ -168,7 +168,7 @@ func TestContainersInALivingSwarm(t *testing.T) {
 			s.Containers[0].Running = false
 			st.Swarm.Restores = []state.RestoreRecord{{ID: "20250309T020000Z-aaaaaa", Backup: st.Repositories[0].Backups[0].ID, Repository: "local", Replace: true,
 				Sources: []string{"volume.pg"}, Stopped: []string{"container.db@w1"}}}
-		}, want: "quiesce, pg, resume"},
+		}, want: "quiesce, pg, resume, await 1, lacks 0"},
 	} {
 		g := of(name, "", func(st *state.State) {
 			b := withFound(st, time.Hour, "volume.pg w1")

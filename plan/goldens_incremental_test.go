@@ -50,7 +50,7 @@ func incrementalCases() []golden {
 			armWorker(st)
 		}).with(config(3, localRepository, dataBackup("incremental = true\nschedule {\n  at = \"03:10\"\n  on = \"w1\"\n}"))).want("", "RQ262"),
 		restore("incremental-restore", "A host without restic gets a copy, so a snapshot is restored there.", resticHere).
-			want("quiesce m1, restore-volume w1, resume m1", "RQ135"),
+			want("quiesce m1, restore-volume w1, resume m1, await-services m1", "RQ135"),
 		restore("incremental-restore-host", "The host can have no restic: no service is stopped.", armWorker).want("", "RQ262"),
 		restore("incremental-restore-here", "The machine that restores has no restic.", func(*state.State) {}).want("", "RQ262"),
 	}

@@ -23,7 +23,7 @@ func TestAVolumeIsNotRefusedForAnotherDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if stepsOf(p) != "quiesce m1, restore-volume w1, resume m1" {
+	if stepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
 		t.Errorf("planned is %q: %+v", stepsOf(p), p.Unmet)
 	}
 }

@@ -201,6 +201,15 @@ func restoreRules(t *rapid.T, in plan.Input, p *plan.Plan) {
 		case s.Kind == plan.Resume:
 			delete(open, r.ID)
 			over[r.ID] = true
+			for _, name := range r.Services {
+				awaits := func(o plan.Step) bool {
+					return o.Await != nil && (o.Await.All || slices.Contains(o.Await.Services, name))
+				}
+				if p.Recovery == nil && !slices.ContainsFunc(p.Steps[s.ID:], awaits) {
+					t.Fatalf("step %d starts %s, and no step waits for it", s.ID, name)
+				}
+			}
+		case s.Kind == plan.AwaitServices:
 		case over[r.ID]:
 			t.Fatalf("step %d restores data, and the services of %s were let loose", s.ID, r.ID)
 		default:

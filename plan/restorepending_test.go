@@ -35,19 +35,19 @@ func TestEachRestoreHasItsOwnName(t *testing.T) {
 	in, former := cutRestore(t)
 	in.Restore, in.Only = former.Backup, former.Sources
 	p, err := plan.Build(in)
-	if err != nil || stepsOf(p) != "quiesce m1, restore-volume w1, resume m1" {
+	if err != nil || stepsOf(p) != "quiesce m1, restore-volume w1, resume m1, await-services m1" {
 		t.Fatalf("%v: %s %+v", err, stepsOf(p), p.Unmet)
 	}
 	for _, s := range p.Steps {
 		if s.DataRestore.ID == former.ID {
 			t.Errorf("step %d has the name of the former restore", s.ID)
 		}
-		if s.Kind != plan.RestoreVolume && !slices.Equal(s.DataRestore.InPlaceOf, []string{former.ID}) {
+		if (s.Kind == plan.Quiesce || s.Kind == plan.Resume) && !slices.Equal(s.DataRestore.InPlaceOf, []string{former.ID}) {
 			t.Errorf("step %d leaves the former restore as it is: %+v", s.ID, s.DataRestore)
 		}
 	}
 	in, former = cutRestore(t)
-	if p, err = plan.Build(in); err != nil || len(p.Steps) != 3 || p.Steps[1].DataRestore.ID != former.ID {
+	if p, err = plan.Build(in); err != nil || len(p.Steps) != 4 || p.Steps[1].DataRestore.ID != former.ID {
 		t.Errorf("what was cut is not gone on with under its own name: %v, %s", err, stepsOf(p))
 	}
 }
@@ -117,7 +117,7 @@ func TestACutRestoreIsNeverForgotten(t *testing.T) {
 		if p.Steps[0].Kind != plan.Quiesce {
 			return
 		}
-		m.run(p, rapid.IntRange(1, len(p.Steps)-1).Draw(t, "cut after"))
+		m.run(p, rapid.IntRange(1, len(p.Steps)-2).Draw(t, "cut after")) // before the resume step
 		name := rapid.SampledFrom(p.Steps[0].DataRestore.Services).Draw(t, "deployed")
 		v := m.service(name)
 		v.Scale, v.Waits, v.Replicas = "", "", 3

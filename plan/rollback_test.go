@@ -154,7 +154,7 @@ func TestRollback(t *testing.T) {
 		"a shared volume":       {edit: func(in *plan.Input) { blog(in).Mounts[0].Source = "shop_files" }, says: "RQ281 blog also uses volume.shop_files"},
 		"the backup lacks the data": {edit: func(in *plan.Input) { b := &in.State.Repositories[0].Backups[0]; b.Data = b.Data[1:] },
 			says: "does not hold volume.shop_files, so the old release would run on the current data"},
-		"a stack says what stays": {only: "stack.shop", steps: "update-service",
+		"a stack says what stays": {only: "stack.shop", steps: "update-service, await-services",
 			says: "the image shop:1, which is not the one in the backup; the data in volume.shop_files; shop_worker, added since the backup. To take all of it back: requeen apply -restore="},
 		"a stack with nothing to do": {only: "stack.shop", exclude: "service.shop_web", edit: func(in *plan.Input) {
 			parts := &in.State.Parts[0]
@@ -184,7 +184,7 @@ func TestRollback(t *testing.T) {
 		})},
 		"latest is disturbed":                  {edit: withNewer(func(b *state.Backup) { b.Data[0].Disturbed = true }), steps: whole, says: "The newer newer has no good copy of volume.shop_files"},
 		"latest is no undo":                    {edit: undo, steps: whole, says: "back to backup 2"},
-		"nor for one volume":                   {only: "volume.shop_files", edit: undo, steps: "quiesce, " + volume + "resume", says: "from backup 2"},
+		"nor for one volume":                   {only: "volume.shop_files", edit: undo, steps: "quiesce, " + volume + "resume, await-services", says: "from backup 2"},
 		"one of specs is taken over":           {exclude: "image.* volume.*", edit: specsInterrupted, steps: "quiesce, " + specs + end},
 		"one of specs is taken over with data": {edit: specsInterrupted, steps: whole},
 		"an interrupted one is taken over":     {edit: interrupted, steps: whole, says: "roll shop back"},

@@ -134,8 +134,8 @@ func TestServicesInARecovery(t *testing.T) {
 
 func TestServicesInALivingSwarm(t *testing.T) {
 	for only, want := range map[string]string{
-		"volume.db:/data": "stop [db], mount [db:/data] drop [], NAMED for [db]",
-		"volume.outbox":   "stop [web], outbox for [web]",
+		"volume.db:/data": "stop [db], mount [db:/data] drop [], NAMED for [db], await [db]",
+		"volume.outbox":   "stop [web], outbox for [web], await [web]",
 	} {
 		g := holding("services", "", "applications {}\n", func(st *state.State) {
 			b := withFound(st, time.Hour, "volume.db:/data w1", "volume.outbox w1")

@@ -288,10 +288,16 @@ func (p *Planner) awaitedContainers(r Restore) (list []document.ContainerAt) {
 	}
 	stopped := p.containersInTheWay(r)
 	for _, n := range p.cluster.Nodes {
-		for _, name := range namesOf(stopped[n]) {
+		var earlier []string // their health before the stop is not known
+		for _, id := range p.stoppedBefore(r) {
+			if name, node := state.SplitContainerID(id); node == n.Declared.Name {
+				earlier = append(earlier, name)
+			}
+		}
+		for _, name := range lists.AppendNew(namesOf(stopped[n]), earlier...) {
 			isRestored := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == n && c.Held.Name == name })
-			if o := n.Host.Storage.Container(name); !isRestored && o != nil && o.Running {
-				list = append(list, document.ContainerAt{Name: name, Node: n.Declared.Name, Unhealthy: o.Unhealthy})
+			if o := n.Host.Storage.Container(name); !isRestored && o != nil {
+				list = append(list, document.ContainerAt{Name: name, Node: n.Declared.Name, Unhealthy: o.Unhealthy || slices.Contains(earlier, name)})
 			}
 		}
 	}

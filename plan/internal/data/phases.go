@@ -28,7 +28,7 @@ func (p *Planner) isRecorded(r Restore) bool {
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {
-	return len(p.containersInTheWay(r)) > 0 || p.hasStoppedContainers(r)
+	return len(p.containersInTheWay(r)) > 0 || len(p.stoppedBefore(r)) > 0
 }
 
 // Stop plans the swarm's record of a restore, and the stop of its services and containers.
@@ -150,14 +150,7 @@ func (p *Planner) Start(r Restore) {
 func (p *Planner) Await(r Restore) {
 	wait := r.Wait
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
-	if r.Purpose == Recovery && r.To != nil {
-		p.Forecast(r)
-		for _, s := range p.plan.Services {
-			if s.Ran {
-				wait.Services = append(wait.Services, s.Name)
-			}
-		}
-	}
+	wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
@@ -178,6 +171,26 @@ func (p *Planner) Await(r Restore) {
 		s.DataRestore = new(r.work())
 	}
 	p.builder.Add(r.Through, s)
+}
+
+// awaitedServices returns the services that a restore has stopped or fed. A recovery and a rollback await those that
+// ran when the backup was made.
+func (p *Planner) awaitedServices(r Restore) (names []string) {
+	switch {
+	case r.Purpose == Rollback || r.To == nil:
+		return nil
+	case r.Purpose == Recovery:
+		p.Forecast(r)
+		return lists.Map(lists.Filter(p.plan.Services, func(s document.ServiceForecast) bool { return s.Ran }), func(s document.ServiceForecast) string { return s.Name })
+	}
+	names = append(r.stoppedServices(), lists.Map(r.dumps(), func(d Restored) string { return d.Place.Dump.Service })...)
+	for _, load := range r.Images {
+		names = append(names, load.Waiting...)
+	}
+	return lists.Filter(names, func(name string) bool {
+		a := p.cluster.Application(name)
+		return a == nil || a.IsToRun() || slices.Contains(r.Withheld, name) && !slices.Contains(a.Constraints, state.StoppedConstraint)
+	})
 }
 
 func countOf(wait document.ServiceWait) string {

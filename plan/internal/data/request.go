@@ -39,7 +39,7 @@ type Restore struct {
 	Withheld  []string             // services that wait for the restore, whatever they mount
 	Stopped   []string             // the IDs of containers that are stopped for it, whatever they mount
 	InPlaceOf []string             // the IDs of former restores that end with it
-	Wait      document.ServiceWait // awaited besides the restore's own containers
+	Wait      document.ServiceWait // awaited besides the services and containers that the restore stops or brings
 }
 
 // Objects are the steps that define services and the objects that those refer to.

@@ -25,11 +25,14 @@ const (
 	ReleaseTimeout     = 5 * time.Minute
 )
 
-// hasStoppedContainers reports whether an interrupted run of the restore, or of one that it ends, has stopped containers.
-func (p *Planner) hasStoppedContainers(r Restore) bool {
-	return slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
-		return len(o.Stopped) > 0 && (o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID))
-	})
+// stoppedBefore returns the IDs of the containers that an interrupted run has stopped for a restore, or for one that it ends.
+func (p *Planner) stoppedBefore(r Restore) (ids []string) {
+	for _, o := range p.cluster.PendingRestores() {
+		if o.ID == r.ID || slices.Contains(r.InPlaceOf, o.ID) {
+			ids = append(ids, o.Stopped...)
+		}
+	}
+	return ids
 }
 
 // disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.

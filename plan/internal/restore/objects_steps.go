@@ -232,7 +232,7 @@ func (b *objectsBack) steps(r data.Restore) {
 		adapted = append(adapted, load.Waiting...)
 	}
 	r.Objects, r.Wait.Lacks = b.definitions(r, adapted), b.lacks
-	for _, o := range b.made {
+	for _, o := range slices.Concat(b.made, b.updated) {
 		if applicationOf(o.Spec).Ran() {
 			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}

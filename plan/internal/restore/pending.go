@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -63,6 +64,11 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	end := func(why string) {
 		p.data.Step(through, document.Resume, document.Safe, data.ReleaseTimeout, document.DataRestore{ID: r.ID, Backup: r.Backup, Services: r.Waiting}, "Data restore %s was interrupted. %s", r.ID, why)
+		rest := data.Restore{ID: r.ID, From: &lineage.Candidate{Backup: &state.Backup{ID: r.Backup}}, To: &data.Target{}, Through: through, Withheld: r.Waiting}
+		if r.Rollback != nil { // its record does not say which containers it has stopped for good
+			rest.Objects = &data.Objects{StayStopped: r.Stopped}
+		}
+		p.data.Await(rest)
 	}
 	wanted := slices.DeleteFunc(slices.Clone(r.Sources), func(source string) bool { return !p.wantsPart(source) })
 	switch {
