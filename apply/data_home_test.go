@@ -21,7 +21,6 @@ type startsAway struct {
 	back bool
 }
 
-
 func (a *startsAway) Observe(ctx context.Context) (*state.State, error) {
 	st, err := a.Observer.Observe(ctx)
 	if err != nil || st.Swarm == nil {

@@ -64,6 +64,9 @@ func (r *runner) end(ctx context.Context, err error) (Result, error) {
 	if errors.Is(err, ErrInterrupted) {
 		return r.result, r.endInterrupted(backs)
 	}
+	if codeOf(err, "") != diag.ApplicationsNotBack {
+		backs = strings.Join(append([]string{backs}, r.failures().Lines(r.plan)...), "\n")
+	}
 	err = withDetail(err, backs, stale)
 	d, _ := diagnosticOf(err)
 	r.emit(Event{Type: RunFailed, Digest: r.req.Digest, Error: err.Error(), Remedy: d.Remedy})

@@ -29,6 +29,7 @@ type RunError struct {
 	untouched bool
 	// plansAnew: the step has left nothing to continue, so what comes next is for a new plan to say.
 	plansAnew bool
+	ofJournal bool // the journal can't be read or written
 }
 
 func (e *RunError) Error() string { return e.Diag.Error() }
@@ -156,7 +157,7 @@ func unwrapBoth(d diag.Diagnostic, err error) []error {
 func journalFailed(err error) error {
 	var failed *journal.Error
 	if errors.As(err, &failed) {
-		return &RunError{Err: failed.Err, Diag: failed.Diagnostic()}
+		return &RunError{Err: failed.Err, Diag: failed.Diagnostic(), ofJournal: true}
 	}
 	return err
 }

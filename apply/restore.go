@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -33,7 +32,7 @@ var dataRestoreKinds = map[plan.Kind]kind{
 // dataRestore is what the port is told of the step.
 func (t *task) dataRestore() DataRestore {
 	r := t.step.DataRestore
-	record := restore.Record(t.plan, r.ID)
+	record := t.failures().Record(t.plan, r.ID)
 	return DataRestore{Shape: t.shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, Services: r.Services, Homes: t.services.homes, Repository: t.step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
 		Replacing: t.replaces, Dump: r.Dump, Gone: r.Gone, Stopping: t.containersToStop()}

@@ -97,7 +97,7 @@ func (t *task) watchServices(watches map[string]*restore.Watch) (list []*restore
 		if swarm != nil {
 			w.ObserveService(t.seen, t.Clock.Now())
 		}
-		if !w.Dropped {
+		if !w.Dropped && !t.failures().HasService(name) {
 			list = append(list, w)
 		}
 	}
@@ -107,7 +107,8 @@ func (t *task) watchServices(watches map[string]*restore.Watch) (list []*restore
 // watchContainers adds how the awaited containers stand to the watches, and returns theirs.
 func (t *task) watchContainers(ctx context.Context, watches map[string]*restore.Watch) (list []*restore.Watch) {
 	awaited := lists.Filter(t.step.Await.Containers, func(c plan.ContainerAt) bool {
-		return !state.NamedBy(t.req.LeaveOut, state.ContainerID(c.Name, c.Node))
+		id := state.ContainerID(c.Name, c.Node)
+		return !state.NamedBy(t.req.LeaveOut, id) && !t.failures().Has(id)
 	})
 	for _, some := range words.Alike(awaited, func(c plan.ContainerAt) string { return c.Node }) {
 		states, err := t.Containers.ContainerStates(ctx, some[0].Node, lists.Map(some, func(c plan.ContainerAt) string { return c.Name }))

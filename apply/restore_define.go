@@ -25,7 +25,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 	if err != nil {
 		return t.acted(ctx, "Making containers on "+t.step.Node, err)
 	}
-	starting := restore.StartedAlong(t.plan, t.step)
+	starting := slices.DeleteFunc(restore.StartedAlong(t.plan, t.step), func(name string) bool { return t.failures().Has(state.ContainerID(name, t.step.Node)) })
 	for i, c := range list {
 		if made[i].Aside != "" {
 			t.note(t.step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
@@ -56,6 +56,9 @@ func adaptServices(ctx context.Context, t *task) error {
 	successions := t.successions()
 	for _, a := range t.seen.Swarm.Applications {
 		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {
+			continue
+		}
+		if t.failures().HasService(a.Name) && t.plan.Recovery == nil {
 			continue
 		}
 		change := ports.Adaptation{Successors: successions, Volumes: lists.Filter(t.step.Adapt.Volumes, func(v state.ServiceVolume) bool { return v.Service == a.Name })}

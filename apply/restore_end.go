@@ -57,6 +57,8 @@ func (r *runner) endRestores(ctx context.Context, effects bool) string {
 		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
 			texts = append(texts, "Still to come: "+words.Few(owed, 8)+". To continue: requeen apply")
 			continue
+		} else if len(r.failures().Stopped(s.DataRestore.ID)) > 0 {
+			reasons = []string{"an application could not be restored"}
 		} else if effects {
 			reasons = r.unlikeBefore(ctx, steps)
 		}
@@ -89,7 +91,7 @@ func (r *runner) withheldBy(s plan.Step) []string {
 }
 
 // sourceOf names what a restore-volume step restores, as -only does.
-func sourceOf(s plan.Step) string { return s.DataRestore.Kind + "." + s.DataRestore.Name }
+func sourceOf(s plan.Step) string { return restore.Source(s) }
 
 // isRestored reports whether the host remembers that a step's restore has put the data in their place.
 func (r *runner) isRestored(s plan.Step) bool {
@@ -101,6 +103,9 @@ func (r *runner) isRestored(s plan.Step) bool {
 // unlikeBefore says of which data of a restore it is not sure that they are as they were,
 // and there: nil where it is of all of them.
 func (r *runner) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
+	if r.answered != nil && r.answered.Epoch == steps[0].DataRestore.ID {
+		reasons = append(reasons, "the recovery has not brought all of them")
+	}
 	if half := r.halfBefore(steps); half != "" {
 		reasons = append(reasons, half)
 	}
@@ -196,38 +201,15 @@ func (r *runner) halfBefore(steps []plan.Step) string {
 	return fmt.Sprintf("an earlier restore was cut once it had restored %s, and not %s", strings.Join(back, ", "), strings.Join(late, ", "))
 }
 
-// giveUpRestore ends a restore that has replaced nothing. The next try begins it anew.
-func (r *runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
-	first := r.task(steps[0])
-	for _, s := range steps {
-		if s.Kind != plan.RestoreVolume || !r.journal.Intended(s.ID) {
-			continue
-		}
-		call, cancel := first.within(ctx)
-		replaced, err := r.Recoverer.ForgetData(call, r.task(s).dataRestore())
-		cancel()
-		switch {
-		case err != nil:
-			return err
-		case replaced:
-			return fmt.Errorf("%s on %s is restored already", sourceOf(s), s.Node)
-		}
-	}
-	if err := first.startStopped(ctx); err != nil {
-		return err
-	}
-	if err := first.dataTell(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
-		return err
-	}
-	return first.record(journal.Record{Type: journal.Restart})
-}
-
 // forgetLeft removes what a restore that is given up has unpacked on its hosts.
 func (t *task) forgetLeft(ctx context.Context) {
 	for _, h := range t.seen.Hosts {
 		for _, left := range h.DataRestores {
 			source, is := strings.CutPrefix(left.ID, t.step.DataRestore.ID+".")
 			if !is || left.Phase == state.RestoreDone || left.Cluster != t.plan.Cluster {
+				continue
+			}
+			if t.keepsUnpacked(source) {
 				continue
 			}
 			d := t.dataRestore()
@@ -264,12 +246,69 @@ func (r *runner) owedContainers(steps []plan.Step) (ids []string) {
 
 // isHalfRolledBack reports whether a rollback has changed an image, data or a spec, in this run or in one whose place
 // it takes. Its applications must not run again before all of that is back.
-func (r *runner) isHalfRolledBack() bool {
+func (r *runner) isHalfRolledBack() bool { return r.hasRolledBack(r.plan.Steps) }
+
+// hasRolledBack is isHalfRolledBack for some of the steps.
+func (r *runner) hasRolledBack(steps []plan.Step) bool {
 	if r.plan.Rollback == nil {
 		return false
 	}
-	return !r.plan.Opened(r.plan.Rollback.ID) || slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
+	return !r.plan.Opened(r.plan.Rollback.ID) || slices.ContainsFunc(steps, func(s plan.Step) bool {
 		changes := s.Replaces() || s.Kind == plan.Adapt || s.Kind == plan.RestoreContainers || s.BringsObjects()
 		return changes && r.journal.Effective(s.ID)
+	})
+}
+
+// giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
+func (r *runner) giveUpRestore(ctx context.Context, steps []plan.Step) error {
+	first := r.task(r.failures().Narrow(steps[0]))
+	if err := r.forgetUnpacked(ctx, steps); err != nil {
+		return err
+	}
+	if err := first.startStopped(ctx); err != nil {
+		return err
+	}
+	if err := first.dataTell(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
+		return err
+	}
+	for _, s := range r.plan.Steps {
+		if r.isGivenUp(s) && !s.RestoresData() {
+			if err := r.task(s).record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
+				return err
+			}
+		}
+	}
+	return first.record(journal.Record{Type: journal.Restart})
+}
+
+// forgetUnpacked removes what the steps have unpacked. It fails where one has put its data in place.
+func (r *runner) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
+	first := r.task(steps[0])
+	for _, s := range steps {
+		if s.Kind != plan.RestoreVolume || !r.journal.Intended(s.ID) {
+			continue
+		}
+		call, cancel := first.within(ctx)
+		replaced, err := r.Recoverer.ForgetData(call, r.task(s).dataRestore())
+		cancel()
+		switch {
+		case err != nil:
+			return err
+		case replaced:
+			return fmt.Errorf("%s on %s is restored already", sourceOf(s), s.Node)
+		}
+	}
+	return nil
+}
+
+// keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
+func (t *task) keepsUnpacked(source string) bool {
+	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+		if s.Kind != plan.RestoreVolume || state.SourceKey(sourceOf(s)) != source {
+			return false
+		}
+		outcome, isDone := t.journal.Outcomes[s.ID]
+		isInPlace := isDone && !outcome.Skipped && !strings.HasPrefix(outcome.Text, keptWords)
+		return isInPlace || t.stayStopped().Has(sourceOf(s))
 	})
 }

@@ -19,12 +19,14 @@ import (
 func (r *runner) readyData(ctx context.Context) error {
 	for _, s := range r.plan.Steps {
 		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.plan.Recovery == nil && r.plan.Move == nil
-		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) {
+		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isGivenUp(s) {
 			continue
 		}
 		r.emit(Event{Type: Note, Text: "checks " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " before anything is stopped"})
 		if err := r.Recoverer.ReadyData(ctx, r.task(s).dataRestore()); err != nil {
-			return r.outOfAnother(s, dataNotReady(s, err))
+			if err := r.stageFailed(ctx, s, r.outOfAnother(s, dataNotReady(s, err))); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -54,20 +56,21 @@ func dataNotReady(s plan.Step, err error) error {
 	return &RunError{Step: s.ID, Err: err, Diag: d}
 }
 
-// outOfAnother adds to the error of a damaged archive how what the restore has still to bring comes
+// outOfAnother adds to the error of a damaged archive how the data of its application come
 // out of another backup.
 func (r *runner) outOfAnother(damaged plan.Step, err error) error {
 	var run *RunError
 	if !errors.As(err, &run) || !r.damagedData(run) {
 		return err
 	}
-	if back := r.plan.Rollback; back != nil {
-		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(back.Parts, words.Argument), " ")
+	own := r.applicationOf(damaged)
+	if r.plan.Rollback != nil {
+		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.Flags(r.plan), words.Argument), " ")
 		return err
 	}
 	var left []string
 	for _, s := range r.plan.Steps {
-		if s.Kind == plan.RestoreVolume && s.DataRestore.ID == damaged.DataRestore.ID && !r.journal.Done(s.ID) {
+		if s.Kind == plan.RestoreVolume && own.Has(sourceOf(s)) {
 			left = append(left, sourceOf(s))
 		}
 	}

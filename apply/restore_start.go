@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -20,7 +21,36 @@ func releaseServices(ctx context.Context, t *task) error {
 		return err
 	}
 	t.services.homes = t.restoredHomes(t.step.DataRestore.ID)
+	if starter, can := t.Recoverer.(ports.EarlyStarter); can && len(t.stayStopped()) > 0 {
+		return t.releaseOthers(ctx, starter)
+	}
 	return t.dataTell(ctx, "Scaling the services back", t.Recoverer.Release)
+}
+
+// stayStopped returns the failed applications that the step's restore does not start.
+func (t *task) stayStopped() restore.Failures {
+	if t.try.givesUp {
+		return nil
+	}
+	return t.failures().Stopped(t.step.DataRestore.ID)
+}
+
+// releasedServices returns the services that the step's restore starts.
+func (t *task) releasedServices() []string {
+	return slices.DeleteFunc(t.waitFor(t.step.DataRestore), t.stayStopped().HasService)
+}
+
+// releaseOthers ends the restore for all applications but those that stay stopped.
+func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) error {
+	stopped := t.stayStopped()
+	record := lists.Find(t.answered.Restores, func(r state.RestoreRecord) bool { return r.ID == t.step.DataRestore.ID })
+	services := lists.AppendNew(t.releasedServices(), slices.DeleteFunc(slices.Sorted(maps.Keys(record.Services)), stopped.HasService)...)
+	return t.dataTell(ctx, "Scaling the services back", func(ctx context.Context, d DataRestore) error {
+		if d.Services = services; d.Record.Rollback != nil {
+			d.Record.Rollback.Parts = stopped.Flags(t.plan)
+		}
+		return starter.ReleaseEarly(ctx, d, slices.DeleteFunc(slices.Concat(record.Sources, record.Stopped), stopped.Has))
+	})
 }
 
 // startContainers complains of each container that does not start.
@@ -58,10 +88,11 @@ func (t *task) startStopped(ctx context.Context) error {
 			return s.Kind == plan.RestoreContainers && s.Node == node && t.journal.Done(s.ID) &&
 				slices.Contains(append(restore.ContainerNames(s.Containers), restore.StartedAlong(t.plan, s)...), name)
 		}
-		if t.staysStopped(name, node) {
-			continue
+		starts := !t.staysStopped(name, node) && (!slices.ContainsFunc(t.plan.Steps, hasRestored) || state.NamedBy(t.req.LeaveOut, id))
+		if t.failures().Has(id) {
+			starts = !t.stayStopped().Has(id) && !t.failures().Untouched().Has(id)
 		}
-		if !slices.ContainsFunc(t.plan.Steps, hasRestored) || state.NamedBy(t.req.LeaveOut, id) {
+		if starts {
 			byNode[node] = append(byNode[node], name)
 		}
 	}
@@ -91,13 +122,15 @@ func (r *runner) staysStopped(name, node string) bool {
 }
 
 // waitReleased waits until the services have their scale back. It also waits for those that no later step waits for.
-func waitReleased(ctx context.Context, t *task) (string, error) {
+func waitReleased(ctx context.Context, t *task) (seen string, err error) {
 	t.releaseImagesLater(t.step.DataRestore.Services...)
-	seen, err := t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
+	if len(t.stayStopped()) == 0 {
+		seen, err = t.dataPoll(ctx, "the services have their scale back", t.Recoverer.Released)
+	}
 	if err != nil || t.Data == nil || t.try.givesUp {
 		return seen, err
 	}
-	t.services.tied = append(t.services.tied, t.waitFor(t.step.DataRestore)...)
+	t.services.tied = append(t.services.tied, t.releasedServices()...)
 	if t.plan.Recovery == nil {
 		t.services.restoredBy = t
 	}

@@ -54,7 +54,7 @@ func (t *task) startEarly(ctx context.Context) error {
 // applications use one. A dump's server runs while it is fed, so a restore with a dump counts until its end.
 func (t *task) awaitsDatabase() bool {
 	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		if !s.RestoresSource() || s.DataRestore.ID != t.step.DataRestore.ID {
+		if !s.RestoresSource() || s.DataRestore.ID != t.step.DataRestore.ID || t.isGivenUp(s) {
 			return false
 		}
 		isBack := t.journal.Done(s.ID) && !t.journal.Outcomes[s.ID].LeftOut
@@ -67,7 +67,7 @@ func (t *task) awaitsDatabase() bool {
 // as pending: the resume step clears its place first.
 func (t *task) restoreStanding() (s restoring.Standing, directories []DataRestore) {
 	id := t.step.DataRestore.ID
-	s.Services, s.Waiting = t.seen.Swarm.Applications, t.waitFor(&plan.DataRestore{ID: id})
+	s.Services, s.Waiting = t.seen.Swarm.Applications, slices.DeleteFunc(t.waitFor(&plan.DataRestore{ID: id}), t.failures().HasService)
 	for _, step := range t.plan.Steps {
 		if !step.RestoresSource() || step.DataRestore.ID != id {
 			continue

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // withPlaces is a swarm in which two services use data of two nodes.
@@ -22,7 +23,7 @@ func withPlaces() *applytest.World {
 	return w
 }
 
-// restorePlan restores both, as package plan makes it.
+// restorePlan restores both as one application, as package plan makes it.
 func restorePlan(w *applytest.World, replace bool) *plan.Plan {
 	st := w.State()
 	p := &plan.Plan{FormatVersion: 1, Cluster: applytest.ClusterName, SwarmID: applytest.SwarmID, PlannedAt: st.ObservedAt, Summary: "data",
@@ -43,6 +44,7 @@ func restorePlan(w *applytest.World, replace bool) *plan.Plan {
 	add(plan.RestoreVolume, "m1", "offsite", plan.DataRestore{Kind: "volume", Name: "pgdata", Volume: "pgdata", Services: []string{"db"}})
 	add(plan.RestoreVolume, "m2", "offsite", plan.DataRestore{Kind: "directory", Name: "etc", Path: "/etc/app", Services: []string{"proxy"}})
 	add(plan.Resume, "m1", "", plan.DataRestore{Services: []string{"db", "gone", "proxy"}})
+	p.Steps[1].Origin, p.Steps[2].Origin = &document.Origin{Application: "shop"}, &document.Origin{Application: "shop"}
 	return p
 }
 

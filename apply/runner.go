@@ -72,7 +72,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 		}
 	}
 	result, err := r.end(ctx, r.inTheWay(r.run(ctx)))
-	result.LacksData = r.foundDataLacking()
+	result.LacksData = r.foundDataLacking() || len(r.failures()) > 0
 	return result, err
 }
 
@@ -156,6 +156,10 @@ func (r *runner) run(ctx context.Context) error {
 	r.wakeRecovered(ctx)
 	if err := r.untieLater(ctx); err != nil {
 		return err
+	}
+	if len(r.failures()) > 0 {
+		r.closeSuperseded()
+		return r.applicationsNotBack()
 	}
 	r.releaseLocks(ctx)
 	if err := r.record(journal.Record{Type: journal.Finished}); err != nil {

@@ -159,7 +159,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if r.journal.Done(s.ID) {
 		return nil
 	}
-	t := r.task(s)
+	t := r.task(r.failures().Narrow(s))
 	if r.locks.stepRepository = ""; s.OnRepository() {
 		r.locks.stepRepository = s.Repository
 	}
@@ -226,8 +226,8 @@ func (r *runner) leaveOut() error {
 		if !s.RestoresSource() {
 			continue
 		}
-		t, part, text := r.task(s), sourceOf(s), "left out: what is there stays"
-		if r.journal.Outcomes[s.ID].LeftOut && slices.Contains(r.req.Wanted, part) {
+		t, part := r.task(s), sourceOf(s)
+		if r.journal.Outcomes[s.ID].LeftOut && slices.Contains(r.req.Wanted, part) && !r.isGivenUp(s) {
 			if err := t.record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
 				return t.failed(err)
 			}
@@ -236,12 +236,20 @@ func (r *runner) leaveOut() error {
 		if !slices.Contains(r.req.LeaveOut, part) || isIrrevocable {
 			continue
 		}
-		if err := t.record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {
-			return t.failed(err)
+		if err := t.leaveUndone("left out: what is there stays"); err != nil {
+			return err
 		}
-		t.result.Skipped = append(t.result.Skipped, s.ID)
-		t.emit(Event{Type: StepSkipped, Text: text, Omitted: true})
 	}
+	return r.omitGivenUp()
+}
+
+// leaveUndone journals that a step of a restore is left out.
+func (t *task) leaveUndone(text string) error {
+	if err := t.record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {
+		return t.failed(err)
+	}
+	t.result.Skipped = append(t.result.Skipped, t.step.ID)
+	t.emit(Event{Type: StepSkipped, Text: text, Omitted: true})
 	return nil
 }
 

@@ -108,6 +108,9 @@ func (r *runner) stepOrWithout(ctx context.Context, s plan.Step) error {
 	if err != nil {
 		err = r.goWithout(ctx, s, err)
 	}
+	if err != nil {
+		err = r.restoreFailed(ctx, s, err)
+	}
 	var stale *StaleError
 	if errors.As(err, &stale) && !s.OfRecovery() {
 		for _, name := range r.Behind() { // which may be why

@@ -313,7 +313,9 @@ func (p *Process) ReleaseEarly(_ context.Context, d ports.DataRestore, sources [
 		if record, there := w.records[d.RestoreID]; there {
 			record.Services = maps.Clone(record.Services)
 			maps.DeleteFunc(record.Services, func(name, _ string) bool { return slices.Contains(d.Services, name) })
-			record.Sources = slices.DeleteFunc(slices.Clone(record.Sources), func(source string) bool { return slices.Contains(sources, source) })
+			isBack := func(source string) bool { return slices.Contains(sources, source) }
+			record.Sources, record.Stopped = slices.DeleteFunc(slices.Clone(record.Sources), isBack), slices.DeleteFunc(slices.Clone(record.Stopped), isBack)
+			record.Rollback = cmp.Or(d.Record.Rollback, record.Rollback)
 			w.records[d.RestoreID] = record
 		}
 		return nil

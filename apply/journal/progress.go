@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -22,6 +23,7 @@ type Progress struct {
 	Rested     map[string]string                   // by service: see Rested
 	Data       map[int]map[string]ports.StoredData // by the step that reads, and the source's ID
 	Complaints map[int][]Record                    // by step
+	GivenUp    []GivenUp
 }
 
 func newProgress() *Progress {
@@ -35,7 +37,7 @@ func (p *Progress) reset() {
 	p.Data = map[int]map[string]ports.StoredData{}
 	p.Complaints = map[int][]Record{}
 	p.Tried = map[int]Record{}
-	p.EverActed = false
+	p.EverActed, p.GivenUp = false, nil
 	p.Rested = map[string]string{}
 }
 
@@ -69,6 +71,9 @@ func (p *Progress) take(r Record, forget func(stop int) []int) {
 	case Complain:
 		p.Complaints[r.Step] = append(p.Complaints[r.Step], r)
 	case Failed:
+		if r.GivenUp != nil {
+			p.GivenUp = append(p.GivenUp, *r.GivenUp)
+		}
 		if r.Again {
 			p.Again[r.Step] = true
 		}
@@ -76,6 +81,7 @@ func (p *Progress) take(r Record, forget func(stop int) []int) {
 		steps := r.Steps
 		if len(steps) == 0 {
 			steps = forget(r.Step)
+			p.GivenUp = slices.DeleteFunc(p.GivenUp, func(g GivenUp) bool { return g.Restore == r.Restore })
 		}
 		for _, id := range steps {
 			delete(p.Intents, id)
@@ -103,5 +109,6 @@ func (p *Progress) Intended(step int) bool { _, ok := p.Intents[step]; return ok
 // not yet.
 func (p *Progress) Effective(step int) bool {
 	in, ok := p.Intents[step]
-	return ok && (!in.Announces || p.replaces[step] || p.Done(step))
+	isCarriedOut := p.Done(step) && !p.Outcomes[step].LeftOut
+	return ok && (!in.Announces || p.replaces[step] || isCarriedOut)
 }

@@ -57,6 +57,9 @@ type Record struct {
 	Of   int               `json:"of,omitempty"`
 	Data *ports.StoredData `json:"data,omitempty"`
 
+	// Of failed: the applications that the run continues without.
+	GivenUp *GivenUp `json:"given_up,omitempty"`
+
 	// Of restart: the steps that begin again.
 	Steps []int `json:"steps,omitempty"`
 
@@ -66,10 +69,23 @@ type Record struct {
 	Restore string `json:"restore,omitempty"`
 
 	Skipped bool `json:"skipped,omitempty"`
-	// LeftOut tells of an Outcome that its step was left out, as somebody asked for.
+	// LeftOut tells of an Outcome that its step was left out, as somebody asked for or with its application.
 	LeftOut bool   `json:"left_out,omitempty"`
 	Again   bool   `json:"again,omitempty"`
 	Text    string `json:"text,omitempty"`
+}
+
+// GivenUp is the applications that one failure takes out of a restore.
+type GivenUp struct {
+	Restore string `json:"restore"` // its ID
+	// Parts are the applications with their services, containers and sources, as -only names them.
+	Parts []string `json:"parts"`
+	// Stopped reports that they wait for a later run, and Untouched that this one does not stop them. With neither,
+	// they start again on the data that they had.
+	Stopped   bool   `json:"stopped,omitempty"`
+	Untouched bool   `json:"untouched,omitempty"`
+	Cause     string `json:"cause"`
+	Remedy    string `json:"remedy,omitempty"`
 }
 
 // Facts is what verify needs to know of the moment before the stop.

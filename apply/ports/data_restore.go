@@ -107,7 +107,8 @@ type EarlyStarter interface {
 	// the path of one of the places, whatever links and mounts lead to them.
 	Aliases(ctx context.Context, places []DataRestore, dirs []string) (map[string][]string, error)
 	// ReleaseEarly takes d.Services and the sources out of the restore's record, and then gives those services their
-	// scale back. The restore continues for the others.
+	// scale back. The restore continues for the others. The ID of a stopped container counts as a source, and the record
+	// of a rollback gets d.Record.Rollback.
 	ReleaseEarly(ctx context.Context, d DataRestore, sources []string) error
 }
 

@@ -26,7 +26,7 @@ func (s Standing) Startable() (services, sources []string) {
 	isBlocked := map[string]bool{}
 	for i := range s.Services {
 		a := &s.Services[i]
-		if slices.ContainsFunc(s.Pending, func(source *plan.DataRestore) bool { return s.needs(a, source) }) {
+		if slices.ContainsFunc(s.Pending, func(source *plan.DataRestore) bool { return s.Needs(a, source) }) {
 			isBlocked[applicationOf(a)] = true
 		}
 	}
@@ -37,7 +37,7 @@ func (s Standing) Startable() (services, sources []string) {
 		}
 		services = append(services, a.Name)
 		for _, source := range s.Back {
-			if id := source.Kind + "." + source.Name; s.needs(a, source) && !slices.Contains(sources, id) {
+			if id := source.Kind + "." + source.Name; s.Needs(a, source) && !slices.Contains(sources, id) {
 				sources = append(sources, id)
 			}
 		}
@@ -60,8 +60,8 @@ func (s Standing) Directories() (dirs []string) {
 
 func applicationOf(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }
 
-// needs reports whether a service uses a source on any node, or is declared to wait for it.
-func (s Standing) needs(a *state.Application, source *plan.DataRestore) bool {
+// Needs reports whether a service uses a source on any node, or is declared to wait for it.
+func (s Standing) Needs(a *state.Application, source *plan.DataRestore) bool {
 	switch {
 	case slices.Contains(source.Services, a.Name):
 		return true

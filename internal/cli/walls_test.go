@@ -119,7 +119,7 @@ var walls = map[string]struct {
 	"internal/repository/layout":          {[]string{"internal/diag", "internal/repository/repoerr", "internal/state", "internal/words"}, "the names in a repository, which its storages know too"},
 	"internal/lists":                      {nil, "operations on slices that the standard library lacks; every package may import it"},
 
-	"apply/internal/restore": {[]string{"plan", "internal/state", "internal/words"}, "the pure parts of a restore: its record, its applications, and whether they run"},
+	"apply/internal/restore": {[]string{"apply/journal", "apply/restoring", "plan", "internal/state", "internal/words"}, "the pure parts of a restore: its record, its applications, and whether they run"},
 }
 
 // ajar are the parts of a door's vendor that another package may import, too.

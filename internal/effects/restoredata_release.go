@@ -25,7 +25,7 @@ func (w *World) ReleaseEarly(ctx context.Context, d ports.DataRestore, sources [
 // releaseEarly changes the record first: a service that runs while the record has it counts as started by somebody
 // else. If the run is interrupted in between, the services' own labels still say that they wait.
 func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, services, sources []string) error {
-	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources)
+	scales, err := c.LeaveRestore(ctx, d.RestoreID, services, sources, d.Record.Rollback)
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,14 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/docker/docker/api/types/swarm"
-
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -141,8 +142,9 @@ func recordOf(labels map[string]string, id string) *state.RestoreRecord {
 }
 
 // LeaveRestore takes services out of a restore's record, so that they may run before the restore has ended, and with
-// them sources that are back. It returns the scales of those services that wait.
-func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources []string) (scales map[string]string, err error) {
+// them sources and containers that are back. rollback is what is left of one; it may be nil. It returns the scales of
+// those services that wait.
+func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources []string, rollback *state.RollbackRecord) (scales map[string]string, err error) {
 	list, err := call(ctx, c, recordRestore, func(ctx context.Context) ([]swarm.Service, error) {
 		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
 	})
@@ -163,6 +165,7 @@ func (c *Client) LeaveRestore(ctx context.Context, id string, services, sources 
 			delete(r.Services, name)
 		}
 		isBack := func(source string) bool { return slices.Contains(sources, source) }
+		r.Stopped, r.Rollback = slices.DeleteFunc(r.Stopped, isBack), cmp.Or(rollback, r.Rollback)
 		if left := slices.DeleteFunc(slices.Clone(r.Sources), isBack); len(left) > 0 { // a record without sources can't be read
 			r.Sources, r.Gone = left, slices.DeleteFunc(r.Gone, isBack)
 		}

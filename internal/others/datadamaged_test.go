@@ -17,7 +17,7 @@ func TestADamagedArchiveKeepsNobodyWaiting(t *testing.T) {
 		wish  wish
 		holds string
 	}{
-		{"-restore=ID -only=volume.pgdata,directory.etc -out", wish{restore: older, only: []string{"volume.pgdata", "directory.etc"}}, older},
+		{"-restore=ID -only=volume.pgdata -out", wish{restore: older, only: []string{"volume.pgdata"}}, older},
 		{"-exclude=volume.pgdata -out", wish{exclude: []string{"volume.pgdata"}}, ""},
 	} {
 		s := newScene(t, filepath.Join(journalRoot(t), "world"))
@@ -32,6 +32,9 @@ func TestADamagedArchiveKeepsNobodyWaiting(t *testing.T) {
 			s.w.Damaged = "pgdata"
 			if _, err := u.apply(wish{}); err == nil || !strings.Contains(err.Error(), c.typed) {
 				t.Errorf("it does not say to type %s: %v", c.typed, err)
+			}
+			if s.w.Apps["proxy"].Scale != 2 || s.w.Apps["db"].Scale != 0 {
+				t.Errorf("the proxy is %+v, and the database %+v", s.w.Apps["proxy"], s.w.Apps["db"])
 			}
 			if s.w.State().Swarm == nil {
 				t.Fatal("the swarm is not back")

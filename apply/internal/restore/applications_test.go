@@ -1,0 +1,42 @@
+package restore
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func TestWhatAFailureTakesOutOfARun(t *testing.T) {
+	volume := func(name string) state.DataMount { return state.DataMount{Type: state.MountVolume, Source: name} }
+	swarm := &state.Swarm{Applications: []state.Application{
+		{Name: "blog", Mounts: []state.DataMount{{Type: state.MountBind, Source: "/link"}}},
+		{Name: "proxy", Mounts: []state.DataMount{volume("certs")}},
+		{Name: "shop_db", Stack: "shop", Mounts: []state.DataMount{volume("rows")}},
+		{Name: "shop_web", Stack: "shop", Image: "shop:1", Mounts: []state.DataMount{volume("certs")}},
+	}}
+	p := &plan.Plan{}
+	add := func(kind plan.Kind, r plan.DataRestore) {
+		r.ID = "r1"
+		p.Steps = append(p.Steps, plan.Step{ID: len(p.Steps) + 1, Kind: kind, DataRestore: &r})
+	}
+	add(plan.Quiesce, plan.DataRestore{Services: []string{"blog", "proxy", "shop_db", "shop_web"}})
+	add(plan.LoadImage, plan.DataRestore{Kind: "image", Name: "shop:1"})
+	add(plan.RestoreVolume, plan.DataRestore{Kind: "volume", Name: "rows", Volume: "rows"})
+	add(plan.RestoreVolume, plan.DataRestore{Kind: "volume", Name: "certs", Volume: "certs"})
+	add(plan.RestoreVolume, plan.DataRestore{Kind: "directory", Name: "/srv", Path: "/srv"})
+	add(plan.RestoreVolume, plan.DataRestore{Kind: "directory", Name: "/srv/disk", Path: "/srv/disk"})
+	for _, c := range []struct{ epoch, failed, want string }{
+		{"r1", "volume.rows", "application.shop service.shop_db service.shop_web volume.rows"},
+		{"r1", "image.shop:1", "application.shop image.shop:1 service.shop_db service.shop_web"},
+		{"r1", "directory./srv", "application.blog directory./srv directory./srv/disk service.blog"},
+		{"", "volume.rows", "application.proxy application.shop service.proxy service.shop_db service.shop_web volume.certs volume.rows"},
+	} {
+		swarm.Epoch = c.epoch
+		d := DependentsOf(p, &state.State{Swarm: swarm}, map[string][]string{"/link": {"/srv/blog"}})
+		if got := strings.Join(d.Affected(c.failed), " "); got != c.want {
+			t.Errorf("%s in epoch %q:\n got %s\nwant %s", c.failed, c.epoch, got, c.want)
+		}
+	}
+}

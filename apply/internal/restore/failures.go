@@ -1,0 +1,156 @@
+package restore
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// Failures are the applications that a run continues without.
+type Failures []journal.GivenUp
+
+// Has reports whether a part is given up.
+func (f Failures) Has(part string) bool {
+	return slices.ContainsFunc(f, func(g journal.GivenUp) bool { return slices.Contains(g.Parts, part) })
+}
+
+// HasService reports whether a service is given up.
+func (f Failures) HasService(name string) bool { return f.Has(ServicePrefix + name) }
+
+// WaitsFor reports whether a restore that is not at its end keeps one of the applications stopped.
+func (f Failures) WaitsFor(r state.RestoreRecord) bool {
+	return slices.ContainsFunc(slices.Concat(r.Sources, r.Stopped), f.Has) || slices.ContainsFunc(slices.Collect(maps.Keys(r.Services)), f.HasService)
+}
+
+// Stopped returns the applications that wait for a later run of a restore.
+func (f Failures) Stopped(restore string) Failures {
+	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Stopped && g.Restore == restore })
+}
+
+// Untouched returns the applications that the run does not stop.
+func (f Failures) Untouched() Failures {
+	return lists.Filter(f, func(g journal.GivenUp) bool { return g.Untouched })
+}
+
+// Omits reports whether nothing is left of a step.
+func (f Failures) Omits(p *plan.Plan, s plan.Step) bool {
+	switch {
+	case len(f) == 0:
+		return false
+	case len(Parts(s)) > 0:
+		return f.hasAll(Parts(s))
+	case s.RestoresData(): // a restore of which nothing is left is not begun
+		sources := Record(p, s.DataRestore.ID).Sources
+		return f.Untouched().hasAll(sources) && !slices.ContainsFunc(p.Steps, func(o plan.Step) bool { return definesServices(o) && !f.Omits(p, o) })
+	}
+	// A backup would hold the empty places, and a check would fail for them.
+	return s.Purpose() == plan.ForBackup || s.Purpose() == plan.ForKeeping || s.Kind == plan.Check
+}
+
+func (f Failures) hasAll(parts []string) bool {
+	return len(parts) > 0 && lists.Count(parts, f.Has) == len(parts)
+}
+
+// Narrow returns a step without the applications that are given up.
+func (f Failures) Narrow(s plan.Step) plan.Step {
+	if len(f) == 0 {
+		return s
+	}
+	s.Containers = without(s.Containers, func(c plan.ContainerWork) bool { return f.Has(state.ContainerID(c.Name, s.Node)) })
+	switch {
+	case definesServices(s):
+		objects := *s.Objects
+		objects.Objects = without(objects.Objects, func(o plan.ObjectBack) bool { return f.HasService(o.Name) })
+		s.Objects = &objects
+	case s.RestoresData() && (s.Kind == plan.Quiesce || s.Kind == plan.Resume):
+		r := *s.DataRestore
+		r.Services = without(r.Services, f.Untouched().HasService)
+		s.DataRestore = &r
+	}
+	return s
+}
+
+// Record returns the swarm's record of a restore, without the applications that the run does not stop.
+func (f Failures) Record(p *plan.Plan, id string) state.RestoreRecord {
+	r, isUntouched := Record(p, id), f.Untouched().Has
+	if f.Untouched().hasAll(r.Sources) && p.Rollback != nil {
+		r.Repository, r.Sources = updatedServices(p)
+	}
+	r.Sources, r.Gone, r.Stopped = without(r.Sources, isUntouched), without(r.Gone, isUntouched), without(r.Stopped, isUntouched)
+	return r
+}
+
+func without[T any](list []T, match func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), match)
+}
+
+// Flags returns the -only and -exclude flags that ask for just these applications again.
+func (f Failures) Flags(p *plan.Plan) (flags []string) {
+	if back := p.Rollback; back != nil {
+		for _, name := range back.Applications {
+			if f.Has(ApplicationPrefix + name) {
+				flags = append(flags, "-only="+ApplicationPrefix+name)
+			}
+		}
+		return lists.AppendNew(flags, lists.Filter(back.Parts, func(flag string) bool {
+			part, isOnly := strings.CutPrefix(flag, "-only=")
+			return !isOnly || f.Has(part)
+		})...)
+	}
+	var parts []string
+	for _, s := range p.Steps {
+		if len(s.Containers) > 0 {
+			parts = append(parts, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+		} else {
+			parts = append(parts, Parts(s)...)
+		}
+	}
+	return []string{"-only=" + strings.Join(lists.Set(lists.Filter(parts, f.Has)), ",")}
+}
+
+// Lines says of each application why it is not back, and what to type.
+func (f Failures) Lines(p *plan.Plan) (lines []string) {
+	var names []string
+	for _, g := range f {
+		names = append(names, subjects(g)...)
+	}
+	for _, name := range lists.Set(names) {
+		own := lists.Filter(f, func(g journal.GivenUp) bool { return slices.Contains(subjects(g), name) })
+		g, fate := own[0], "is not restored"
+		again := Failures{g}
+		if g.Stopped {
+			fate, again = "stays stopped", f.Stopped(g.Restore) // the swarm has one record for these
+		} else if g.Untouched {
+			fate = "was not touched"
+		}
+		command := "requeen apply"
+		if isAllRecorded := g.Stopped && p.Rollback == nil && !slices.ContainsFunc(p.Steps, definesServices); !isAllRecorded {
+			command += " -restore=" + backupOf(p, g.Restore) + " " + strings.Join(lists.Map(again.Flags(p), words.Argument), " ")
+		}
+		causes := lists.Map(own, func(g journal.GivenUp) string { return g.Cause })
+		lines = append(lines, fmt.Sprintf("%s %s. %s Once that is fixed: %s", name, fate, strings.Join(causes, " "), command))
+	}
+	return lines
+}
+
+// subjects returns the names of a failure's applications, or its sources where no application uses them.
+func subjects(g journal.GivenUp) []string {
+	if names := Names(g.Parts, ApplicationPrefix); len(names) > 0 {
+		return names
+	}
+	return g.Parts
+}
+
+func backupOf(p *plan.Plan, restore string) string {
+	if s := lists.Find(p.Steps, plan.Step.BringsObjects); s.Objects != nil {
+		return s.Objects.Backup
+	}
+	return Record(p, restore).Backup
+}

@@ -1,0 +1,178 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// One application's failure keeps no other down. The journal records which parts are given up, and the later steps run
+// without them. The run is over at its last step: the swarm's record leads the next plan to the applications that
+// stay stopped.
+
+func (r *runner) failures() restore.Failures { return r.journal.GivenUp }
+
+// isGivenUp reports whether the run continues without a step, because an application has failed.
+func (r *runner) isGivenUp(s plan.Step) bool { return r.failures().Omits(r.plan, s) }
+
+// stageFailed continues without the application of a step that can't be staged. parts name the failed containers or
+// services of a step that has several, as -only does. It returns the error with which the run ends, if it has to.
+func (r *runner) stageFailed(ctx context.Context, s plan.Step, failure error, parts ...string) error {
+	if r.plan.Recovery != nil && r.plan.Move == nil {
+		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
+	}
+	if len(parts) == 0 {
+		parts = restore.Parts(s)
+	}
+	return r.giveUpApplication(ctx, s, failure, parts)
+}
+
+// restoreFailed continues without the application of a step that has failed. A node that is away takes all its
+// applications with it, so that it is waited for only once.
+func (r *runner) restoreFailed(ctx context.Context, s plan.Step, failure error) error {
+	isForApplication := s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0
+	if !isForApplication || !isA[*RunError](failure) || r.look(ctx) != nil {
+		return failure
+	}
+	parts := restore.Parts(s)
+	for _, o := range r.plan.Steps {
+		if o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
+			parts = append(parts, restore.Parts(o)...)
+		}
+	}
+	return r.giveUpApplication(ctx, s, failure, lists.Filter(parts, func(part string) bool { return !r.failures().Has(part) }))
+}
+
+func (r *runner) needsAbsentNode(s plan.Step) bool {
+	isPending := s.RestoresData() && !r.journal.Done(s.ID)
+	return isPending && r.task(s).touchesHost() && r.unreached(s.Node)
+}
+
+// giveUpApplication takes the failed parts out of the run, with all that depends on them. It returns the failure where
+// that would help no other application.
+func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
+	if len(failed) == 0 || r.concernsAll(ctx, s, failure) {
+		return failure
+	}
+	dependents := r.dependents(ctx)
+	d, _ := diagnosticOf(failure)
+	g := journal.GivenUp{Parts: dependents.Affected(failed...), Remedy: d.Remedy,
+		Cause: strings.Join(strings.Fields(words.Sentence(cmp.Or(d.Summary, failure.Error()))+" "+words.Sentence(d.Detail)), " ")}
+	own := restore.Failures{g}
+	isOther := func(part string) bool { return strings.HasPrefix(part, restore.ApplicationPrefix) && !own.Has(part) }
+	if len(r.failures()) == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(dependents)), isOther) {
+		return failure
+	}
+	if of := cmp.Or(s.DataRestore, lists.Find(r.plan.Steps, plan.Step.RestoresData).DataRestore); of != nil {
+		g.Restore = of.ID
+	}
+	g.Stopped, g.Untouched = r.fateOf(ctx, g.Restore, own)
+	if g.Stopped && !slices.ContainsFunc(restore.Record(r.plan, g.Restore).Sources, own.Has) {
+		return failure // the swarm keeps no record without a source
+	}
+	if err := r.task(s).record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {
+		return err
+	}
+	r.note(s, "continues without %s", cmp.Or(words.Some(restore.Names(g.Parts, restore.ApplicationPrefix)), words.Some(failed)))
+	return r.omitGivenUp()
+}
+
+// concernsAll reports whether a failure is the whole run's. A move has all applications on one side.
+func (r *runner) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
+	mustEnd := r.task(s).ends(ctx, failure) || r.stopAsked() || codeOf(failure, "") == diag.RunTokenRefused
+	var run *RunError
+	isOfJournal := errors.As(failure, &run) && run.ofJournal
+	cannotContinue := r.seen.Swarm == nil || r.plan.Move != nil || isOfJournal
+	_, canStartSome := r.Recoverer.(ports.EarlyStarter)
+	return mustEnd || cannotContinue || !canStartSome
+}
+
+// dependents relates the parts of the plan. Where a host can't be asked for its links, paths compare as text.
+func (r *runner) dependents(ctx context.Context) restore.Dependents {
+	var places []DataRestore
+	for _, s := range r.plan.Steps {
+		if s.Kind == plan.RestoreVolume && s.DataRestore.Path != "" && !r.unreached(s.Node) {
+			places = append(places, r.task(s).dataRestore())
+		}
+	}
+	var aliases map[string][]string
+	dirs := restoring.Standing{Services: r.seen.Swarm.Applications}.Directories()
+	if starter, can := r.Recoverer.(ports.EarlyStarter); can && len(dirs) > 0 {
+		call, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		aliases, _ = starter.Aliases(call, places, dirs)
+	}
+	return restore.DependentsOf(r.plan, r.seen, aliases)
+}
+
+// fateOf decides whether failed applications stay stopped, or are not stopped at all. With neither they start again:
+// their data are as they were, and what was unpacked for them is removed.
+func (r *runner) fateOf(ctx context.Context, id string, own restore.Failures) (stopped, untouched bool) {
+	stop := lists.Find(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() && s.DataRestore.ID == id })
+	isRecorded := slices.ContainsFunc(r.seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == id })
+	if stop.ID == 0 { // a recovery has withheld the services, or none uses the data
+		return isRecorded, !isRecorded && !r.journal.EverActed
+	}
+	hasWaitedBefore := !r.plan.Opened(id) || len(stop.DataRestore.InPlaceOf) > 0
+	getsEmptyHost := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
+	if !r.journal.Intended(stop.ID) {
+		stopped = getsEmptyHost || slices.ContainsFunc(r.seen.Swarm.Restores, own.WaitsFor)
+		return stopped, !stopped
+	}
+	steps := lists.Filter(r.plan.Steps, func(s plan.Step) bool { return s.ID == stop.ID || slices.ContainsFunc(restore.Parts(s), own.Has) })
+	if hasWaitedBefore || getsEmptyHost || r.hasRolledBack(steps) {
+		return true, false
+	}
+	return len(r.unlikeBefore(ctx, steps)) > 0 || r.forgetUnpacked(ctx, steps) != nil, false
+}
+
+// omitGivenUp ends the steps of which nothing is left.
+func (r *runner) omitGivenUp() error {
+	for _, s := range r.plan.Steps {
+		isMountOfAbsentNode := len(r.failures()) > 0 && s.Kind == plan.MakeMounts && r.needsAbsentNode(s)
+		if r.journal.Done(s.ID) || !r.isGivenUp(s) && !isMountOfAbsentNode {
+			continue
+		}
+		if err := r.task(s).leaveUndone("left out, because an application is not back"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applicationsNotBack is the error of a run that has continued without some applications.
+func (r *runner) applicationsNotBack() error {
+	row, _ := diag.Lookup(diag.ApplicationsNotBack)
+	var remedies []string
+	for _, g := range r.failures() {
+		if !strings.HasPrefix(g.Remedy, "Fix what the message names") {
+			remedies = appendNew(remedies, words.Sentence(g.Remedy))
+		}
+	}
+	lines := r.failures().Lines(r.plan)
+	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: words.Count(len(lines), "application is", "applications are") + " not back",
+		Detail: strings.Join(slices.Concat(lines, r.restoreComplaints(), lists.Map(r.Behind(), r.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), row.Remedy)}
+	if tally := r.serviceTally(); tally != "" {
+		d.Summary += ". Of the others, " + tally
+	}
+	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(d.Summary), Diag: d, plansAnew: true}
+}
+
+// applicationOf returns the parts that a failure of a step takes out of the run.
+func (r *runner) applicationOf(s plan.Step) restore.Failures {
+	st := state.State{Swarm: cmp.Or(r.answered, &state.Swarm{}), Repositories: r.seen.Repositories}
+	return restore.Failures{{Parts: restore.DependentsOf(r.plan, &st, nil).Affected(restore.Parts(s)...)}}
+}

@@ -1,0 +1,122 @@
+package apply_test
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/plan"
+)
+
+// failingDatabase is a restore of two applications in which db, with the container adminer, fails.
+type failingDatabase struct {
+	spoil   func(*applytest.World, *plan.Plan)
+	fate    string
+	command string
+	record  string // of the swarm at the end
+}
+
+var failingDatabases = map[string]failingDatabase{
+	"in the stage": {func(w *applytest.World, _ *plan.Plan) { w.Damaged = "pgdata" },
+		"was not touched", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
+	"with its data as they were": {func(w *applytest.World, _ *plan.Plan) { w.Places["m1 volume.pgdata"].Stranger = "psql" },
+		"is not restored", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
+	"without data": {func(w *applytest.World, _ *plan.Plan) {
+		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql"}
+	},
+		"stays stopped", "", "[volume.pgdata] [db] [container.adminer@m1]"},
+	"in a rollback": {func(w *applytest.World, p *plan.Plan) {
+		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql"}
+		p.Rollback = &plan.Rollback{ID: p.Steps[0].DataRestore.ID, Applications: []string{"db", "proxy"}, Parts: []string{"-only=application.*"}}
+	}, "stays stopped", " -restore=20260228T030000Z-bbbbbb -only=application.db", "[volume.pgdata] [db] [container.adminer@m1] [-only=application.db]"},
+}
+
+func withTwoApplications() (*applytest.World, *plan.Plan) {
+	w, p := withContainers()
+	for i := range p.Steps {
+		p.Steps[i].Origin = nil
+	}
+	return w, p
+}
+
+func recordNow(w *applytest.World) (text string) {
+	for _, r := range w.State().Swarm.Restores {
+		text += fmt.Sprint(r.Sources, slices.Sorted(maps.Keys(r.Services)), r.Stopped)
+		if r.Rollback != nil {
+			text += fmt.Sprint(" ", r.Rollback.Parts)
+		}
+	}
+	return text
+}
+
+// Wherever the run is killed, the other application comes back, and the failed one never starts without its data.
+func TestOneFailureKeepsNoOtherApplicationDown(t *testing.T) {
+	for name, c := range failingDatabases {
+		for at, killed := 1, true; killed; at++ {
+			w, p := withTwoApplications()
+			c.spoil(w, p)
+			q, point := request(p, t.TempDir()), &points{at: at, do: func() error { panic(kill{}) }}
+			var err error
+			_, err, killed = start(w.Process(), point.attach(w, q))
+			_, isOpen, _ := apply.Resume(q.JournalRoot, p.Cluster)
+			hadEnded := killed && !isOpen && w.Restores() > 0
+			if killed && !hadEnded {
+				_, _, err = resume(t, w, q)
+			}
+			var failed *apply.RunError
+			isNamed := errors.As(err, &failed) && failed.Diag.Code == diag.ApplicationsNotBack &&
+				strings.Contains(failed.Diag.Detail, "\ndb "+c.fate) && strings.HasSuffix(failed.Diag.Detail, "requeen apply"+c.command)
+			if !isNamed && !hadEnded {
+				t.Fatalf("%s, killed at %q: %v", name, point.where, err)
+			}
+			runs := c.record == ""
+			got := fmt.Sprintln(w.Apps["proxy"].Scale, w.Containers[edge].Running, w.Restores(), w.Apps["db"].Scale > 0, w.Containers[adminer].Running, recordNow(w), w.Violations())
+			if want := fmt.Sprintln(1, true, 1, runs, runs, c.record, "[]"); got != want {
+				t.Fatalf("%s, killed at %q:\n got %swant %s", name, point.where, got, want)
+			}
+			if _, isOpen, _ := apply.Resume(q.JournalRoot, p.Cluster); isOpen {
+				t.Fatalf("%s, killed at %q: the run is not over", name, point.where)
+			}
+		}
+	}
+}
+
+func TestAnApplicationWhoseStageFailsIsNeverStopped(t *testing.T) {
+	w, p := withTwoApplications()
+	w.Damaged = "pgdata"
+	w.Hook = func(c applytest.Call) error {
+		if w.Apps["db"].Scale != 2 || !w.Containers[adminer].Running || strings.Contains(recordNow(w), "pgdata") {
+			t.Fatalf("at %s: db is %+v, and the swarm records %s", c.Port, w.Apps["db"], recordNow(w))
+		}
+		return nil
+	}
+	if result, err, _ := start(w.Process(), request(p, t.TempDir())); err == nil || !result.LacksData {
+		t.Errorf("the run ends with %v, %+v", err, result)
+	}
+}
+
+func TestANodeThatIsAwayIsWaitedForOnce(t *testing.T) {
+	w, p := withTwoApplications()
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "Withheld" && c.Stage == applytest.After {
+			w.Crash("m2")
+		}
+		return nil
+	}
+	p.Steps[3].DataRestore.Gone = true
+	began := w.Clock.Now()
+	_, err, _ := start(w.Process(), request(p, t.TempDir()))
+	if took := w.Clock.Now().Sub(began); err == nil || !strings.Contains(err.Error(), "proxy stays stopped") || took > 7*time.Minute {
+		t.Errorf("after %s: %v", took, err)
+	}
+	if w.Apps["db"].Scale != 2 || !w.Containers[adminer].Running || w.Apps["proxy"].Scale != 0 {
+		t.Errorf("db is %+v, and proxy %+v", w.Apps["db"], w.Apps["proxy"])
+	}
+}
