@@ -254,7 +254,7 @@ func (w Wish) Wanted(p *plan.Plan) (parts []string) {
 func (c Cut) atEnd() bool {
 	last := -1
 	for i, s := range c.Plan.Steps {
-		if s.Replaces() || s.RestoresData() || s.BringsObjects() {
+		if restores := s.Replaces() || s.RestoresData() || s.BringsObjects(); restores && s.Kind != plan.AwaitServices {
 			last = i
 		}
 	}
