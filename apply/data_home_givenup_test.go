@@ -23,7 +23,7 @@ func TestAGivenUpRestoreStartsNothingOnAnOldVolume(t *testing.T) {
 		return nil
 	}
 	q := request(restorePlan(w, true), t.TempDir())
-	if _, _, killed := start(w.Process(), q); !killed || w.Restores() != 0 {
+	if _, _, killed := start(w.Process(), q); !killed || w.Places["m1 volume.pgdata"].Holds != "of before" {
 		t.Fatal("it was not cut before it restored anything")
 	}
 	w.Hook = nil

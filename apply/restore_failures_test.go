@@ -26,14 +26,16 @@ type failingDatabase struct {
 var failingDatabases = map[string]failingDatabase{
 	"in the stage": {func(w *applytest.World, _ *plan.Plan) { w.Damaged = "pgdata" },
 		"was not touched", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
-	"with its data as they were": {func(w *applytest.World, _ *plan.Plan) { w.Places["m1 volume.pgdata"].Stranger = "psql" },
+	"with its data as they were": {func(w *applytest.World, _ *plan.Plan) {
+		w.Places["m1 volume.pgdata"] = &applytest.Place{Holds: "now", Stranger: "psql", IsLate: true}
+	},
 		"is not restored", " -restore=20260228T030000Z-bbbbbb -only=volume.pgdata", ""},
 	"without data": {func(w *applytest.World, _ *plan.Plan) {
-		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql"}
+		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql", IsLate: true}
 	},
 		"stays stopped", "", "[volume.pgdata] [db] [container.adminer@m1]"},
 	"in a rollback": {func(w *applytest.World, p *plan.Plan) {
-		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql"}
+		w.Places["m1 volume.pgdata"] = &applytest.Place{Stranger: "psql", IsLate: true}
 		p.Rollback = &plan.Rollback{ID: p.Steps[0].DataRestore.ID, Applications: []string{"db", "proxy"}, Parts: []string{"-only=application.*"}}
 	}, "stays stopped", " -restore=20260228T030000Z-bbbbbb -only=application.db", "[volume.pgdata] [db] [container.adminer@m1] [-only=application.db]"},
 }
@@ -62,11 +64,12 @@ func TestOneFailureKeepsNoOtherApplicationDown(t *testing.T) {
 		for at, killed := 1, true; killed; at++ {
 			w, p := withTwoApplications()
 			c.spoil(w, p)
+			backup := p.Steps[0].DataRestore.Backup
 			q, point := request(p, t.TempDir()), &points{at: at, do: func() error { panic(kill{}) }}
 			var err error
 			_, err, killed = start(w.Process(), point.attach(w, q))
 			_, isOpen, _ := apply.Resume(q.JournalRoot, p.Cluster)
-			hadEnded := killed && !isOpen && w.Restores() > 0
+			hadEnded := killed && !isOpen && w.Places["m2 directory.etc"].Holds == backup
 			if killed && !hadEnded {
 				_, _, err = resume(t, w, q)
 			}
@@ -77,8 +80,8 @@ func TestOneFailureKeepsNoOtherApplicationDown(t *testing.T) {
 				t.Fatalf("%s, killed at %q: %v", name, point.where, err)
 			}
 			runs := c.record == ""
-			got := fmt.Sprintln(w.Apps["proxy"].Scale, w.Containers[edge].Running, w.Restores(), w.Apps["db"].Scale > 0, w.Containers[adminer].Running, recordNow(w), w.Violations())
-			if want := fmt.Sprintln(1, true, 1, runs, runs, c.record, "[]"); got != want {
+			got := fmt.Sprintln(w.Apps["proxy"].Scale, w.Containers[edge].Running, w.Places["m2 directory.etc"].Holds, w.Apps["db"].Scale > 0, w.Containers[adminer].Running, recordNow(w), w.Violations())
+			if want := fmt.Sprintln(1, true, backup, runs, runs, c.record, "[]"); got != want {
 				t.Fatalf("%s, killed at %q:\n got %swant %s", name, point.where, got, want)
 			}
 			if _, isOpen, _ := apply.Resume(q.JournalRoot, p.Cluster); isOpen {

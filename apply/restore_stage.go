@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -14,7 +15,7 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// readyData proves the archives before any service is stopped for them. What a recovery
+// readyData stages the data before any service is stopped for them. What a recovery
 // restores its prepare step proves, where applications run until then.
 func (r *runner) readyData(ctx context.Context) error {
 	for _, s := range r.plan.Steps {
@@ -22,14 +23,57 @@ func (r *runner) readyData(ctx context.Context) error {
 		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isGivenUp(s) {
 			continue
 		}
-		r.emit(Event{Type: Note, Text: "checks " + s.DataRestore.Kind + "." + s.DataRestore.Name + " of backup " + s.DataRestore.Backup + " before anything is stopped"})
-		if err := r.Recoverer.ReadyData(ctx, r.task(s).dataRestore()); err != nil {
+		err := r.task(s).stageData(ctx)
+		if r.stopAsked() {
+			return ErrInterrupted
+		}
+		if err != nil {
 			if err := r.stageFailed(ctx, s, r.outOfAnother(s, dataNotReady(s, err))); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// stageData lays a step's data beside their place. A dump has no place, and one inside another restored directory is
+// there only after that: those are only checked.
+func (t *task) stageData(ctx context.Context) error {
+	source := sourceOf(t.step)
+	when := " of backup " + t.step.DataRestore.Backup + " before anything is stopped"
+	stager, canStage := t.Recoverer.(ports.Stager)
+	if !canStage || t.step.DataRestore.Dump != nil || t.mayLieInAnother(t.step) {
+		t.runner.emit(Event{Type: Note, Text: "checks " + source + when})
+		return t.Recoverer.ReadyData(ctx, t.dataRestore())
+	}
+	if err := t.mayAct(); err != nil {
+		return err
+	}
+	t.runner.emit(Event{Type: Note, Text: "prepares " + source + when})
+	_, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
+		call, cancel := context.WithCancel(call)
+		defer cancel()
+		reportedAt := t.Clock.Now()
+		report := func(p StoreProgress) {
+			if moved(); t.stopAsked() { // the host keeps what it has fetched
+				cancel()
+			}
+			if now := t.Clock.Now(); now.Sub(reportedAt) >= progressEvery {
+				reportedAt = now
+				t.emit(Event{Type: StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.restoringMeter().overall()})
+			}
+		}
+		t.unpackAhead(ctx)
+		if w := t.ahead.unpacking.waves[t.step.ID]; w != nil {
+			if err := t.awaitUnpacked(call, w, report); err != nil {
+				return struct{}{}, err
+			}
+		}
+		transfer := t.restoringMeter().transfer(source, restoredPart(t.step))
+		defer transfer.end()
+		return struct{}{}, stager.StageData(call, t.dataRestore(), transfer.counting(report))
+	})
+	return err
 }
 
 // withheldFor tells whether services are down for a restore already, as after a cut: to read
@@ -81,5 +125,9 @@ func (r *runner) outOfAnother(damaged plan.Step, err error) error {
 
 // hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
 func (r *runner) hasRestoreBegun(s plan.Step) bool {
-	return r.ByStep[s.ID].Met || r.journal.Intended(s.ID) || r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
+	isJournalled := slices.ContainsFunc(r.plan.Steps[:s.ID], func(o plan.Step) bool {
+		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.journal.Intended(o.ID)
+	})
+	isRecorded := r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
+	return r.ByStep[s.ID].Met || isJournalled || isRecorded
 }

@@ -83,8 +83,12 @@ func (t *task) canUnpackAhead(s plan.Step) bool {
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
 // A place behind links is known only once its step has made them.
 func (t *task) mayBeNested(s plan.Step) bool {
+	return len(t.heldSource(s.DataRestore.Backup, sourceOf(s)).Links()) > 0 || t.mayLieInAnother(s)
+}
+
+func (t *task) mayLieInAnother(s plan.Step) bool {
 	held := t.heldSource(s.DataRestore.Backup, sourceOf(s))
-	return len(held.Links()) > 0 || slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
+	return slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
 			return false
@@ -105,7 +109,7 @@ func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
 	}
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
-			d.Replacing = func() error { return errOnlyUnpacked }
+			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
 			transfer := u.meter.transfer(sourceOf(w.steps[i]), restoredPart(w.steps[i]))
 			_, _ = to.RestoreData(ctx, d, transfer.counting(u.counter()))
 			transfer.end()

@@ -134,7 +134,7 @@ func TestRestoreThatOthersMeddleWith(t *testing.T) {
 		if !errors.As(err, &stale) || len(stale.Changes) != 1 || stale.Changes[0].Kind != plan.ServicesBack || !stale.Closed {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if place := w.Places["m1 volume.pgdata"]; place.Holds != "now" || w.Restores() != 1 || len(w.State().Swarm.Restores) != tt.pending {
+		if place := w.Places["m1 volume.pgdata"]; place.Holds != "now" || w.Restores() != 2 || len(w.State().Swarm.Restores) != tt.pending {
 			t.Errorf("%s: the place %+v, pending %v", name, place, w.State().Swarm.Restores)
 		}
 	}

@@ -22,7 +22,7 @@ func TestNoArchiveIsReadTwiceWhileServicesAreDown(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.Hook = func(c applytest.Call) error {
-		if c.Port == "ReadyData" {
+		if c.Port == "ReadyData" || c.Port == "StageData" {
 			t.Error("an archive is read beside its step")
 		}
 		return nil

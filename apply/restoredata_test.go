@@ -164,7 +164,7 @@ func TestExpiredDataRestoreIsNotBegun(t *testing.T) {
 		w.Clock.Advance(2 * time.Hour)
 		_, _, err := resume(t, w, q)
 		if call == "Withhold" {
-			if !errors.As(err, &stale) || stale.Closed || w.Restores() > 0 {
+			if !errors.As(err, &stale) || stale.Closed || w.Places["m1 volume.pgdata"].Holds != "now" {
 				t.Errorf("cut after %s: %v", call, err)
 			}
 			continue
@@ -186,8 +186,21 @@ func TestRestoreDataDamaged(t *testing.T) {
 	if _, err, _ := start(w.Process(), request(restorePlan(w, true), t.TempDir())); err == nil || !strings.Contains(err.Error(), "its digest does not hold") {
 		t.Errorf("got %v", err)
 	}
-	if w.Apps["db"].Scale != 2 || w.Apps["db"].Waits != "" || w.Restores() != 0 {
+	if w.Apps["db"].Scale != 2 || w.Apps["db"].Waits != "" || w.Places["m1 volume.pgdata"].Holds != "now" {
 		t.Errorf("the service %+v", w.Apps["db"])
+	}
+}
+
+func TestDataAreFetchedBeforeTheStop(t *testing.T) {
+	w, fetched := withPlaces(), 0
+	w.Hook = func(c applytest.Call) error {
+		if c.Port == "Withhold" {
+			fetched = w.Restores()
+		}
+		return nil
+	}
+	if _, err, _ := start(w.Process(), request(restorePlan(w, true), t.TempDir())); err != nil || fetched != 2 || w.Restores() != 2 {
+		t.Errorf("%d sources were fetched before the stop, and %d in all: %v", fetched, w.Restores(), err)
 	}
 }
 
@@ -195,7 +208,7 @@ func TestRestoreDataDamaged(t *testing.T) {
 // waiting; once it is gone the run goes on.
 func TestRestoreDataInUse(t *testing.T) {
 	w := withPlaces()
-	w.Places["m1 volume.pgdata"].Stranger = "psql"
+	w.Places["m1 volume.pgdata"].Stranger, w.Places["m1 volume.pgdata"].IsLate = "psql", true
 	q := request(restorePlan(w, true), t.TempDir())
 	_, err, _ := start(w.Process(), q)
 	var told *apply.RunError

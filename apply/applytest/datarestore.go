@@ -42,6 +42,7 @@ type Place struct {
 	Holds    string // "" nothing
 	Asides   []string
 	Stranger string              // a container that uses it, of no service
+	IsLate   bool                // the Stranger is started only after the stage
 	Comes    string              // the one that is started while the next archive is unpacked
 	restores []state.HostRestore // that its host remembers
 }
@@ -50,6 +51,10 @@ type Place struct {
 func (p *Place) restore(d ports.DataRestore) *state.HostRestore {
 	h := state.Host{DataRestores: p.restores}
 	return h.Restore(d.RestoreID, d.Kind+"."+d.Name)
+}
+
+func (p *Place) isStagedInUse(d ports.DataRestore) bool {
+	return d.OnlyStage && (p.Stranger == "" || p.IsLate)
 }
 
 // done tells whether a restore has put its data there.
@@ -82,6 +87,13 @@ func (p *Process) ReadyData(_ context.Context, d ports.DataRestore) error {
 		}
 		return nil
 	})
+}
+
+// StageData unpacks data beside a place that may be in use.
+func (p *Process) StageData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) error {
+	d.OnlyStage = true
+	_, err := p.RestoreData(ctx, d, progress)
+	return err
 }
 
 // Withhold scales to 0.
@@ -161,9 +173,13 @@ func (w *World) place(d ports.DataRestore) (*Place, string) {
 func (p *Process) RestoreData(_ context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (out ports.DataRestored, err error) {
 	w, over, replaces := p.w, false, false
 	out = ports.DataRestored{Place: "/data/" + d.Name, Files: 3, Bytes: 10}
-	err = p.atHost("UnpackData", d.Shape, func(*host) error {
+	port := "UnpackData"
+	if d.OnlyStage {
+		port = "StageData"
+	}
+	err = p.atHost(port, d.Shape, func(*host) error {
 		place, key := w.place(d)
-		if used := w.usedBy(d, key); used != nil {
+		if used := w.usedBy(d, key); used != nil && !place.isStagedInUse(d) {
 			return used
 		}
 		switch r := place.restore(d); {
@@ -187,6 +203,9 @@ func (p *Process) RestoreData(_ context.Context, d ports.DataRestore, progress f
 		replaces = !over && w.usedBy(d, key) == nil && (place.Holds == "" || d.Replace)
 		return nil
 	})
+	if d.OnlyStage {
+		return out, err
+	}
 	if err == nil && replaces {
 		err = d.Replacing()
 	}

@@ -36,6 +36,8 @@ type DataRestore struct {
 	// Replacing is called once all is unpacked and the place is seen to be unused, right before
 	// anything in it is moved. Its error ends the restore with nothing moved.
 	Replacing func() error
+	// OnlyStage makes the RestoreData of a Stager end once the data lie beside their place.
+	OnlyStage bool
 
 	// Dump is set where a dump is restored. Release then only lets its service run.
 	Dump *state.Dump

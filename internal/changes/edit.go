@@ -11,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // Action is what an Edit does to an entry of a copy.
@@ -106,25 +104,12 @@ func openOfKind(root *os.Root, name string, kind fs.FileMode, flag int) (*os.Fil
 	return f, info, err
 }
 
-// copyAttributes leaves SELinux's label, which nobody may remove, and which a restore sets anew.
 func copyAttributes(to, from *os.File) error {
-	const label = "security.selinux"
 	wanted, err := attributes(from.Name())
 	if err != nil {
 		return err
 	}
-	present, err := attributes(to.Name())
-	for name := range present {
-		if _, stays := wanted[name]; !stays && name != label {
-			err = errors.Join(err, unix.Fremovexattr(int(to.Fd()), name))
-		}
-	}
-	for name, value := range wanted {
-		if name != label {
-			err = errors.Join(err, unix.Fsetxattr(int(to.Fd()), name, value, 0))
-		}
-	}
-	return err
+	return SetAttributes(to, wanted)
 }
 
 // patch writes only the blocks that differ, so holes stay holes.

@@ -102,14 +102,11 @@ func Observe(s Source) (*Tree, error) {
 	if err := unix.Stat(s.Path, &top); err != nil {
 		return nil, fmt.Errorf("%s can't be read: %w", s.Path, err)
 	}
-	t, dir := &Tree{Source: s, clock: clockOf(s.Path), tick: 20 * time.Millisecond, baseline: map[string]*directory{}}, s.Path
+	t, dir := &Tree{Source: s, clock: clockOf(s.Path), tick: tickOf(&top), baseline: map[string]*directory{}}, s.Path
 	if isRegular(&top) {
 		dir, t.file = path.Split(s.Path)
 	} else if !isDirectory(&top) {
 		return nil, fmt.Errorf("%s is no directory and no regular file", s.Path)
-	}
-	if top.Ctim.Nsec == 0 {
-		t.tick = 2 * time.Second
 	}
 	var err error
 	if t.root, err = os.OpenRoot(dir); err != nil {
@@ -212,6 +209,26 @@ func Flush(trees []*Tree) error {
 	time.Sleep(tick)
 	return nil
 }
+
+// FlushDirectory is Flush for the file system of one directory.
+func FlushDirectory(dir *os.Root) error {
+	var st unix.Stat_t
+	if err := unix.Stat(dir.Name(), &st); err != nil {
+		return err
+	}
+	return Flush([]*Tree{{root: dir, tick: tickOf(&st)}})
+}
+
+// tickOf returns the time within which two writes may leave the same times, on the file system of an entry.
+func tickOf(st *unix.Stat_t) time.Duration {
+	if st.Ctim.Nsec == 0 {
+		return 2 * time.Second
+	}
+	return 20 * time.Millisecond
+}
+
+// IsLocal reports whether a path is on a disk of this host, whose files' times show each write at once.
+func IsLocal(path string) bool { return clockOf(path) == ownClock }
 
 func device(st *unix.Stat_t) uint64 { return uint64(st.Dev) } //nolint:unconvert // its type differs between systems
 

@@ -177,14 +177,15 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		return out, err
 	}
 	err = w.inPlace(ctx, d, held, func(place dataPlace) error {
-		if err := w.unusedPlace(ctx, d, place); err != nil {
+		if err := w.unusedPlace(ctx, d, place); err != nil && (!d.OnlyStage || noStranger(err) != nil) {
 			return err
 		}
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
-		r.Apart = held.Apart
+		r.Apart, r.OnlyStage = held.Apart, d.OnlyStage
 		if isTree(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
+			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
 		}
 		r.Unused = func(ctx context.Context) error {
 			if err := w.unusedPlace(ctx, d, place); err != nil {

@@ -39,6 +39,7 @@ type Host struct {
 
 // Begin makes the records of those places that are empty and ordinary, and the directories to unpack them into.
 func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
+	keepFetched(places)
 	others := h.unfinished()
 	stages, needed := map[[2]string]string{}, map[string]int64{}
 	for _, p := range places {
@@ -48,6 +49,9 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 		}
 		hasOtherRestore := slices.ContainsFunc(others[p.Path], func(id string) bool { return id != p.ID })
 		if hasOtherRestore || !h.record(p).canBegin(p.Meta) || !h.isVacant(p) {
+			continue
+		}
+		if p.isWorthKeeping() && len(p.parts()) > 0 {
 			continue
 		}
 		mount := h.Mounts.of(p.Path)
@@ -77,13 +81,9 @@ func (h Host) isFilled(p Place) bool {
 }
 
 func (h Host) begin(attempt string, p Place) error {
-	siblings, _ := os.ReadDir(filepath.Dir(p.Path))
-	for _, entry := range siblings {
-		name := filepath.Join(filepath.Dir(p.Path), entry.Name())
-		if isLeftOver := name == p.unpacked() || isPartOf(name, p); isLeftOver {
-			if err := os.RemoveAll(name); err != nil {
-				return err
-			}
+	for _, leftOver := range append(p.parts(), p.unpacked()) {
+		if err := os.RemoveAll(leftOver); err != nil {
+			return err
 		}
 	}
 	if err := h.record(p).create(p.Meta, wasEmpty); err != nil {
@@ -96,7 +96,7 @@ func (h Host) begin(attempt string, p Place) error {
 }
 
 // Lay moves the whole places out of the directories that they were unpacked into, each beside its own place. It
-// removes those directories.
+// removes those directories, except for large places that are not whole.
 func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place, err error) {
 	parts := map[string]string{}
 	for _, p := range places {
@@ -110,9 +110,11 @@ func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place,
 			laid = append(laid, p)
 		}
 	}
+	failed := lists.Filter(places, func(p Place) bool { return !slices.Contains(whole, p.ID) })
+	keepFetched(failed)
 	var disks []string
 	for _, p := range places {
-		if p.Stage == p.ID {
+		if isKept := p.isWorthKeeping() && slices.Contains(failed, p); p.Stage == p.ID && !isKept {
 			err = errors.Join(err, os.RemoveAll(parts[p.ID]))
 			disks = append(disks, filepath.Dir(p.Path))
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/requeen/requeen/internal/fill"
 	"github.com/requeen/requeen/internal/putback"
+	"github.com/requeen/requeen/internal/staging"
 )
 
 // The exit statuses of the helper. cmd hands them to the shell unchanged.
@@ -28,6 +29,7 @@ const (
 // RunHelper is what "requeen host-helper ARGS…" does on a host: "check" tells
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
+// "stage STAGE PLACE" and "unshare ASIDE PLACE" are those of package staging,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
@@ -49,6 +51,14 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return helperSays(fill.Serve(stdin, stdout))
 	case "put-back":
 		return helperSays(putback.Serve(stdin, stdout))
+	case "stage", "unshare":
+		if len(args) != 3 {
+			return helperSays(errors.New(args[0] + " needs two paths"))
+		}
+		if args[0] == "unshare" {
+			return helperSays(staging.Unshare(args[1], args[2]))
+		}
+		return helperSays(staging.Serve(args[1], args[2], stdin, stdout))
 	case "unlock":
 		return unlockMain(args[1:], stdin)
 	}

@@ -67,6 +67,7 @@ type ResticSnapshot struct {
 	Folder string // at its top that holds the data, "" where the top does
 	// Serve calls run with a link to the snapshot's repository.
 	Serve func(ctx context.Context, run func(context.Context, ResticLink) error) error
+	Tree  *Tree // may be nil
 }
 
 // restoreSnapshot unpacks one folder as the data of a place, or several folders as they are.

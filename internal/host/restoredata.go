@@ -51,6 +51,8 @@ type DataRestore struct {
 	Unused func(context.Context) error
 	// Snapshot is set where the host's restic restores the data, and no archive is opened.
 	Snapshot *ResticSnapshot
+	// OnlyStage ends the restore once the data lie beside the place, which may be in use. Unused is not asked.
+	OnlyStage bool
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -115,12 +117,9 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	random := make([]byte, 8)
 	_, _ = rand.Read(random)
 	attempt := hex.EncodeToString(random)
-	fill := "0"
-	if r.Fill {
-		fill = "1"
-	}
+	fill, compares := digit(r.Fill), h.canBuildTree(ctx, r)
 	before, after := r.meta()
-	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after)
+	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, digit(compares))
 	if err != nil {
 		return DataRestored{}, err
 	}
@@ -131,13 +130,21 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 		return DataRestored{Kept: true}, nil
 	case "unpacked":
 		attempt = ""
+	case "fetched":
+	case "compare":
+		err = h.buildTree(ctx, r, attempt)
 	default:
-		if err := h.unpackData(ctx, r, attempt, open); err != nil {
-			if ctx.Err() == nil { // else the next attempt removes what there is
-				_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
-			}
-			return DataRestored{}, err
-		}
+		err = h.fetchData(ctx, r, attempt, open)
+	}
+	if isUseless := err != nil && (!compares || errors.Is(err, ErrNoRoom)); isUseless && ctx.Err() == nil { // else the next attempt removes what there is
+		_, _, _ = h.dataCommand(ctx, r, nil, "drop", attempt)
+	}
+	switch {
+	case err != nil:
+		return DataRestored{}, err
+	case r.OnlyStage:
+		_, _, err = h.dataCommand(ctx, r, nil, "lay", attempt)
+		return DataRestored{}, err
 	}
 	said, asides, err = h.finishData(ctx, r, attempt, fill)
 	return DataRestored{Kept: said == "kept", Asides: asides}, err
@@ -285,11 +292,7 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 
 // restoreCommand returns one of the commands of restore_data.sh.
 func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
-	file := "0"
-	if r.File {
-		file = "1"
-	}
-	args := []string{file, r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
+	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
 	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 

@@ -19,6 +19,8 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 	switch {
 	case a.Cluster != "" && a.Cluster != cfg.Cluster.Name:
 		keep(fmt.Sprintf("it belongs to the cluster %q", a.Cluster), "With that cluster's configuration, run: requeen host cleanup")
+	case isAbandonedStage(a, st):
+		a.Superfluous, a.Why = true, "a restore fetched it, and ended before it replaced anything. The next restore of "+a.DataOf+" would use it"
 	case a.Unfinished:
 		keep("the data restore that put it there has not finished on this host", "To continue: requeen plan. If no service waits for the data, plan again with the same -restore and -only.")
 	case st.Swarm != nil && awaited(st.Swarm, a.Restore):
@@ -32,6 +34,17 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 		keep("it is what "+of+" held before the restore, and what was written after the last backup exists only here",
 			"If you need nothing from it, delete it: requeen host cleanup -without-copy")
 	}
+}
+
+// isAbandonedStage reports whether a directory holds only files of a backup for which no service waits.
+func isAbandonedStage(a *Aside, st *state.State) bool {
+	isStaged := slices.ContainsFunc(st.Host(a.Node).DataRestores, func(r state.HostRestore) bool {
+		hasMovedNothing := r.Phase == state.RestoreBegun || r.Phase == state.RestoreUnpacked
+		return r.ID == a.Restore && hasMovedNothing && !r.WasEmpty
+	})
+	isFetched := strings.HasSuffix(a.Path, a.Restore+".new") || strings.Contains(a.Path, a.Restore+".part.")
+	isAwaited := st.Swarm == nil || awaited(st.Swarm, a.Restore)
+	return isStaged && isFetched && !isAwaited
 }
 
 // awaited tells whether the restore to which a part of it on a host belongs is not at its

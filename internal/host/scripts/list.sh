@@ -82,6 +82,7 @@ list_data_asides() {
 
 # What was set aside inside a mount point is listed by the record: a volume may not be mounted now.
 inside_data() { # RECORD PLACE
+	case $was:$last in filled:begun | filled:unpacked) printf '%s %s\n' "$(stat -c %Y "$1")" "$2/.requeen-${1##*/}.new" ;; esac
 	for marker in "$1"/asides/.requeen-*; do
 		[ -f "$marker" ] && printf '%s %s\n' "$(stat -c %Y "$marker")" "$2/${marker##*/}"
 	done

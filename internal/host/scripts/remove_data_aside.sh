@@ -15,7 +15,10 @@ case $path in
 *) refuse 101 "$path is not what the restore $id set aside of $place" ;;
 esac
 case ${path#"$base"} in */*) refuse 101 "$path is not what the restore $id set aside of $place" ;; esac
-reached "$rec" restored || refuse 101 "the restore $id is not over on this host"
+# A restore that has only staged its data has moved nothing.
+staged=
+reached "$rec" swapping restored || case $path in "$base".new | "$base".part.*) staged=1 ;; esac
+[ -n "$staged" ] || reached "$rec" restored || refuse 101 "the restore $id is not over on this host"
 if [ -n "$witness" ]; then
 	guard_witness "$place" "$witness"
 elif [ -n "$inside" ] && [ -z "$(meta "$rec" volume)$(meta "$rec" around)" ]; then # a volume without a witness was removed
@@ -25,6 +28,9 @@ fi
 ! [ -L "$path" ] || refuse 101 "$path is a link"
 mounts_at "$path"
 [ -z "$mounted_at$mounted_below" ] || refuse 101 "something is mounted on $mounted_at$mounted_below"
+if [ -n "$staged" ]; then # renamed first, so that half of it does not pass for the whole
+	{ { ! [ -e "$base.new" ] || mv -T "$base.new" "$base.part.$$"; } && rm -rf "$base".part.*; } || refuse 101 "$path can't be removed"
+fi
 if [ -e "$path" ]; then
 	{ rm -rf "$path" && sync "${path%/*}/"; } || refuse 101 "$path can't be removed"
 fi

@@ -8,7 +8,7 @@
 # VOLUME and WITNESS are of a volume that a container holds mounted. Then ready BYTES FILES FILL, look, forget,
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
-# left as it is.
+# left as it is. lay is finish without the swap; build, of restore_stage.sh, takes the place of unpack.
 single=$1 volume=$2 witness=$3 apart=$4
 shift 4
 dir=$1 id=$2 cluster=$3 token=$4 machine=$5
@@ -127,6 +127,7 @@ exchange() { # RECORD PLACE BASE
 		{ mv -T "$3.new" "$2" && sync "${2%/*}/"; } || refuse 101 "$3.new can't be moved to $2"
 	fi
 	reached "$rec" swapping || refuse 101 "nothing is unpacked at $3.new"
+	unshare_aside "$3"
 	command -v restorecon >/dev/null 2>&1 && restorecon -R "$2" 2>/dev/null
 	mark restored
 }
@@ -171,11 +172,7 @@ filled() { # whether the place holds anything
 		holds_data "$place"
 		return
 	fi
-	[ -f "$place" ] && return 0
-	for f in "$place"/* "$place"/.[!.]* "$place"/..?*; do
-		{ [ -e "$f" ] || [ -L "$f" ]; } && return 0
-	done
-	return 1
+	[ -f "$place" ] || has_entries "$place"
 }
 
 # Before anything is stopped for the data: refuses what begin would; changes nothing.
@@ -194,7 +191,7 @@ guards() {
 	guard_token "$cluster" "$token"
 }
 
-begin() { # ATTEMPT FILL BYTES FILES META META
+begin() { # ATTEMPT FILL BYTES FILES META META COMPARES
 	guards
 	about="$5
 place=$place
@@ -205,6 +202,7 @@ volume=$volume}"
 	guard_mounted
 	if [ -f "$rec/meta" ]; then
 		[ "$(cat "$rec/meta")" = "$about" ] || refuse 101 "restore $id began on this host with another backup or place; compare $rec/meta"
+		distrust_links
 		if reached "$rec" restored; then
 			echo state=restored
 			tell
@@ -217,14 +215,24 @@ volume=$volume}"
 		fi
 	fi
 	guard_place
-	# What it takes up is room for this attempt.
-	rm -rf "$new" "$aside".part.* || refuse 101 "what an earlier attempt left beside $place can't be removed"
+	take_over "$1" "$7" "$6"
+	for left in "$new" "$aside".part.*; do # what it takes up is room for this attempt
+		[ "$left" = "$part" ] || ! there "$left" || rm -rf "$left" || refuse 101 "what an earlier attempt left beside $place can't be removed"
+	done
 	earlier
 	if [ "$2" = 1 ] && filled; then
+		[ -z "$fetched" ] || rm -rf "$part"
 		echo state=kept
 		exit
 	fi
-	room "$3" "$4"
+	if [ "$fetched" = whole ]; then
+		echo state=fetched
+	elif [ "$7" = 1 ] && { [ -n "$fetched" ] || filled; }; then
+		echo state=compare
+	else
+		room "$3" "$4"
+		! [ -f "$rec/linked" ] || rm -f "$rec/linked"
+	fi
 	if ! [ -f "$rec/meta" ]; then
 		fresh=$dir/restores/.new.$id was=empty
 		filled && was=filled
@@ -233,7 +241,7 @@ volume=$volume}"
 			sync "$dir/restores" "$dir"; } || refuse 104 "$rec can't be written"
 	fi
 	[ -d "$parent" ] || (umask 022 && mkdir -p "$parent") || refuse 104 "$parent can't be made"
-	mkdir -m 700 "$aside.part.$1" "$aside.part.$1/data" || refuse 104 "$aside.part.$1 can't be made"
+	[ -n "$fetched" ] || mkdir -m 700 "$part" "$part/data" || refuse 104 "$part can't be made"
 }
 
 # restic makes the directory by its name, with its owner and mode. It takes the place of the one around it.
@@ -269,10 +277,13 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 		sync -f "$part" # now, so that the sync under the host's lock is short
 		return 0
 	fi
-	cd / && rm -rf "$part" # a disk that is full is not to stay so
 	case $said in
-	*[Nn]'o space left'* | *'quota exceeded'*) refuse 104 "the data do not fit below $part" ;;
+	*[Nn]'o space left'* | *'quota exceeded'*)
+		cd / && rm -rf "$part" # a disk that is full is not to stay so
+		refuse 104 "the data do not fit below $part"
+		;;
 	esac
+	[ -n "$2" ] || { cd / && rm -rf "$part"; } # only the files of a snapshot can be completed
 	refuse 118 "the data can't be unpacked: $(reason "$said")"
 }
 
@@ -302,21 +313,28 @@ only_file() { # DIRECTORY: sets unpacked to the one file in it
 	[ -n "$unpacked" ] || refuse 101 "the archive for $place holds no file"
 }
 
-# One sync of the whole file system: one for each of a million files would take hours.
-finish() { # ATTEMPT, empty where it was unpacked before; FILL
+guard_begun() {
 	guards
 	{ [ -f "$rec/meta" ] && [ "$(meta "$rec" place)" = "$place" ]; } || refuse 101 "restore $id has not begun on this host, in $place"
+}
+
+# One sync of the whole file system: one for each of a million files would take hours.
+lay() { # ATTEMPT, empty where it was unpacked before
+	reached "$rec" unpacked && return
+	part=$aside.part.$1
+	[ -n "$1" ] && [ -d "$part/data" ] || refuse 101 "nothing is unpacked beside $place"
+	unpacked=$part/data
+	[ "$single" != 1 ] || only_file "$part/data"
+	{ sync -f "$part" && rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
+		refuse 104 "$new can't be written"
+	mark unpacked
+}
+
+finish() { # ATTEMPT FILL
+	guard_begun
 	if ! reached "$rec" restored; then
 		guard_place
-		if ! reached "$rec" unpacked; then
-			part=$aside.part.$1
-			[ -n "$1" ] && [ -d "$part/data" ] || refuse 101 "nothing is unpacked beside $place"
-			unpacked=$part/data
-			[ "$single" != 1 ] || only_file "$part/data"
-			{ sync -f "$part" && rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
-				refuse 104 "$new can't be written"
-			mark unpacked
-		fi
+		lay "$1"
 		if there "$new"; then
 			unused
 			guard_place
@@ -406,7 +424,9 @@ look) look ;;
 drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
-begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" ;;
+begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" ;;
+build) build_tree "$8" "$9" "${10}" "${11}" ;;
+lay) guard_begun && { [ -f "$rec/linked" ] || lay "$8"; } ;; # a tree with links is built again before the swap
 unpack) unpack "$8" "$9" "${10}" "${11}" "${12}" ;;
 finish) finish "$8" "$9" ;;
 *) exit 2 ;;

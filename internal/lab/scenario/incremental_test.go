@@ -19,7 +19,8 @@ func TestDataIncremental(t *testing.T) {
 	must(t, s.lab.DeployBlog(s.ctx))
 	s.storesOnlyChanges()
 	s.readsSnapshots()
-	s.restoresAVolumeInUse()
+	s.putsOneFileBack()
+	s.rollsBackTheDifference()
 	s.movesToNewHosts("sid")
 	s.recoversEverything()
 }
@@ -55,6 +56,38 @@ func (s *shop) readsSnapshots() {
 	s.does("backup", "verify", "latest")
 	if drill := s.does("backup", "drill", "latest", "-on", s.worker); strings.Contains(drill.stdout+drill.stderr, "are on record") {
 		s.t.Error("the drill has taken the estimated size of a tree for that of its archive")
+	}
+}
+
+const shopUploads = "/var/lib/docker/volumes/shop_uploads/_data"
+
+func (s *shop) putsOneFileBack() {
+	s.t.Helper()
+	const tasks = "docker ps -q --filter name=shop_ | sort"
+	before, name := s.on(s.manager, tasks), s.on(s.manager, "cd "+shopUploads+"; name=$(ls | head -n 1); rm $name; echo $name")
+	s.applies(0, "-restore=latest", "-only=volume.shop_uploads", "-files="+name)
+	s.answers()
+	if now := s.on(s.manager, tasks); now != before {
+		s.t.Errorf("the containers were\n%s\nand are\n%s", before, now)
+	}
+}
+
+// rollsBackTheDifference undoes a release that has deleted and added uploads, while one has rotted with its time kept.
+func (s *shop) rollsBackTheDifference() {
+	s.t.Helper()
+	const uploads = "cd " + shopUploads + "; sha256sum * | sha256sum; stat -c '%n %h %a %u %y' * | sha256sum; stat -c %i file-*2"
+	before := s.on(s.manager, uploads)
+	rotten := s.on(s.manager, "set -e; cd "+shopUploads+`; rm file-*0; name=$(ls file-*1 | head -n 1); touch -r $name added
+		printf rot | dd of=$name conv=notrunc status=none; touch -r added $name; echo $name`)
+	s.on(s.manager, "docker service update -dq --no-resolve-image --label-add release=bad shop_media")
+	s.prints(s.applies(0, "-restore=latest", "-only=application.shop"), "To undo the rollback")
+	s.answers()
+	s.on(s.manager, "! docker service inspect -f '{{.Spec.Labels}}' shop_media | grep release")
+	if now := s.on(s.manager, uploads); now != before {
+		s.t.Errorf("the uploads' digests and inodes were\n%s\nand are\n%s", before, now)
+	}
+	if aside := s.on(s.manager, "ls -A "+shopUploads+".requeen-*"); aside != "added\n"+rotten {
+		s.t.Errorf("set aside is:\n%s", aside)
 	}
 }
 

@@ -123,7 +123,7 @@ func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	}
 	without := words.Plural(len(list), "it (its", "them (their")
 	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
-		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then start without their data):" + Flags("exclude", ids)}
+		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then keep the current data, or start with none):" + Flags("exclude", ids)}
 }
 
 // PartsOf are the parts of a backup, as -only names them.
@@ -223,7 +223,16 @@ func (d Restored) takesRoom() bool {
 	isUnpacked := func(r state.HostRestore) bool { return r.Phase != state.RestoreBegun && r.Phase != state.RestoreDone }
 	isCopiedAhead := slices.Contains(d.Node.Host.CopiesAhead, state.CopyKey(state.DataVolume, d.Place.Volume))
 	isThere := isCopiedAhead || slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), isUnpacked)
-	return d.Place.Kind == schema.DataVolume && !d.Held.Mounted && !isThere
+	isOnDataRoot := d.Place.Kind == schema.DataVolume && !d.Held.Mounted
+	return isOnDataRoot && !isThere && !d.isCompared()
+}
+
+// isCompared reports whether only the files that differ from those on the host are fetched. The run finds out how
+// much room they need, before it stops anything.
+func (d Restored) isCompared() bool {
+	isTree := d.object.InRestic() && !d.object.Snapshot.Of(d.Held).Stream && !d.Held.File
+	isBegun := slices.ContainsFunc(d.Node.RestoresOf(d.Held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreBegun })
+	return isTree && (!d.IsGone() || isBegun)
 }
 
 // roomWith returns the bytes that a volume needs on its node, with the others that go there.

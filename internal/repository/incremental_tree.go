@@ -1,0 +1,63 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/staging"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Tree returns the files of a source that restic has stored. Nothing is read until they are asked for.
+func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
+	return &tree{repo: r, id: id, held: d}
+}
+
+type tree struct {
+	repo   *Repository
+	id     string
+	held   state.BackupData
+	opened *restic.Tree
+}
+
+func (t *tree) Listing(ctx context.Context) (list []staging.Directory, err error) {
+	err = t.read(ctx, func() (err error) {
+		list, err = t.opened.Listing(ctx)
+		return err
+	})
+	return list, err
+}
+
+func (t *tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+	return t.read(ctx, func() error { return t.opened.Fetch(ctx, ids, send) })
+}
+
+// read calls use once the tree is opened.
+func (t *tree) read(ctx context.Context, use func() error) error {
+	b, o, err := t.repo.object(ctx, t.id, t.held.Object)
+	if err != nil {
+		return err
+	}
+	password, err := t.repo.password(ctx, t.id, o, b.PlainStored, b.Recipients)
+	if err != nil {
+		return err
+	}
+	if t.opened == nil {
+		t.opened, err = t.repo.restic(o.Snapshot.Repository, password).Tree(ctx, o.Snapshot.ID, t.held.Folder)
+	}
+	if err == nil {
+		err = use()
+	}
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF) { // a pack is missing or short
+		err = fmt.Errorf("%w: %w", restic.ErrDamaged, err)
+	}
+	if err != nil {
+		t.opened = nil
+		return t.repo.resticFailed("reading "+o.Snapshot.Repository+" for backup "+t.id, err)
+	}
+	return nil
+}

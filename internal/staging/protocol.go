@@ -1,0 +1,148 @@
+package staging
+
+import (
+	"bufio"
+	"context"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+)
+
+// Request asks for one build.
+type Request struct {
+	// Folder is the directory in which an interrupted restic may have left the tree.
+	Folder string
+	// Version identifies the backup's tree.
+	Version string
+	// Copies forbids hard links to the place, so that the data which are set aside stay whole.
+	Copies bool
+	// IsLast reports that the swap follows, so that no later build needs the listing.
+	IsLast bool
+}
+
+// Source is a tree in a backup.
+type Source interface {
+	Listing(ctx context.Context) ([]Directory, error)
+	// Fetch calls send with each of the chunks, in any order.
+	Fetch(ctx context.Context, ids []ChunkID, send func(content []byte) error) error
+}
+
+// NoRoomError reports that the files which differ don't fit on the disk.
+type NoRoomError struct{ Text string }
+
+func (e *NoRoomError) Error() string { return e.Text }
+
+// message goes from the host to requeen.
+type message struct {
+	Progress     int64 // the bytes that were compared or fetched
+	NeedsListing bool
+	Lacks        []ChunkID
+
+	IsLast    bool
+	Failure   string
+	LacksRoom bool
+}
+
+const (
+	// greeting comes before the first message, since a login shell may print something.
+	greeting   = "requeen-stages\n"
+	bufferSize = 256 << 10
+)
+
+// ErrEnded reports that the host's side has ended before the build.
+var ErrEnded = errors.New("the helper has ended")
+
+// Build has the helper at the other end of a connection carry out a request.
+func Build(ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64)) error {
+	in := bufio.NewReader(answers)
+	for line := ""; !strings.HasSuffix(line, greeting); {
+		var err error
+		if line, err = in.ReadString('\n'); err != nil {
+			return ErrEnded
+		}
+	}
+	// The helper reports its progress while it is sent chunks, and its failure ends the connection.
+	messages := make(chan message, 3) // it has two questions and one result
+	go func() {
+		defer close(messages)
+		for from := gob.NewDecoder(in); ; {
+			var m message
+			switch {
+			case from.Decode(&m) != nil:
+				return
+			case m.Progress > 0:
+				progress(m.Progress)
+			default:
+				messages <- m
+			}
+		}
+	}()
+	out := bufio.NewWriterSize(requests, bufferSize)
+	to := gob.NewEncoder(out)
+	for err := to.Encode(q); ; {
+		if isConnected := out.Flush() == nil; isConnected && err != nil {
+			return err
+		}
+		switch m, isOpen := <-messages; {
+		case !isOpen:
+			return ErrEnded
+		case m.LacksRoom:
+			return &NoRoomError{m.Failure}
+		case m.Failure != "":
+			return errors.New(m.Failure)
+		case m.IsLast:
+			return nil
+		case m.NeedsListing:
+			var list []Directory
+			if list, err = source.Listing(ctx); err == nil {
+				err = sendListing(to, list)
+			}
+		default:
+			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(content) })
+		}
+	}
+}
+
+// peer is requeen, as the helper sees it.
+type peer struct {
+	from *gob.Decoder
+	mu   sync.Mutex
+	to   *gob.Encoder
+}
+
+func (p *peer) send(m message) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.to.Encode(m)
+}
+
+func (p *peer) listing() ([]Directory, error) {
+	if err := p.send(message{NeedsListing: true}); err != nil {
+		return nil, err
+	}
+	return receiveListing(p.from)
+}
+
+// Serve is "host-helper stage": the host's side of Build. It builds the tree as "data" in the directory stage.
+func Serve(stage, place string, in io.Reader, out io.Writer) error {
+	if _, err := fmt.Fprint(out, greeting); err != nil {
+		return err
+	}
+	p := &peer{from: gob.NewDecoder(bufio.NewReaderSize(in, bufferSize)), to: gob.NewEncoder(out)}
+	b := &build{peer: p, stagePath: stage, placePath: place, reportedAt: time.Now()}
+	if err := p.from.Decode(&b.Request); err != nil {
+		return err
+	}
+	err := b.run()
+	last := message{IsLast: true}
+	if err != nil {
+		last.Failure = err.Error()
+		last.LacksRoom = errors.As(err, new(*NoRoomError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	}
+	return p.send(last)
+}
