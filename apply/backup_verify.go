@@ -185,7 +185,7 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		EngineVersion: t.sequence.Facts.EngineVersion, Address: t.sequence.Facts.Address, ToolVersion: t.req.ToolVersion,
 		DataRoots: dataRoots(t.seen), Data: t.DataOf(t.sequence), Emptied: slices.Contains(t.req.Approval.Codes, diag.SuspectBackup), Drill: t.step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen), Omitted: omissions(t.plan), Containers: t.step.StoredContainers, Excluded: t.step.Excluded,
-		Homeless: t.step.Homeless, Only: t.step.Only, Quick: t.step.Quick}
+		Homeless: t.step.Homeless, TaskImages: t.step.TaskImages, Only: t.step.Only, Quick: t.step.Quick}
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d StoredData) string { return d.Data.ID() }), t.req.Approval.Accepts)
 	h := t.seen.Host(t.step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine

@@ -17,9 +17,13 @@ import (
 
 // heldImages is what a run knows of holders, by the names of services.
 type heldImages struct {
-	started []string // by this run
-	scaled  []string // this run has scaled them: holders may be there, also of an earlier run
+	started []string      // by this run
+	scaled  []string      // this run has scaled them: holders may be there, also of an earlier run
+	loaded  []loadedImage // by this run
 }
+
+// loadedImage is the ID that an image of a backup has got on a node.
+type loadedImage struct{ node, reference, id string }
 
 // holdImages starts the holders of services whose tasks are about to be taken away. Where that fails the run goes on.
 func (t *task) holdImages(ctx context.Context, services []string) {

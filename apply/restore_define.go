@@ -74,6 +74,9 @@ func adaptServices(ctx context.Context, t *task) error {
 		if slices.Contains(t.step.Adapt.Images, a.Image) {
 			change.FormerImage, change.Image = a.Image, state.LocalTag(a.Image)
 		}
+		if image := t.plan.ImageOf(a.Name); image.Pin != "" && a.Image == image.Reference {
+			change.FormerImage, change.Image = a.Image, image.Pin
+		}
 		keepsSpec := change.Image == "" && len(change.Volumes)+len(change.Dropped) == 0 && !change.Stop
 		if keepsSpec && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
 			continue

@@ -47,33 +47,7 @@ func loadImage(ctx context.Context, t *task) error {
 	if t.plan.Recovery != nil {
 		t.unpackAhead(ctx)
 	}
-	var loads []ports.ImageLoad
-	for _, name := range append([]string{t.step.Node}, t.step.With...) {
-		if t.unreached(name) {
-			t.note(t.step, "%s can't be reached, and does not get the image", name)
-			continue
-		}
-		r := t.step.DataRestore
-		l := ports.ImageLoad{Shape: t.shape(), RestoreID: r.ID, Repository: t.step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace}
-		l.Node, l.Host = name, *t.seen.Host(name)
-		loads = append(loads, l)
-	}
-	loaded, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
-		var mu sync.Mutex
-		report := t.tellRestore(sourceOf(t.step), t.restoringMeter())
-		return t.loadAll(call, loads, func(p StoreProgress) {
-			mu.Lock()
-			defer mu.Unlock()
-			moved()
-			report(p)
-		})
-	})
-	for i, l := range loaded {
-		if l.Aside != "" {
-			t.note(t.step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
-		}
-	}
-	err = t.acted(ctx, "Loading "+sourceOf(t.step), err)
+	err := t.acted(ctx, "Loading "+sourceOf(t.step), t.loadOnNodes(ctx, t.Applications.LoadImage))
 	var run *RunError
 	if errors.As(err, &run) {
 		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + sourceOf(t.step)
@@ -81,13 +55,50 @@ func loadImage(ctx context.Context, t *task) error {
 	return err
 }
 
-func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress func(StoreProgress)) ([]ports.ImageLoaded, error) {
+// imageLoader is LoadImage or StageImage.
+type imageLoader func(context.Context, ports.ImageLoad, func(StoreProgress)) (ports.ImageLoaded, error)
+
+func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
+	var loads []ports.ImageLoad
+	for _, name := range append([]string{t.step.Node}, t.step.With...) {
+		if t.unreached(name) {
+			t.note(t.step, "%s can't be reached, and does not get the image", name)
+			continue
+		}
+		r := t.step.DataRestore
+		l := ports.ImageLoad{Shape: t.shape(), RestoreID: r.ID, Repository: t.step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace, Tag: r.Tag}
+		l.Node, l.Host = name, *t.seen.Host(name)
+		loads = append(loads, l)
+	}
+	loaded, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
+		var mu sync.Mutex
+		report := t.tellRestore(sourceOf(t.step), t.restoringMeter())
+		return t.loadAll(call, loader, loads, func(p StoreProgress) {
+			mu.Lock()
+			defer mu.Unlock()
+			moved()
+			report(p)
+		})
+	})
+	image := t.heldSource(t.step.DataRestore.Backup, sourceOf(t.step)).Image
+	for i, l := range loaded {
+		if image != nil && l.ID != "" {
+			t.services.images.loaded = append(t.services.images.loaded, loadedImage{loads[i].Node, image.Reference, l.ID})
+		}
+		if l.Aside != "" {
+			t.note(t.step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
+		}
+	}
+	return err
+}
+
+func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad, progress func(StoreProgress)) ([]ports.ImageLoaded, error) {
 	loaded, errs := make([]ports.ImageLoaded, len(loads)), make([]error, len(loads))
 	m := t.restoringMeter()
 	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		transfer := m.transfer(sourceOf(t.step), part{t.step.ID, sourceOf(t.step), l.Node})
 		defer transfer.end()
-		return t.Applications.LoadImage(ctx, l, transfer.counting(progress))
+		return loader(ctx, l, transfer.counting(progress))
 	}
 	if len(loads) == 1 {
 		loaded[0], errs[0] = load(loads[0])
@@ -106,7 +117,7 @@ func (t *task) loadAll(ctx context.Context, loads []ports.ImageLoad, progress fu
 	return loaded, errors.Join(errs...)
 }
 
-// readyContainers gets the images of the containers that a restore starts, before it replaces any data or
+// readyContainers gets the images and networks of the containers that a restore starts, before it replaces any data or
 // rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
 func (r *runner) readyContainers(ctx context.Context) error {
 	replacesData := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
@@ -119,7 +130,7 @@ func (r *runner) readyContainers(ctx context.Context) error {
 			continue
 		}
 		list := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
-			return c.Start && !c.LoadsImage && !state.NamedBy(r.req.LeaveOut, c.Source)
+			return c.Start && !state.NamedBy(r.req.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
 			continue
@@ -143,6 +154,6 @@ func (r *runner) readyContainers(ctx context.Context) error {
 var errNoImage = errors.New("a container lacks its image")
 
 func containersNotReady(detail, alternative string, err error) error {
-	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "The restore would leave containers without their images",
+	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: "The restore would leave containers without their images or networks",
 		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
 }

@@ -27,6 +27,11 @@ func (t *task) withheld() Withheld {
 		}
 		w.Services = append(w.Services, r.Services...)
 	}
+	for _, image := range t.plan.Images {
+		if image.Pin != "" && len(record.Sources) > 0 { // without sources no step releases a service
+			w.Services = append(w.Services, image.Service)
+		}
+	}
 	slices.Sort(w.Services)
 	w.Services = slices.Compact(w.Services)
 	return w

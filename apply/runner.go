@@ -201,7 +201,7 @@ func (r *runner) ready(ctx context.Context) error {
 	if err := r.leaveOut(); err != nil {
 		return err
 	}
-	for _, ready := range []func(context.Context) error{r.readyRestic, r.readyRecovery, r.readyShape, r.readyData, r.readyContainers, r.readyComeBack, r.readySchedules} {
+	for _, ready := range []func(context.Context) error{r.readyRestic, r.readyRecovery, r.readyShape, r.stageImages, r.readyContainers, r.readyData, r.readyComeBack, r.readySchedules} {
 		if err := ready(ctx); err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ func (p *planner) backupSteps(n *cluster.Need, c choice) {
 			if s.StoredContainers = includedContainers(p.cluster.ContainersOf(n.Block), n.Quick); len(s.StoredContainers) > 0 {
 				reason += ". Adds " + words.Count(len(s.StoredContainers), "container", "containers") + " outside the swarm"
 			}
-			s.Excluded = p.cluster.ExcludedOf(n.Block)
+			s.Excluded, s.TaskImages = p.cluster.ExcludedOf(n.Block), p.cluster.TaskImages()
 			if n.Block.Applications != nil {
 				s.Homeless = p.includedHomeless(s.Only)
 			}

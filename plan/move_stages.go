@@ -157,11 +157,27 @@ func (s staging) redirected() data.Restore {
 		return data.Restore{}
 	}
 	r := data.Restore{ID: s.data.NewRestoreID(c), From: c, List: list, To: s.destination(), Replace: true, Through: s.cluster.Through()}
+	s.chooseImages(c, r.To)
+	if u := s.data.GoneImages(cluster.Goal{}); u != nil {
+		s.refuse(u.Code, u.Reason, u.Remedy)
+		return data.Restore{}
+	}
 	r.Images = s.data.ImageLoads(c.Backup, r.To, func(id string) bool {
 		reference := c.Backup.Source(id).Image.Reference
 		return len(data.UsersOfImage(r.To, reference)) > 0 || slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Image == reference && s.moves(o) })
 	}, true)
 	return r
+}
+
+// chooseImages decides on the images of the services that the move stops. The copy ahead has to bring them all.
+func (s staging) chooseImages(c *lineage.Candidate, to *data.Target) {
+	var names, required []string
+	for _, o := range s.move.Stopped() {
+		if names = append(names, o.Name); o.Ran && s.in.Move.Stage == document.StageAhead {
+			required = append(required, o.Name)
+		}
+	}
+	s.data.ChooseImages(c, to, names, required)
 }
 
 func (s staging) refuseTarget(n *cluster.Node) {
@@ -304,6 +320,7 @@ func (s staging) start() {
 	if c == nil {
 		return
 	}
+	s.chooseImages(c, s.data.LiveTarget(c.Backup))
 	r := data.Restore{ID: s.data.ContainersRestoreID(c), From: c, Through: s.cluster.Through()}
 	if !s.move.Whole {
 		s.cluster.Redirect(s.move.Successors())

@@ -80,7 +80,7 @@ func (p *Process) ReadyContainers(_ context.Context, r ports.ContainerRestore) (
 	problems := map[string]string{}
 	return problems, p.w.call("ReadyContainers", r.Node, func() error {
 		for _, work := range r.List {
-			if lack := p.w.imageLack(r.Node, work); lack != "" {
+			if lack := p.w.imageLack(r.Node, work); lack != "" && !work.LoadsImage {
 				problems[work.Name] = lack
 			}
 		}

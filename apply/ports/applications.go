@@ -29,12 +29,15 @@ type ImageLoad struct {
 	// Replace moves the tag where the engine has another image under it. That image keeps a tag with
 	// the restore's ID. Without Replace nothing is loaded where the reference resolves.
 	Replace bool
+	// Tag is given in place of state.LocalTag, unless it is empty.
+	Tag string
 }
 
 // ImageLoaded is the outcome of LoadImage.
 type ImageLoaded struct {
 	Present bool   // the engine had it, and nothing was loaded
 	Aside   string // the tag under which the image stays that had its tag
+	ID      string // of the image on that engine; empty where it was Present
 }
 
 // Adaptation is a change of one service, which Shape.Service names.

@@ -61,6 +61,8 @@ type StoreRequest struct {
 	Excluded []state.ExcludedPath
 	// Homeless are the databases whose files lie in no source.
 	Homeless []state.Database
+	// TaskImages are the images that services run behind their tags.
+	TaskImages []state.TaskImage
 	// Only are the applications of a partial backup, and Quick reports that it is made out of turn.
 	Only  []string
 	Quick bool

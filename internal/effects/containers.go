@@ -120,7 +120,7 @@ func (w *World) ContainerStates(ctx context.Context, node string, names []string
 	return states, err
 }
 
-// ReadyContainers gets the images of containers that are to be made.
+// ReadyContainers gets the images and networks of containers that are to be made.
 func (w *World) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (map[string]string, error) {
 	list, err := w.recreations(ctx, r)
 	if err != nil {
@@ -128,8 +128,8 @@ func (w *World) ReadyContainers(ctx context.Context, r ports.ContainerRestore) (
 	}
 	problems := map[string]string{}
 	return problems, w.onEngineFor(ctx, r.Node, containersTimeout, func(ctx context.Context, c *engine.Client) error {
-		for _, one := range list {
-			err := c.ReadyImage(ctx, one)
+		for i, one := range list {
+			err := c.StageContainer(ctx, one, r.List[i].LoadsImage)
 			if engineSilent(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
@@ -188,7 +188,8 @@ func (w *World) recreations(ctx context.Context, r ports.ContainerRestore) ([]en
 			case held == nil:
 				return nil, damaged(b.ID, "it does not hold "+c.Source)
 			default:
-				list[i] = engine.Recreation{Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID, Volumes: c.Volumes}
+				list[i] = engine.Recreation{Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID, Volumes: c.Volumes,
+					NodeNetworks: engine.NetworksOf(definitions, held.Node)}
 			}
 		}
 	}

@@ -16,6 +16,15 @@ type nodeLayers struct {
 	turn   chan struct{}
 	loaded map[string]bool // by their names in archives; used by who has the turn
 	moved  atomic.Int64    // changes while any load makes progress
+	ids    sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
+}
+
+// idOf returns the ID that an image of a backup has on the node, if the node has it.
+func (n *nodeLayers) idOf(stored string) string {
+	if id, isLoaded := n.ids.Load(stored); isLoaded {
+		return id.(string)
+	}
+	return stored
 }
 
 // imageLayers has the nodeLayers of each node. The zero value is ready.

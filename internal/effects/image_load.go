@@ -15,7 +15,21 @@ import (
 // LoadImage streams an image from the repository into a node's engine, and tags it. The host's guard is
 // checked before the transfer and stands while tags change. It can't stand for the whole transfer, which may
 // outlast it, and which adds only an image without a name.
-func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (out ports.ImageLoaded, err error) {
+func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+	return w.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return c })
+}
+
+// StageImage is LoadImage without the tags.
+func (w *World) StageImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress)) (ports.ImageLoaded, error) {
+	return w.loadImage(ctx, l, progress, func(c *engine.Client) imageEngine { return withoutTags{c} })
+}
+
+// withoutTags is an engine on which no tag changes.
+type withoutTags struct{ imageEngine }
+
+func (withoutTags) TagImage(context.Context, string, string) error { return nil }
+
+func (w *World) loadImage(ctx context.Context, l ports.ImageLoad, progress func(ports.StoreProgress), tagger func(*engine.Client) imageEngine) (out ports.ImageLoaded, err error) {
 	repo, err := w.repositoryToRestore(ctx, l.Repository)
 	if err != nil {
 		return out, err
@@ -31,18 +45,24 @@ func (w *World) LoadImage(ctx context.Context, l ports.ImageLoad, progress func(
 	t := newImageTag(l, *held.Image)
 	guard := host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID}
 	err = w.guardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
-		out, err = t.present(ctx, c)
+		if out, err = t.present(ctx, tagger(c)); err != nil || out.Present {
+			return err
+		}
+		staged, err := c.Image(ctx, w.layers.of(l.Node).idOf(held.Image.ID))
+		out.ID = staged.ID
 		return err
 	})
 	if err != nil || out.Present {
 		return out, err
 	}
-	id, err := w.streamImage(ctx, repo, l, held, progress)
-	if err != nil {
-		return out, err
+	if out.ID == "" {
+		if out.ID, err = w.streamImage(ctx, repo, l, held, progress); err != nil {
+			return ports.ImageLoaded{}, err
+		}
+		w.layers.of(l.Node).ids.Store(held.Image.ID, out.ID)
 	}
 	err = w.guardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
-		out.Aside, err = t.give(ctx, c, id)
+		out.Aside, err = t.give(ctx, tagger(c), out.ID)
 		return err
 	})
 	return out, err
@@ -122,7 +142,7 @@ type imageTag struct {
 const longestTag = 128
 
 func newImageTag(l ports.ImageLoad, image state.BackupImage) imageTag {
-	t := imageTag{image: image, tag: state.LocalTag(image.Reference), replace: l.Replace}
+	t := imageTag{image: image, tag: cmp.Or(l.Tag, state.LocalTag(image.Reference)), replace: l.Replace}
 	suffix := "-before-" + l.RestoreID
 	room := len(state.ImageRepository(t.tag)) + len(":") + longestTag - len(suffix)
 	t.aside = t.tag[:min(len(t.tag), room)] + suffix

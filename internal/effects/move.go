@@ -131,9 +131,9 @@ func (s Side) PlaceServices(ctx context.Context, m *state.Move, place func(state
 	})
 }
 
-// ResetImages gives the stopped services their digests back, where a restore has given them a local tag.
+// ResetImages gives the stopped services their own references back, where a restore has given them others.
 func (s Side) ResetImages(ctx context.Context, m *state.Move) error {
-	pinned := lists.Filter(m.Stopped(), func(o state.MovedService) bool { return state.IsPinned(o.Image) })
+	pinned := lists.Filter(m.Stopped(), func(o state.MovedService) bool { return state.IsPinned(o.Image) || !state.IsLocalImage(o.Image) })
 	return s.eachService(ctx, pinned, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
 		_, err := c.AdaptService(ctx, o.Name, engine.Adaptation{FormerImage: state.LocalTag(o.Image), Image: o.Image})
 		return err
@@ -250,5 +250,5 @@ func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 
 // PullAhead pulls an image by its digest.
 func (w *World) PullAhead(ctx context.Context, node, digest string) error {
-	return w.onEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullDigest(ctx, digest) })
+	return w.onEngineFor(ctx, node, time.Hour, func(ctx context.Context, c *engine.Client) error { return c.PullMissing(ctx, digest, "") })
 }

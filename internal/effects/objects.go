@@ -125,7 +125,7 @@ func (w *World) BringBack(ctx context.Context, o ports.ObjectsBack, told func(do
 	}
 	var wanted []engine.Wanted
 	for _, object := range o.Objects {
-		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets, Home: state.Home(object.Home)})
+		wanted = append(wanted, engine.Wanted{ID: object.ID, As: object.As, Version: object.Version, Replaces: object.Replaces, OtherSubnet: object.OtherSubnet, Subnets: object.Subnets, Home: state.Home(object.Home), Image: object.Image})
 	}
 	done := 0
 	for list := range slices.Chunk(slices.Concat(engine.OwnFirst(held, o.Kind, wanted)), atATime) {

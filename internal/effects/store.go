@@ -69,7 +69,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
-	manifest.Excluded, manifest.Homeless, manifest.Only = req.Excluded, req.Homeless, req.Only
+	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}

@@ -15,7 +15,7 @@ import (
 type Adaptation struct {
 	Successors []state.Succession // take the place of lost nodes in its placement constraints
 	Dropped    []string           // the placement constraints that it loses
-	// Image is the reference that it gets if it has FormerImage.
+	// Image is the reference that it gets if it has FormerImage, or a pin of that.
 	Image, FormerImage string
 	Volumes            []state.ServiceVolume // the paths at which it gets a named volume
 	Stop               bool                  // it loses its tasks for good
@@ -30,7 +30,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 			changes = append(changes, "no tasks")
 		}
 		if container := spec.TaskTemplate.ContainerSpec; container != nil {
-			if a.Image != "" && container.Image == a.FormerImage {
+			if isFormer := container.Image == a.FormerImage || state.IsPinOf(container.Image, a.FormerImage); isFormer && a.Image != "" && a.Image != container.Image {
 				container.Image, changes = a.Image, append(changes, "the image "+a.Image)
 			}
 			for _, v := range a.Volumes {

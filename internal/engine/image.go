@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"regexp"
 	"strings"
 
 	"github.com/containerd/errdefs"
@@ -97,4 +98,28 @@ func (c *Client) TagImage(ctx context.Context, id, tag string) error {
 		return struct{}{}, c.api.ImageTag(ctx, id, tag)
 	})
 	return err
+}
+
+// PullMissing pulls an image unless the engine has one under that reference, so it moves no tag.
+func (c *Client) PullMissing(ctx context.Context, reference, login string) error {
+	return c.do(ctx, "pull image", func(ctx context.Context) error {
+		if _, err := c.api.ImageInspect(ctx, reference); !errdefs.IsNotFound(err) {
+			return err
+		}
+		return c.pull(ctx, reference, login)
+	})
+}
+
+// notInRegistry matches what engines pass on of a registry that lacks an image. Their status codes differ by version.
+var notInRegistry = regexp.MustCompile(`(?i)(manifest|name)[ _]unknown|unknown (tag|manifest)`)
+
+// AskRegistry has the engine ask an image's registry for its digest. A refused login is an error: the image may exist.
+func (c *Client) AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error) {
+	return call(ctx, c, "ask registry", func(ctx context.Context) (state.RegistryAnswer, error) {
+		found, err := c.api.DistributionInspect(ctx, reference, login)
+		if err != nil && notInRegistry.MatchString(err.Error()) {
+			return state.RegistryAnswer{Has: state.Absent}, nil
+		}
+		return state.RegistryAnswer{Has: state.Present, Digest: string(found.Descriptor.Digest)}, err
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/swarm"
 
@@ -90,15 +89,5 @@ func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer
 func (c *Client) SetContainersAside(ctx context.Context, list []state.MovedContainer, id string) error {
 	return c.eachContainer(ctx, "rename containers", list, func(m *state.MovedContainer, one container.InspectResponse) error {
 		return c.setAside(ctx, one, m.Name+asideInfix+id)
-	})
-}
-
-// PullDigest pulls an image by its digest, unless the engine has it. It moves no tag.
-func (c *Client) PullDigest(ctx context.Context, digest string) error {
-	return c.do(ctx, "pull image", func(ctx context.Context) error {
-		if _, err := c.api.ImageInspect(ctx, digest); !errdefs.IsNotFound(err) {
-			return err
-		}
-		return c.pull(ctx, digest)
 	})
 }

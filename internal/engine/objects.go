@@ -33,6 +33,7 @@ type Wanted struct {
 	OtherSubnet bool
 	Subnets     []string
 	Home        state.Home // the node on which a new service starts, "" for any
+	Image       string     // the reference that a service gets, "" for its own
 }
 
 // atOnce is how many objects are made side by side.
@@ -193,7 +194,7 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 	if i < 0 || held.Unreadable[w.ID] != "" {
 		return notHeld("service", w)
 	}
-	was := &held.Services[i]
+	was := withImage(held.Services[i], w.Image)
 	spec, err := held.For(now, was)
 	if err != nil {
 		return &Error{Call: "create service " + was.Spec.Name, Cause: err}
@@ -221,6 +222,15 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return &Error{Call: "update service " + spec.Name, Kind: ErrVersionConflict, Cause: errors.New("it has changed right now")}
 	}
 	return c.replaceService(ctx, there, spec, held.Swap[was.ID], loginFor(repositoryOf(spec), repositoryOf(&there.Spec), held.RegistryAuth[was.ID]))
+}
+
+// withImage returns a copy of a service with another image, or for "" with its own.
+func withImage(s swarm.Service, image string) *swarm.Service {
+	if own := s.Spec.TaskTemplate.ContainerSpec; own != nil && image != "" {
+		container := *own
+		container.Image, s.Spec.TaskTemplate.ContainerSpec = image, &container
+	}
+	return &s
 }
 
 // nobody is a login without a name. A registry refuses the one of another registry, also where it asks for none.

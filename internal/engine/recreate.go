@@ -28,6 +28,8 @@ type Recreation struct {
 	Name, Image string
 	RestoreID   string
 	Volumes     map[string]string // the new names of anonymous volumes
+	// NodeNetworks are the local networks that the backup has of its node. No other network gets their subnets.
+	NodeNetworks []network.Summary
 }
 
 // A container has these endings to its name until it is complete, and once it is set aside.
@@ -62,15 +64,18 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 	})
 }
 
-// ReadyImage returns the error with which Recreate would fail for lack of the image. It pulls the image if need be.
-func (c *Client) ReadyImage(ctx context.Context, r Recreation) error {
+// StageContainer makes the networks that Recreate needs, and pulls the image unless that is loaded from a backup.
+func (c *Client) StageContainer(ctx context.Context, r Recreation, isImageLoaded bool) error {
 	asked, err := r.creation(r.Volumes)
 	if err != nil {
 		return err
 	}
-	return c.do(ctx, "check image", func(ctx context.Context) error {
+	return c.do(ctx, "prepare container", func(ctx context.Context) error {
 		other, isTaken, err := c.namesake(ctx, r.Name)
 		if err != nil || isTaken && inspectedOrigin(other) == asked.origin {
+			return err
+		}
+		if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil || isImageLoaded {
 			return err
 		}
 		_, err = c.imageFor(ctx, r, asked.imageID)
@@ -119,10 +124,8 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	if err := c.ensureVolumes(ctx, r); err != nil {
 		return "", err
 	}
-	for _, n := range r.Networks {
-		if err := c.ensureNetwork(ctx, n, asked.endpoints[n.Name]); err != nil {
-			return "", fmt.Errorf("its network %s can't be made: %w", n.Name, err)
-		}
+	if err := c.ensureNetworks(ctx, r, asked.endpoints); err != nil {
+		return "", err
 	}
 	info, err := c.api.Info(ctx)
 	if err != nil {
@@ -148,12 +151,15 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 // imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
 func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
 	tag, isTagTaken := state.LocalTag(r.Image), false
+	// Images that differ only in settings have the same layers, so those decide only where the engine lacks the ID.
+	exact, _ := c.api.ImageInspect(ctx, id)
 	for _, reference := range []string{r.Image, tag, id} {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
 			continue
 		}
-		if err != nil || len(r.ImageLayers) == 0 || slices.Equal(found.RootFS.Layers, r.ImageLayers) {
+		hasSameLayers := len(r.ImageLayers) == 0 || slices.Equal(found.RootFS.Layers, r.ImageLayers)
+		if isSame := hasSameLayers && (exact.ID == "" || found.ID == exact.ID); err != nil || isSame {
 			return reference, err
 		}
 		isTagTaken = true
@@ -161,7 +167,7 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	err := errors.New("no registry is known to have it")
 	at := slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, state.ImageRepository(tag)+"@") })
 	if at >= 0 {
-		err = c.pull(ctx, r.ImageDigests[at])
+		err = c.pull(ctx, r.ImageDigests[at], "")
 	}
 	switch {
 	case err != nil && isTagTaken:
@@ -174,8 +180,8 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	return r.Image, c.api.ImageTag(ctx, r.ImageDigests[at], tag)
 }
 
-func (c *Client) pull(ctx context.Context, reference string) error {
-	messages, err := c.api.ImagePull(ctx, reference, image.PullOptions{})
+func (c *Client) pull(ctx context.Context, reference, login string) error {
+	messages, err := c.api.ImagePull(ctx, reference, image.PullOptions{RegistryAuth: login})
 	if err != nil {
 		return err
 	}
@@ -212,20 +218,4 @@ func (c *Client) ensureVolumes(ctx context.Context, r Recreation) error {
 		}
 	}
 	return nil
-}
-
-// ensureNetwork makes a local network. Where its subnet is taken, a bridge gets another one, unless the container has
-// a fixed address there.
-func (c *Client) ensureNetwork(ctx context.Context, n network.Summary, e *network.EndpointSettings) error {
-	if _, err := c.api.NetworkInspect(ctx, n.Name, network.InspectOptions{}); !errdefs.IsNotFound(err) {
-		return err
-	}
-	asked := network.CreateOptions{Driver: n.Driver, EnableIPv6: &n.EnableIPv6, IPAM: &n.IPAM, Internal: n.Internal, Attachable: n.Attachable, Options: n.Options, Labels: n.Labels}
-	_, err := c.api.NetworkCreate(ctx, n.Name, asked)
-	hasFixedAddress := e != nil && e.IPAMConfig != nil && e.IPAMConfig.IPv4Address+e.IPAMConfig.IPv6Address != ""
-	if isTaken := err != nil && strings.Contains(err.Error(), "overlap"); isTaken && n.Driver == network.NetworkBridge && !hasFixedAddress {
-		asked.IPAM = nil
-		_, err = c.api.NetworkCreate(ctx, n.Name, asked)
-	}
-	return err
 }

@@ -28,6 +28,7 @@ type backupAt struct{ repository, id string }
 
 // openedInto puts what this session has opened already into a new observation.
 func (s *Session) openedInto(st *state.State) {
+	st.Registries = s.registries
 	for at, o := range s.openings {
 		if b := backupIn(st, at); b != nil {
 			b.Opening = o

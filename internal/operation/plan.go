@@ -243,7 +243,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 		if err == nil && (s.comparesParts(ctx, p, st, w, quiet) || s.choosesFiles(ctx, p, st, quiet)) {
 			continue
 		}
-		if err != nil || !s.opens(ctx, p, st, quiet) {
+		if err != nil || !s.opens(ctx, p, st, quiet) && !s.asksRegistries(ctx, p, st) {
 			return p, st, err
 		}
 	}

@@ -61,6 +61,8 @@ type Session struct {
 	openings  map[backupAt]*state.Opening
 	specs     map[backupAt][]state.Spec // what the backups that were opened hold
 	world     *effects.World            // with the backups that were opened to compare them; nil before
+	// registries are their answers so far: each question counts against a limit of pulls.
+	registries map[string]state.RegistryAnswer
 
 	// roots are where the engines said that their data is, by the nodes' names: one that a
 	// step has stopped says nothing.

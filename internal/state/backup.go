@@ -147,6 +147,8 @@ type Backup struct {
 	Excluded []ExcludedPath `json:"excluded,omitempty"`
 	// Homeless are the databases that it lacks, because their files were in no volume and no bind mount.
 	Homeless []Database `json:"homeless,omitempty"`
+	// TaskImages are the images that services ran behind their tags.
+	TaskImages []TaskImage `json:"task_images,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Omitted is what applications used and no backup held; absent where nothing of that was known.

@@ -60,3 +60,46 @@ func ShortDigest(digest string) string {
 	digits := strings.TrimPrefix(digest, "sha256:")
 	return digits[:min(12, len(digits))]
 }
+
+// TaskImage is an image that a task ran, of a service that names only a tag.
+type TaskImage struct {
+	Service   string `json:"service"`   // its name
+	Reference string `json:"reference"` // as its spec has it
+	ID        string `json:"id"`        // on the engine of the task
+	Digest    string `json:"digest"`    // by which a registry would have it
+}
+
+// RegistryAnswer is what a registry has said of a reference. The zero value stands for no answer.
+type RegistryAnswer struct {
+	Has    Presence
+	Digest string
+}
+
+// IsLocalImage reports whether a reference is one that no registry has.
+func IsLocalImage(reference string) bool {
+	return IsImageID(reference) || strings.HasPrefix(reference, "localhost/") || strings.Contains(reference, ":requeen-")
+}
+
+// NamesRegistry reports whether a reference begins with the host of a registry.
+func NamesRegistry(reference string) bool {
+	host, _, hasPath := strings.Cut(reference, "/")
+	return hasPath && strings.ContainsAny(host, ".:")
+}
+
+// IsPinOf reports whether a reference has one of the forms in which a restore pins a tag.
+func IsPinOf(pin, tag string) bool {
+	name, _ := SplitImage(pin)
+	own := LocalTag(tag)
+	isPinForm := name == own && IsPinned(pin) || strings.HasPrefix(name, ImageRepository(own)+":requeen-")
+	return isPinForm && !IsPinned(tag) && !IsLocalImage(tag)
+}
+
+// RunningImages returns the IDs of the images that the tasks of a service run.
+func (s *Storage) RunningImages(service string) (ids []string) {
+	for _, c := range s.Containers {
+		if c.Service == service && c.Running {
+			ids = append(ids, c.ImageID)
+		}
+	}
+	return ids
+}

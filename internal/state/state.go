@@ -27,6 +27,8 @@ type State struct {
 	Parts []Parts `json:"-"`
 	// Chosen are set while a plan is made that puts single files back; no file has them.
 	Chosen []ChosenFiles `json:"-"`
+	// Registries are the answers to the questions of a restore's plan, by image reference; no file has them.
+	Registries map[string]RegistryAnswer `json:"-"`
 }
 
 // Host finds a host by its node's name: at once where they are sorted, as they are

@@ -163,6 +163,8 @@ type DataRestore struct {
 	// Replace sets aside what is in the place. Otherwise data are put only where
 	// nothing is.
 	Replace bool `json:"replace,omitempty"`
+	// Tag is the local tag that an image gets in place of its own; see ServiceImage.
+	Tag string `json:"tag,omitempty"`
 	// Gone tells that nothing was in the place when the plan was made.
 	Gone bool `json:"gone,omitempty"`
 
@@ -202,6 +204,8 @@ type ObjectBack struct {
 	Subnets []string `json:"subnets,omitempty"`
 	// Home is the ID of the node that has the data of a new service. It is tied to that node until it runs there.
 	Home string `json:"home,omitempty"`
+	// Image is the reference that a service gets in place of its own; see ServiceImage.
+	Image string `json:"image,omitempty"`
 }
 
 // BackupAt is a backup in a repository.

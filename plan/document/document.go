@@ -42,6 +42,8 @@ type Plan struct {
 	NotChecked []string `json:"not_checked,omitempty"`
 	// Services say of each service of a restored swarm whether it will be able to run, sorted by name.
 	Services []ServiceForecast `json:"services,omitempty"`
+	// Images say how restored services get the images that they ran.
+	Images []ServiceImage `json:"images,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows once its services
 	// run. requeen apply plans it then, since only then can it find their data.
 	FirstBackups []string `json:"first_backups,omitempty"`
@@ -140,6 +142,8 @@ type Step struct {
 	Excluded []state.ExcludedPath `json:"excluded,omitempty"`
 	// Homeless are the databases that a verify step notes in its backup, because their files lie in no source.
 	Homeless []state.Database `json:"homeless,omitempty"`
+	// TaskImages are the images behind the tags of services, which a verify step notes in its backup.
+	TaskImages []state.TaskImage `json:"task_images,omitempty"`
 	// Only are the applications whose data the backup of a verify step holds, where those are not all.
 	Only []string `json:"only,omitempty"`
 	// Quick reports that this backup is made out of turn, and counts for nothing in its block.

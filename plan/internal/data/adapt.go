@@ -44,6 +44,9 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 			hazards = append(hazards, document.Hazard{Code: diag.ConstraintDropped, Remedy: diag.Remedy(diag.ConstraintDropped),
 				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name, words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped))})
 		}
+		if image := p.plan.ImageOf(a.Name); image.Pin != "" {
+			hazards = append(hazards, pinHazard(image))
+		}
 		if text := Adaptation(a, r.To, work.Images); text != "" {
 			hazards = append(hazards, document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)})
 		}

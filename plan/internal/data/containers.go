@@ -136,7 +136,7 @@ func (p *Planner) addNeeds(r *Restore) *cluster.Unmet {
 	}
 	r.List = append(gone, r.List...)
 	for _, load := range p.ImageLoads(b, r.To, func(id string) bool { return !state.NamedBy(p.in.Exclude, id) }, false) {
-		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() })
+		isLoaded := slices.ContainsFunc(r.Images, func(o ImageLoad) bool { return o.Held.ID() == load.Held.ID() && o.Tag == load.Tag })
 		if load.Fills = true; !isLoaded && slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Held.Image == load.Held.Image.Reference }) {
 			r.Images = append(r.Images, load)
 		}

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -153,8 +154,9 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 		}
 		return
 	}
+	image := p.plan.ImageOf(a.Name)
 	if slices.ContainsFunc(takers, func(n TargetNode) bool {
-		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: a.Image}, nil, false)
+		return n.Declared != nil && hasImage(n.Declared, &state.BackupImage{Reference: cmp.Or(image.Pin, a.Image)}, nil, false)
 	}) {
 		f.Image = document.ImageOnNodes
 		return
@@ -164,7 +166,9 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
 	wasJudged := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return d.Found })
 	switch {
-	case !areAllNew(takers):
+	case image.Gone && !wasLocal:
+		f.Problems = append(f.Problems, goneWords(image))
+	case !areAllNew(takers), p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
 	case digest == "" && !wasJudged:

@@ -23,21 +23,24 @@ type ImageLoad struct {
 	Nodes []*cluster.Node
 	// Waiting are the services that can't start before it is there.
 	Waiting []string
-	Fills   bool // it was not named, and replaces nothing
+	Fills   bool   // it was not named, and replaces nothing
+	Tag     string // the pin of the waiting services, which it gets in place of its own tag
 }
 
 // ImageLoads returns the wanted images of a backup that nodes lack. replace also counts a node that has
 // another image under the tag.
 func (p *Planner) ImageLoads(b *state.Backup, to *Target, wanted func(id string) bool, replace bool) (list []ImageLoad) {
-	held := lists.Filter(b.Data, func(d state.BackupData) bool {
-		isStored := d.Image != nil && !d.Missing
-		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
-	})
+	held := p.storedImages(b, wanted)
+	list = p.pinLoads(to, held)
 	for _, d := range held {
 		load, reference := ImageLoad{Held: d}, d.Image.Reference
-		users := UsersOfImage(to, reference)
+		all := UsersOfImage(to, reference)
+		users := lists.Filter(all, func(a *state.Application) bool { return p.plan.ImageOf(a.Name).Pin == "" })
+		if len(users) < len(all) { // the tag does not move for services that are not restored
+			users = lists.Filter(users, func(a *state.Application) bool { return p.plan.ImageOf(a.Name).Service != "" })
+		}
 		takers, forContainers := imageTakers(to, users), p.containerNodes(b, reference)
-		if len(users) == 0 && len(forContainers) > 0 {
+		if len(users) == 0 && len(all)+len(forContainers) > 0 {
 			takers = nil
 		}
 		takers = lists.AppendNew(takers, forContainers...)
@@ -67,6 +70,14 @@ func (p *Planner) ImageLoads(b *state.Backup, to *Target, wanted func(id string)
 		}
 	}
 	return list
+}
+
+// storedImages returns the wanted images that can be read from a backup.
+func (p *Planner) storedImages(b *state.Backup, wanted func(id string) bool) []state.BackupData {
+	return lists.Filter(b.Data, func(d state.BackupData) bool {
+		isStored := d.Image != nil && !d.Missing
+		return isStored && wanted(d.ID()) && !p.resticLack(b, d, nil).Exists()
+	})
 }
 
 // UsersOfImage returns the services that have a reference, or the tag that a restore gave them for it.
@@ -144,7 +155,7 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	b, image := r.From.Backup, load.Held.Image
 	r.Replace = r.Replace && !load.Fills
 	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.Name == load.Held.Object })
-	work := document.DataRestore{ID: r.ID, Backup: holderOf(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true}
+	work := document.DataRestore{ID: r.ID, Backup: holderOf(b, load.Held).ID, Kind: state.DataImage, Name: load.Held.Name, Bytes: load.Held.Bytes, Replace: r.Replace, Gone: true, Tag: load.Tag}
 	if at >= 0 {
 		work.ObjectSHA256 = b.Stored[at].SHA256
 	}
@@ -152,6 +163,9 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 		work.Services = load.Waiting
 	}
 	moved := ""
+	if load.Tag != "" {
+		moved = ", as " + load.Tag
+	}
 	if r.Replace && slices.ContainsFunc(load.Nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) }) {
 		moved = ". Another image that has the tag now stays, under a new tag"
 		if r.Purpose != Rollback {

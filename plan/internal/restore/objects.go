@@ -155,12 +155,12 @@ func (p *Planner) restorePartsAsked() {
 	from := p.candidateOf(parts)
 	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
 	b.choose()
+	r, u := b.chooseData()
 	for _, o := range b.updated {
 		if withData { // they would be back before the release that they belong to
 			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
-	r, u := b.chooseData()
 	if u == nil && !b.refused {
 		b.warnOfStacks(r)
 	}

@@ -146,6 +146,9 @@ func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 		a.Tasks = nil
 		b.to.Services = append(slices.DeleteFunc(slices.Clone(b.to.Services), func(o state.Application) bool { return o.Name == a.Name }), *a)
 	}
+	if u = b.chooseImages(); u != nil {
+		return r, u
+	}
 	r.Images = append(b.data.ImageLoads(b.from.Backup, b.to, b.wantsPart, true), b.missingImages()...)
 	b.lacks, u = b.data.ChooseContainers(&r, func(c data.Container) bool {
 		isMissing := slices.Contains(b.in.Only, PartMissing) && b.cluster.ContainerPresence(c.Held) == state.Absent

@@ -300,7 +300,7 @@ func (b *objectsBack) warnOfObjects() {
 
 // update returns the step for a service that is there and differs.
 func (b *objectsBack) update(o objectMade) data.Definition {
-	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest()}},
+	d := b.step(document.UpdateService, document.Destructive, o.Kind, []document.ObjectBack{{Name: o.Name, ID: o.ID, Version: o.now.Version, Replaces: o.now.Digest(), Image: b.plan.ImageOf(o.Name).Pin}},
 		"Changes service %s back to what it was in backup %s. Its containers are replaced if the change needs it", o.Name, b.parts.Backup)
 	d.Changes = o.Name + ": " + strings.Join(lists.Map(o.changes, changed), "; ")
 	return d
@@ -312,6 +312,9 @@ func (b *objectsBack) create(kind string, list []objectMade) data.Definition {
 	var named, along []string
 	for _, o := range list {
 		object := document.ObjectBack{Name: o.Name, ID: o.ID, As: o.as, OtherSubnet: o.otherSubnet, Subnets: o.subnets, Home: o.home}
+		if isService(o.Spec) {
+			object.Image = b.plan.ImageOf(o.Name).Pin
+		}
 		text := o.Name
 		if o.as != "" {
 			text += " as " + o.as
@@ -347,7 +350,8 @@ func (b *objectsBack) images() {
 	for _, o := range slices.Concat(b.made, b.updated) {
 		image := o.Fields["image"].Value
 		isHeld := slices.ContainsFunc(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.Reference == image })
-		if image != "" && !strings.Contains(image, "@") && !isHeld {
+		isKnown := isHeld || len(b.plan.ImageOf(o.Name).IDs) > 0
+		if image != "" && !state.IsPinned(image) && !isKnown {
 			tagged = append(tagged, o.Name)
 		}
 	}

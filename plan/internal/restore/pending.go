@@ -101,6 +101,9 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
 	next.To = p.data.LiveTarget(c.Backup)
+	if r.ID == p.cluster.Observed.Swarm.Epoch { // of a recovery
+		p.data.ChooseImages(c, next.To, r.Waiting, nil)
+	}
 	next.Images = p.data.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	next.Wait.Lacks, u = p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -112,6 +113,10 @@ func mayMove(store *state.Store, held state.BackupData) bool {
 func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.plan.Recovery.ID, data.Recovery
+	if p.plan.Recovery.Rung == document.RungRestore {
+		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
+		p.data.ChooseImages(r.From, r.To, lists.Map(ran, func(a state.Application) string { return a.Name }), nil)
+	}
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
 	}

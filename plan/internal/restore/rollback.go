@@ -80,7 +80,8 @@ func (b *rollback) reloadImages(r *data.Restore) {
 			continue
 		}
 		isLoaded := slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == held.Image.Reference })
-		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.wantsApplication); len(nodes) > 0 && !isLoaded {
+		isPinned := slices.ContainsFunc(b.plan.Images, func(o document.ServiceImage) bool { return o.Reference == held.Image.Reference && o.Pin != "" })
+		if nodes := b.nodesOnOtherImage(held.Image.Reference, b.wantsApplication); len(nodes) > 0 && !isLoaded && !isPinned {
 			r.Images = append(r.Images, data.ImageLoad{Held: held, Nodes: nodes})
 		}
 	}

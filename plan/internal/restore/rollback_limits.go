@@ -115,7 +115,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 // warnOfKept names the data and images that do not go back with the applications.
 func (b *rollback) warnOfKept(r data.Restore) {
 	kept := slices.DeleteFunc(b.keptData(r, b.wantsApplication), b.isInCommon)
-	excluded, unknown := b.keptImages(r)
+	excluded, unknown := b.keptImages()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)
 	}
@@ -136,20 +136,16 @@ func (b *rollback) unknownImagesWords(images []string) string {
 	return fmt.Sprintf("Backup %s does not say which image was behind %s.", b.parts.Backup, words.Few(images, 8))
 }
 
-// keptImages returns the tags whose images do not go back: those that -exclude names, and those that the backup lacks.
-// A container that is still there has its image.
-func (b *rollback) keptImages(r data.Restore) (excluded, unknown []string) {
-	images := lists.Map(lists.Filter(b.asked, isService), func(s state.Spec) string { return s.Fields["image"].Value })
-	for _, c := range r.Containers {
-		if !c.IsThere() {
-			images = append(images, c.Held.Image)
-		}
-	}
+// keptImages returns the tags whose images do not go back: those that -exclude names, and those that the backup does
+// not record. A container gets the image that it ran, or is not made.
+func (b *rollback) keptImages() (excluded, unknown []string) {
+	open := lists.Filter(b.asked, func(s state.Spec) bool { return isService(s) && len(b.plan.ImageOf(s.Name).IDs) == 0 })
+	images := lists.Map(open, func(s state.Spec) string { return s.Fields["image"].Value })
 	for _, image := range slices.DeleteFunc(lists.Set(images), state.IsPinned) {
 		held := lists.Filter(b.from.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.Reference == image })
 		switch {
 		case slices.ContainsFunc(held, func(d state.BackupData) bool { return b.wantsPart(d.ID()) }):
-		case len(held) > 0 || state.NamedBy(b.exclude, imagePart(image)):
+		case len(held) > 0 || state.NamedBy(b.exclude, data.ImagePart(image)):
 			excluded = append(excluded, image)
 		default:
 			unknown = append(unknown, image)
@@ -158,14 +154,10 @@ func (b *rollback) keptImages(r data.Restore) (excluded, unknown []string) {
 	return excluded, unknown
 }
 
-func imagePart(reference string) string {
-	return state.DataImage + "." + state.SourceName(reference, "")
-}
-
 // changeNothing ends a rollback that has no step. That is no success while an image may be another one.
 func (b *rollback) changeNothing(r data.Restore) {
-	if _, unknown := b.keptImages(r); len(unknown) > 0 {
-		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+data.Flags("exclude", lists.Map(unknown, imagePart)),
+	if _, unknown := b.keptImages(); len(unknown) > 0 {
+		b.refuseRollback(diag.DataUnfit, oldImageRemedy+". To keep the current image, add"+data.Flags("exclude", lists.Map(unknown, data.ImagePart)),
 			"%s Nothing else is to be changed", b.unknownImagesWords(unknown))
 		return
 	}

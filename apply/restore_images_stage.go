@@ -1,0 +1,136 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// stageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
+// anything. The steps then only give tags.
+func (r *runner) stageImages(ctx context.Context) error {
+	stager, canStage := r.Applications.(ports.ImageStager)
+	if !canStage || r.plan.Recovery != nil {
+		return nil
+	}
+	stop := slices.IndexFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
+	if stop >= 0 && r.withheldFor(r.plan.Steps[stop].DataRestore.ID) {
+		return nil
+	}
+	if err := r.pullImages(ctx, stager); err != nil || stop < 0 {
+		return err
+	}
+	for _, s := range r.plan.Steps[stop:] {
+		if r.stopAsked() {
+			return ErrInterrupted
+		}
+		if err := r.task(s).stage(ctx, stager); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stage does the part of a step that can fail and changes no application.
+func (t *task) stage(ctx context.Context, stager ports.ImageStager) error {
+	switch s := t.step; {
+	case t.journal.Intended(s.ID) || t.journal.Done(s.ID):
+	case s.Kind == plan.LoadImage && !state.NamedBy(t.req.LeaveOut, sourceOf(s)):
+		t.emit(Event{Type: Note, Text: "loads " + sourceOf(s) + " before anything is stopped"})
+		if err := t.loadOnNodes(ctx, stager.StageImage); err != nil {
+			return notStaged(sourceOf(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+sourceOf(s), err)
+		}
+	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
+		if err := t.Objects.BringBack(ctx, ObjectsBack{Shape: t.shape(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
+			return notStaged("A network can't be made", "Fix that, then run the same command again.", err)
+		}
+	}
+	return nil
+}
+
+func notStaged(summary, remedy string, err error) error {
+	return &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: summary,
+		Detail: words.Sentence(diag.Hide(whatHappened(err))) + " Nothing was stopped or replaced for it.", Remedy: remedy}}
+}
+
+// pullImages pulls the images of the services that work now. The swarm pulls those of the others.
+func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error {
+	for _, image := range lists.Filter(r.plan.Images, func(image document.ServiceImage) bool { return image.Required }) {
+		if r.stopAsked() {
+			return ErrInterrupted
+		}
+		r.emit(Event{Type: Note, Text: "pulls " + image.Pull + " before anything is stopped"})
+		failed := eachNode(image.Nodes, func(_ int, node string) error {
+			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
+			err := stager.PullImage(ctx, pull)
+			if pull.Backup = r.newestBackupIn(image.Repository); err != nil && pull.Backup > image.Backup { // the old login may have expired
+				err = stager.PullImage(ctx, pull)
+			}
+			return err
+		})
+		if len(failed) == 0 {
+			continue
+		}
+		return notStaged("The image of service "+image.Service+" can't be pulled",
+			fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull), failed[0])
+	}
+	return nil
+}
+
+// newestBackupIn returns the ID of a repository's newest backup, or "".
+func (r *runner) newestBackupIn(repository string) (id string) {
+	if repo := r.seen.Repository(repository); repo != nil {
+		for _, b := range repo.Backups {
+			id = max(id, b.ID)
+		}
+	}
+	return id
+}
+
+// wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
+func (t *task) wrongImages(ctx context.Context) map[string]string {
+	stager, canList := t.Applications.(ports.ImageStager)
+	known := lists.Filter(t.plan.Images, func(image document.ServiceImage) bool { return len(image.IDs) > 0 })
+	if !canList || len(known) == 0 {
+		return nil
+	}
+	wrong := map[string]string{}
+	for _, node := range t.engineNodes() {
+		storage, err := stager.Storage(ctx, node)
+		if err != nil {
+			t.note(t.step, "the images of the tasks on %s are not compared with the backup: %s", node, oneText(err))
+		}
+		for _, image := range known {
+			for _, id := range storage.RunningImages(image.Service) {
+				if t.isWrongImage(image, id, node, &storage) {
+					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s", node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
+				}
+			}
+		}
+	}
+	return wrong
+}
+
+// isWrongImage reports whether the image id of a node is known not to be the one that a service ran.
+func (t *task) isWrongImage(image document.ServiceImage, id, node string, storage *state.Storage) bool {
+	isIt := func(reference string) bool {
+		found := storage.Resolve(reference)
+		return found != nil && found.ID == id
+	}
+	if isIt(image.Pin) || slices.ContainsFunc(image.IDs, func(known string) bool { return known == id || isIt(image.Reference+"@"+known) }) {
+		return false
+	}
+	if loaded := t.services.images.loaded; slices.ContainsFunc(loaded, func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }) {
+		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
+	}
+	isOtherStore := image.Store != "" && (image.Store == state.StoreContainerd) != t.host(node).Engine.ContainerdImages
+	return !isOtherStore
+}

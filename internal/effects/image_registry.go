@@ -1,0 +1,71 @@
+package effects
+
+import (
+	"context"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var _ ports.ImageStager = (*World)(nil)
+
+const (
+	// registryTimeout is how long a plan waits for the answers of all registries.
+	registryTimeout = 10 * time.Second
+	questionsAtOnce = 8
+	pullTimeout     = time.Hour
+)
+
+// AskRegistries asks for images through the engines of their nodes, and returns the answers in the same order.
+func (w *World) AskRegistries(ctx context.Context, images []ports.RegistryImage) []state.RegistryAnswer {
+	logins := lists.Map(images, func(image ports.RegistryImage) string { return w.loginOf(ctx, image) })
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	answers, indexes := make([]state.RegistryAnswer, len(images)), make([]int, len(images))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	eachAtOnce(indexes, questionsAtOnce, func(i int) error {
+		_ = w.onEngineFor(ctx, images[i].Node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+			answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
+			return err
+		})
+		return nil // the answer stays unknown
+	})
+	return answers
+}
+
+// PullImage pulls an image unless the node has it.
+func (w *World) PullImage(ctx context.Context, image ports.RegistryImage) error {
+	login := w.loginOf(ctx, image)
+	return w.onEngineFor(ctx, image.Node, pullTimeout, func(ctx context.Context, c *engine.Client) error {
+		return c.PullMissing(ctx, image.Reference, login)
+	})
+}
+
+// loginOf returns the login of a service in a backup, or "". It is only given to the repository that it was for.
+func (w *World) loginOf(ctx context.Context, image ports.RegistryImage) string {
+	held, err := w.objectsOf(ctx, image.Repository, image.Backup)
+	if err != nil {
+		return ""
+	}
+	for _, s := range held.Services {
+		c := s.Spec.TaskTemplate.ContainerSpec
+		if s.Spec.Name == image.Service && c != nil && state.ImageRepository(c.Image) == state.ImageRepository(image.Reference) {
+			return held.RegistryAuth[s.ID]
+		}
+	}
+	return ""
+}
+
+// Storage lists the containers and images of a node.
+func (w *World) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
+	err = w.onEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
+		storage, err = c.Storage(ctx)
+		return err
+	})
+	return storage, err
+}

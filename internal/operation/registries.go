@@ -1,0 +1,38 @@
+package operation
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// asksRegistries asks the registries what the plan of a restore has to know, and reports whether st has new answers.
+func (s *Session) asksRegistries(ctx context.Context, p *plan.Plan, st *state.State) bool {
+	if len(p.Images) == 0 || s.pool == nil || ctx.Err() != nil {
+		return false
+	}
+	if s.registries == nil {
+		s.registries = map[string]state.RegistryAnswer{}
+		st.Registries = s.registries
+	}
+	var questions []ports.RegistryImage
+	for _, image := range p.Images {
+		for _, reference := range image.Questions {
+			if _, isAsked := st.Registries[reference]; !isAsked {
+				st.Registries[reference] = state.RegistryAnswer{}
+				questions = append(questions, ports.RegistryImage{Node: image.Nodes[0], Reference: reference, Service: image.Service, Repository: image.Repository, Backup: image.Backup})
+				break // the answer may make the next question needless
+			}
+		}
+	}
+	if s.world == nil {
+		s.world = effects.New(s.effects())
+	}
+	for i, answer := range s.world.AskRegistries(ctx, questions) {
+		st.Registries[questions[i].Reference] = answer
+	}
+	return len(questions) > 0
+}
