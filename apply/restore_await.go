@@ -31,6 +31,12 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 		return "", err
 	}
 	t.services.awaited = true
+	wrong := t.wrongImages(ctx)
+	for _, w := range list {
+		if why := wrong[w.Name]; why != "" && w.Node == "" {
+			w.Runs, w.Reason = false, why
+		}
+	}
 	if err := t.complainOfServices(list); err != nil {
 		return "", err
 	}

@@ -55,6 +55,19 @@ func (s *state) registryTrust() (path, certificate string) {
 	return filepath.Join("etc/docker/certs.d", s.registryAddress(), "ca.crt"), certificate
 }
 
+// StartRegistry runs the private registry on the node r1, and returns its address once it answers.
+func (l *Lab) StartRegistry(ctx context.Context, say Progress) (string, error) {
+	images, err := sampleImages(ctx, say)
+	if err != nil {
+		return "", err
+	}
+	st, err := l.ensureRegistry(ctx, images)
+	if err != nil {
+		return "", err
+	}
+	return st.registryAddress(), st.login(ctx, registryNode)
+}
+
 // ensureRegistry runs a registry with TLS and a login on a node of its own, outside the swarm, and has every
 // node trust it. It returns the lab's record with that node.
 func (l *Lab) ensureRegistry(ctx context.Context, images string) (*state, error) {

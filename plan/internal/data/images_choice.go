@@ -26,9 +26,10 @@ func ImagePart(reference string) string {
 type imageChoice struct {
 	*Planner
 	document.ServiceImage
-	nodes  []*cluster.Node
-	ran    []state.TaskImage
-	stored []state.BackupData // the images that ran, as far as the backup holds them
+	nodes     []*cluster.Node
+	ran       []state.TaskImage
+	stored    []state.BackupData // the images that ran, as far as the backup holds them
+	sharesTag bool               // the backup has another image under the tag, which a node would get
 }
 
 // ChooseImages decides how some services get the images that they ran. It comes before ImageLoads and AdaptStep.
@@ -80,7 +81,8 @@ func runningImages(n *cluster.Node, service string) []string {
 // read collects what a backup records and holds of the image.
 func (c *imageChoice) read(b *state.Backup) {
 	c.ran = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
-	for _, d := range c.storedImages(b, func(id string) bool { return !state.NamedBy(c.in.Exclude, id) }) {
+	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.in.Exclude, id) })
+	for _, d := range all {
 		didRun := len(c.ran) == 0 || slices.ContainsFunc(c.ran, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
 		if d.Image.Reference == c.Reference && didRun {
 			c.stored, c.IDs = append(c.stored, d), lists.AppendNew(c.IDs, d.Image.ID)
@@ -89,6 +91,7 @@ func (c *imageChoice) read(b *state.Backup) {
 	for _, t := range c.ran {
 		c.IDs = lists.AppendNew(c.IDs, t.ID, t.Digest)
 	}
+	c.sharesTag = len(c.stored) > 0 && slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return c.isOther(c.variantFor(n, all, c.Reference).Image.ID) })
 }
 
 // ask returns what a registry has answered for a reference, and notes the question for the observer.
@@ -115,7 +118,7 @@ func (c *imageChoice) fromBackup() {
 	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
 	movesTag := c.plan.Move != nil || c.in.Restore != "" && c.in.Wants(c.stored[0].ID())
 	switch {
-	case tag.Has == state.Present && c.isOther(tag.Digest), mayHaveMoved && state.NamesRegistry(c.Reference):
+	case tag.Has == state.Present && c.isOther(tag.Digest), tag.Has != state.Present && c.sharesTag, mayHaveMoved && state.NamesRegistry(c.Reference):
 		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
 	case tag.Has != state.Present && isTagTaken && !movesTag:
 		c.IDs = nil
