@@ -22,8 +22,8 @@ create proxy --no-resolve-image $registry/site:latest sleep 9999999
 create gone $registry/gone:1 sleep 9999999
 write 1
 docker network create first; docker network create second
-docker run -d --name a --stop-signal KILL --network first localhost/box:1 sleep 9999999
-docker run -d --name b --stop-signal KILL --network second localhost/box:1 sleep 9999999`
+docker run -d --name app1 --stop-signal KILL --network first localhost/box:1 sleep 9999999
+docker run -d --name app2 --stop-signal KILL --network second localhost/box:1 sleep 9999999`
 
 type movedTag struct {
 	*shop
@@ -76,7 +76,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	}
 
 	// There the backup holds the image itself.
-	s.on("m1", "docker service rm gone proxy; docker rm -f a b")
+	s.on("m1", "docker service rm gone proxy; docker rm -f app1 app2")
 	s.releases("3")
 	s.does("backup", "run", "state")
 	s.releases("4")
