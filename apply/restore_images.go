@@ -125,11 +125,12 @@ func (r *runner) readyContainers(ctx context.Context) error {
 		return nil
 	}
 	var lacks, sources []string
+	var failed plan.Step
 	for _, s := range r.plan.Steps {
 		if s.Kind != plan.RestoreContainers || r.withheldFor(s.DataRestore.ID) || !slices.Contains(r.engineNodes(), s.Node) {
 			continue
 		}
-		list := lists.Filter(s.Containers, func(c plan.ContainerWork) bool {
+		list := lists.Filter(r.failures().Narrow(s).Containers, func(c plan.ContainerWork) bool {
 			return c.Start && !state.NamedBy(r.req.LeaveOut, c.Source)
 		})
 		if len(list) == 0 {
@@ -142,13 +143,18 @@ func (r *runner) readyContainers(ctx context.Context) error {
 		for _, c := range list {
 			if why := problems[c.Name]; why != "" {
 				lacks, sources = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why))), append(sources, c.Source)
+				failed = s
 			}
 		}
 	}
 	if len(lacks) == 0 {
 		return nil
 	}
-	return containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+	err := containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+	if r.plan.Recovery != nil { // it would stop the whole swarm
+		return err
+	}
+	return r.stageFailed(ctx, failed, err, sources...)
 }
 
 var errNoImage = errors.New("a container lacks its image")

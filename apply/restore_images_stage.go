@@ -18,7 +18,7 @@ import (
 // anything. The steps then only give tags.
 func (r *runner) stageImages(ctx context.Context) error {
 	stager, canStage := r.Applications.(ports.ImageStager)
-	if !canStage || r.plan.Recovery != nil {
+	if !canStage || r.plan.Recovery != nil || len(r.plan.Steps) == 0 {
 		return nil
 	}
 	stop := slices.IndexFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
@@ -33,7 +33,9 @@ func (r *runner) stageImages(ctx context.Context) error {
 			return ErrInterrupted
 		}
 		if err := r.task(s).stage(ctx, stager); err != nil {
-			return err
+			if err := r.stageFailed(ctx, s, err); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -42,7 +44,7 @@ func (r *runner) stageImages(ctx context.Context) error {
 // stage does the part of a step that can fail and changes no application.
 func (t *task) stage(ctx context.Context, stager ports.ImageStager) error {
 	switch s := t.step; {
-	case t.journal.Intended(s.ID) || t.journal.Done(s.ID):
+	case t.journal.Intended(s.ID) || t.journal.Done(s.ID) || t.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.req.LeaveOut, sourceOf(s)):
 		t.emit(Event{Type: Note, Text: "loads " + sourceOf(s) + " before anything is stopped"})
 		if err := t.loadOnNodes(ctx, stager.StageImage); err != nil {
@@ -63,7 +65,9 @@ func notStaged(summary, remedy string, err error) error {
 
 // pullImages pulls the images of the services that work now. The swarm pulls those of the others.
 func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error {
-	for _, image := range lists.Filter(r.plan.Images, func(image document.ServiceImage) bool { return image.Required }) {
+	for _, image := range lists.Filter(r.plan.Images, func(image document.ServiceImage) bool {
+		return image.Required && !r.failures().HasService(image.Service)
+	}) {
 		if r.stopAsked() {
 			return ErrInterrupted
 		}
@@ -79,8 +83,11 @@ func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error
 		if len(failed) == 0 {
 			continue
 		}
-		return notStaged("The image of service "+image.Service+" can't be pulled",
+		err := notStaged("The image of service "+image.Service+" can't be pulled",
 			fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull), failed[0])
+		if err := r.stageFailed(ctx, r.plan.Steps[0], err, "service."+image.Service); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -58,6 +58,10 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	if now := s.on("m1", "docker ps -q"); now != tasks {
 		t.Errorf("the containers were %s, and are %s", tasks, now)
 	}
+	site := s.on("m1", "docker ps -q --filter name=^site")
+	s.on("m1", "docker rm -f app1")
+	s.refuses([]string{"can't be pulled"}, "apply", "-restore=latest", "-only=application.site,application.app1", "-skip-backup", "-auto-approve", rollbackApproval)
+	s.on("m1", "docker exec app1 true && docker exec "+site+" grep 2 /data/version")
 	s.on("r1", "docker start registry")
 	s.prints(s.applies(0, "-restore=latest", "-only=application.site"), "RQ194", "site:latest@sha256:", "before anything is stopped")
 	s.serves("1")
