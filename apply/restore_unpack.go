@@ -110,6 +110,7 @@ func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
 	for i, d := range w.requests {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
 			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
+			d.Incomplete = nil // only its step may write the journal
 			transfer := u.meter.transfer(sourceOf(w.steps[i]), restoredPart(w.steps[i]))
 			_, _ = to.RestoreData(ctx, d, transfer.counting(u.counter()))
 			transfer.end()

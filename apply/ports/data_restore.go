@@ -38,6 +38,9 @@ type DataRestore struct {
 	Replacing func() error
 	// OnlyStage makes the RestoreData of a Stager end once the data lie beside their place.
 	OnlyStage bool
+	// Incomplete is called before a damaged source is unpacked without the files that loss names. Its error ends the
+	// restore with nothing unpacked, and so does a nil function.
+	Incomplete func(loss string, replacesData bool) error
 
 	// Dump is set where a dump is restored. Release then only lets its service run.
 	Dump *state.Dump

@@ -22,7 +22,7 @@ func (w *World) repository(ctx context.Context, name string) (*repository.Reposi
 
 // repositoryToRestore reads a backup's manifest, list of data and passwords once in a run.
 func (w *World) repositoryToRestore(ctx context.Context, name string) (*repository.Repository, error) {
-	return w.repositoryWith(ctx, name, func(o *repository.Options) { o.Cache = &w.cache })
+	return w.repositoryWith(ctx, name, func(o *repository.Options) { o.Cache, o.Salvage = &w.cache, w.o.Salvage })
 }
 
 // repositoryToStore does not read the manifests of earlier backups again.

@@ -1,9 +1,11 @@
 package effects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -30,8 +32,8 @@ func OpenContents(ctx context.Context, repo *repository.Repository, b state.Back
 	if err != nil {
 		return notOpened(err), nil
 	}
-	isSwarms := func(object string) bool { return !isData(b, object) }
-	if err := repo.VerifyWanted(ctx, b.ID, isSwarms); err != nil {
+	isSwarms := func(object string) bool { return isNeededBySwarm(b, object) }
+	if err := cmp.Or(repo.VerifyWanted(ctx, b.ID, isSwarms), repo.VerifyRoots(ctx, b)); err != nil {
 		return notOpened(err), nil
 	}
 	var store state.Store
@@ -50,6 +52,11 @@ func OpenContents(ctx context.Context, repo *repository.Repository, b state.Back
 		return notOpened(err), nil
 	}
 	return &state.Opening{Store: &store}, specs
+}
+
+// isNeededBySwarm reports whether a recovery needs an object for all applications. It never reads the configuration.
+func isNeededBySwarm(b state.Backup, object string) bool {
+	return !isData(b, object) && !strings.HasPrefix(object, "config.tar")
 }
 
 // untried are the reasons for which a backup could not be tried at all: they say

@@ -66,6 +66,7 @@ func (w *World) source(ctx context.Context, private *privatedir.Directory, op po
 		return filepath.Join(copied.dir, "swarm"), err
 	}
 	repo, err := w.repositoryWith(ctx, op.Repository, func(o *repository.Options) {
+		o.Salvage = w.o.Salvage
 		o.Reads = func(n int64) { progress(ports.StoreProgress{Stage: "fetch", Bytes: n}) }
 	})
 	if err != nil {
@@ -105,7 +106,7 @@ func readFirst(b state.Backup, op ports.Operation, object string) bool {
 	isWanted := func(d state.BackupData) bool {
 		return d.Object == object && slices.Contains(op.Withheld.Record.Sources, d.ID())
 	}
-	return !isData(b, object) || op.Serves && slices.ContainsFunc(b.Data, isWanted)
+	return isNeededBySwarm(b, object) || op.Serves && slices.ContainsFunc(b.Data, isWanted)
 }
 
 // swarmSize is the size of the swarm's stored archive: an application's data are never

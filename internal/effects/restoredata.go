@@ -194,7 +194,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 			return d.Replacing()
 		}
 		w.adoptCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
-		done, err := h.RestoreData(ctx, r, open)
+		done, err := w.restoreReadable(ctx, repo, h, d, held, r, progress)
 		out = ports.DataRestored{Place: place.path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
 		return err
 	})

@@ -18,7 +18,7 @@ var _ ports.FilesRestorer = (*World)(nil)
 // RestoreFiles puts single files of a volume or directory back. It makes no volume.
 func (w *World) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []string, bytes int64, progress func(ports.StoreProgress)) (out ports.FilesRestored, err error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	repo, err := w.repositoryWith(ctx, d.Repository, func(o *repository.Options) { o.Reads = reads })
+	repo, err := w.repositoryWith(ctx, d.Repository, func(o *repository.Options) { o.Reads, o.Salvage = reads, w.o.Salvage })
 	if err != nil {
 		return out, err
 	}

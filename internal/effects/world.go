@@ -42,6 +42,7 @@ type Options struct {
 	Nodes        map[string]Node               // by the node's name
 	Repositories map[string]repository.Options // by the repository's name
 	Manifests    *repository.Manifests         // that the run has read, for storing a backup; may be nil
+	Salvage      *repository.Salvage           // for reading damaged backups; may be nil
 	// Direct has the repositories, by name, that hosts reach themselves in every incremental block.
 	Direct map[string]bool
 	// ConfiguredKey is the unlock key of the configuration; ok is false when
@@ -101,6 +102,8 @@ type World struct {
 	layers  imageLayers
 	// withoutCopies has the names of the nodes that were seen to keep no copies for a move.
 	withoutCopies sync.Map
+	// salvaged has a salvagedSource for each damaged source, by repository, backup and source.
+	salvaged sync.Map
 
 	nonce string // tells this world's lock of the cluster from others'
 }

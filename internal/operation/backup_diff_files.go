@@ -23,7 +23,7 @@ func (s *Session) DiffFiles(ctx context.Context, args []string, source string) e
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Files can't be compared with the running swarm", Detail: "-in compares two backups.",
 			Remedy: "make a backup now, then type latest in place of live: requeen backup run NAME -only=application.NAME"}
 	}
-	open, err := s.openRepositories(ctx, s.Repository, "")
+	open, err := s.openToRead(ctx, s.Repository)
 	if err != nil {
 		return err
 	}

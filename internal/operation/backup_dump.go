@@ -48,7 +48,7 @@ func (s *Session) DumpDatabase(ctx context.Context, opts DumpOptions, id, name s
 			return err
 		}
 	}
-	open, err := s.openRepositories(ctx, s.Repository, "")
+	open, err := s.openToRead(ctx, s.Repository)
 	if err != nil {
 		return err
 	}

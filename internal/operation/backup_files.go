@@ -28,7 +28,7 @@ func (s *Session) GetFiles(ctx context.Context, id, source string, paths []strin
 	if err != nil {
 		return err
 	}
-	open, err := s.openRepositories(ctx, s.Repository, "")
+	open, err := s.openToRead(ctx, s.Repository)
 	if err != nil {
 		return err
 	}
@@ -47,20 +47,48 @@ func (s *Session) GetFiles(ctx context.Context, id, source string, paths []strin
 	if err != nil {
 		return err
 	}
-	defer stream.Close()
-	entries := archive.NewEntries(stream)
-	switch out {
-	case "":
-		err = picked.each(entries, func(e archive.Entry) error { return s.listEntry(e) })
-	case "-":
-		err = picked.one(entries, s.Out)
-	default:
-		err = s.unpack(picked, entries, out, d.ID())
+	stdout, isListed := &repository.ResumingWriter{To: s.Out}, map[string]bool{}
+	write := func(stream io.ReadCloser) error { // a second call repeats no output
+		defer func() { _ = stream.Close() }()
+		entries := archive.NewEntries(stream)
+		switch out {
+		case "":
+			return picked.each(entries, func(e archive.Entry) error {
+				if isListed[e.Name] {
+					return nil
+				}
+				isListed[e.Name] = true
+				return s.listEntry(e)
+			})
+		case "-":
+			stdout.Rewind()
+			return picked.one(entries, stdout)
+		}
+		return s.unpack(picked, entries, out, d.ID())
+	}
+	err = write(stream)
+	if partial := new(repository.PartialError); errors.As(err, &partial) {
+		rest := partial.Rest
+		rest.Lost = slices.DeleteFunc(rest.Lost, func(l repository.Loss) bool { return !picked.includes(l) })
+		if out != "-" || len(rest.Lost) == 0 {
+			err = errors.Join(write(rest.Open(ctx)), s.reportLost(ctx, rest, *d))
+		}
 	}
 	if err != nil {
 		return err
 	}
 	return picked.missed(b.ID, d.ID())
+}
+
+// reportLost prints every lost file, and returns an error if there is one.
+func (s *Session) reportLost(ctx context.Context, rest *repository.Salvaged, d state.BackupData) error {
+	if len(rest.Lost) == 0 {
+		return nil
+	}
+	for _, l := range rest.Lost {
+		_, _ = fmt.Fprintln(s.Err, "Damaged:", repository.LossName(l))
+	}
+	return rest.LossError(ctx, d)
 }
 
 // findHolder is findWhole, of which latest is the newest backup that holds a source of data.
@@ -132,6 +160,13 @@ func (p *picks) wants(name string) bool {
 		}
 	}
 	return wanted
+}
+
+// includes reports whether a loss was asked for, or is a directory that may have held such a file.
+func (p *picks) includes(l repository.Loss) bool {
+	return p.wants(l.Path) || l.IsDirectory && slices.ContainsFunc(p.patterns, func(pattern string) bool {
+		return strings.Contains(pattern, "*") || strings.HasPrefix(pattern, onlyStar.Replace(l.Path)+"/")
+	})
 }
 
 // each calls f for what was asked for, and reads the archive to its end.
@@ -243,6 +278,9 @@ func (s *Session) unpack(p *picks, entries *archive.Entries, dir, source string)
 
 // notUnpacked says why nothing was written.
 func notUnpacked(dir string, err, left error) error {
+	if left == nil && errors.As(err, new(*repository.PartialError)) { // the readable files are written next
+		return err
+	}
 	detail := "What was written into " + dir + " was removed again."
 	if left != nil {
 		detail = "What was written into " + dir + " could not be removed again: " + left.Error() + "."

@@ -40,7 +40,7 @@ func (s *Session) FindFiles(ctx context.Context, opts FindOptions) error {
 	if name == "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "There is nothing to search for", Remedy: "name a part of a file's name: requeen backup find invoice"}
 	}
-	open, err := s.openRepositories(ctx, s.Repository, "")
+	open, err := s.openToRead(ctx, s.Repository)
 	if err != nil {
 		return err
 	}

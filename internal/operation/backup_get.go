@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -55,6 +56,9 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 		}
 	}
 	files, err := storedConfig(ctx, repo, b)
+	if errors.Is(err, repoerr.ErrDigest) {
+		b, files, err = s.olderConfig(ctx, repo, b, err)
+	}
 	if opts.URL != "" && opts.Identity == "" && errors.Is(err, repoerr.ErrNoIdentity) {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " is encrypted, and there is no key",
 			Detail: "You need the key (identity) for one of these recipients: " + strings.Join(b.Recipients, ", ") + ".", Remedy: "add -identity FILE"}
@@ -90,6 +94,23 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	}
 	_, _ = fmt.Fprintf(s.Out, "Next: requeen -chdir=%s %s\n", opts.Out, next)
 	return nil
+}
+
+// olderConfig returns the newest readable configuration before that of a damaged backup, or else the failure.
+func (s *Session) olderConfig(ctx context.Context, repo *repository.Repository, damaged state.Backup, failure error) (state.Backup, []archive.File, error) {
+	list, err := repo.List(ctx)
+	for _, b := range lineage.PastOf(damaged, list) {
+		isEarlier := b.SwarmID == damaged.SwarmID && b.TakenAt.Before(damaged.TakenAt)
+		lacksSignature := damaged.Signature != nil && b.Signature == nil
+		if !isEarlier || lacksSignature || !holdsConfig(b) {
+			continue
+		}
+		if files, err := storedConfig(ctx, repo, b); err == nil {
+			_, _ = fmt.Fprintf(s.Err, "The configuration in backup %s is damaged. Using that of the older %s.\n", damaged.ID, b.ID)
+			return b, files, nil
+		}
+	}
+	return damaged, nil, errors.Join(failure, err)
 }
 
 // relocate writes the options into the files, and returns a sentence for each change.
@@ -151,7 +172,7 @@ func vacant(dir string) error {
 // one of -url, of which a single cluster may be meant without being named.
 func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error) {
 	if opts.URL == "" {
-		return s.openRepositories(ctx, s.Repository, "")
+		return s.openToRead(ctx, s.Repository)
 	}
 	clusters, err := repository.Clusters(ctx, opts.URL)
 	if err != nil {

@@ -95,5 +95,5 @@ func (s *Session) countChosen(ctx context.Context, step plan.Step, choice *archi
 	if err != nil {
 		return err
 	}
-	return repo.CopyChosen(ctx, b.ID, *held, choice, nil)
+	return repo.WithSalvage(s.newSalvage(s.cfg)).CopyChosen(ctx, b.ID, *held, choice, nil)
 }

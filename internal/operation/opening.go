@@ -106,7 +106,7 @@ func (s *Session) openBackup(ctx context.Context, r schema.Repository, b state.B
 	if b.Autolocked {
 		key = unlockKey(s.cfg)
 	}
-	return effects.OpenContents(ctx, repo, b, key)
+	return effects.OpenContents(ctx, repo.WithSalvage(s.newSalvage(&schema.Config{})), b, key)
 }
 
 // comparesParts opens the backup out of which a plan is to bring single objects back, compares it with

@@ -60,6 +60,27 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 	return o, nil
 }
 
+// openToRead is openRepositories for a command that gets past damage.
+func (s *Session) openToRead(ctx context.Context, only string) (opened, error) {
+	o, err := s.openRepositories(ctx, only, "")
+	if err == nil {
+		salvage := s.newSalvage(s.cfg)
+		for name, repo := range o.repositories {
+			o.repositories[name] = repo.WithSalvage(salvage)
+		}
+	}
+	return o, err
+}
+
+// newSalvage lets readers take damaged parts from any repository of a configuration.
+func (s *Session) newSalvage(cfg *schema.Config) *repository.Salvage {
+	salvage := &repository.Salvage{Notify: func(line string) { _, _ = fmt.Fprintln(s.Err, line) }}
+	for _, r := range cfg.Repositories {
+		salvage.Copies = append(salvage.Copies, repositoryOptions(cfg, r, s.journal))
+	}
+	return salvage
+}
+
 // all returns the opened repositories, in the order of the configuration.
 func (o opened) all() (list []*repository.Repository) {
 	for _, r := range o.cfg.Repositories {

@@ -198,7 +198,7 @@ func owner() string {
 func (s *Session) effects() effects.Options {
 	o := effects.Options{
 		Pool: s.pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
-		Manifests: &s.manifests, Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
+		Manifests: &s.manifests, Salvage: s.newSalvage(s.cfg), Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
 		ConfiguredKey: func() (string, bool) {
 			key := s.cfg.Cluster.UnlockKey
 			if !key.Known() {

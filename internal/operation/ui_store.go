@@ -48,7 +48,7 @@ func (s *Session) newUIStore(ctx context.Context) (*uiStore, error) {
 	if err := s.open(); err != nil {
 		return nil, err
 	}
-	open, err := s.side(s.cfg).openRepositories(ctx, "", "")
+	open, err := s.side(s.cfg).openToRead(ctx, "")
 	u := &uiStore{session: s, open: open}
 	u.check = func() {
 		r, err := s.judge(ctx, status.Defaults())

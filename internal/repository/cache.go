@@ -87,10 +87,10 @@ const largestCached = 32 << 20
 // openArchive decrypts and decompresses an object's own bytes.
 func (r *Repository) openArchive(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (io.ReadCloser, error) {
 	if isCommon := o.InRestic() || layout.PlainName(o.Name) == state.DataObject; r.opts.Cache == nil || !isCommon {
-		return r.decodeArchive(ctx, id, o, plain, recipients)
+		return r.decodeAnyCopy(ctx, id, o, plain, recipients)
 	}
 	content, err := r.opts.Cache.objects.get(ctx, cacheKey{r.opts.URL, r.cluster, id, o.SHA256}, func() ([]byte, bool, error) {
-		in, err := r.decodeArchive(ctx, id, o, plain, recipients)
+		in, err := r.decodeAnyCopy(ctx, id, o, plain, recipients)
 		if err != nil {
 			return nil, false, err
 		}

@@ -1,10 +1,12 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"io"
 
 	"github.com/requeen/requeen/internal/repository/archive"
+	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -17,7 +19,7 @@ func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupDa
 		return err
 	}
 	if o.Snapshot = o.Snapshot.Of(d); !o.InRestic() || o.Snapshot.Stream {
-		stream, err := r.openObject(ctx, id, o, b.PlainStored, b.Recipients)
+		stream, err := r.OpenSource(ctx, id, d)
 		if err != nil {
 			return err
 		}
@@ -31,12 +33,25 @@ func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupDa
 	if err != nil {
 		return err
 	}
-	chosen, err := r.restic(o.Snapshot.Repository, password).Choose(ctx, o.Snapshot.ID, o.Snapshot.Folder, choice)
-	if err == nil && choice.Err() == nil && to != nil {
-		err = chosen.WriteArchive(ctx, to, func(in io.Reader) io.Reader { return &counting{ctx: ctx, r: in, tell: r.opts.Reads} })
+	out := &ResumingWriter{To: to}
+	copyFrom := func(repo restic.Repository, snapshot string) error {
+		chosen, err := repo.Choose(ctx, snapshot, o.Snapshot.Folder, choice)
+		if err == nil && choice.Err() == nil && to != nil {
+			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader { return &counting{ctx: ctx, r: in, tell: r.opts.Reads} })
+		}
+		if err != nil {
+			return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)
+		}
+		return nil
 	}
+	if err = copyFrom(r.restic(o.Snapshot.Repository, password), o.Snapshot.ID); err == nil || out.err != nil {
+		return cmp.Or(err, choice.Err())
+	}
+	s, err := r.salvageWhole(ctx, err, id, d, restic.Scope{Paths: choice.Paths(), NamesOnly: to == nil})
 	if err != nil {
-		return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, err)
+		return err
 	}
-	return choice.Err()
+	*choice = *archive.NewChoice(choice.Paths())
+	out.Rewind()
+	return cmp.Or(copyFrom(s.Repository, s.ID), choice.Err())
 }

@@ -100,8 +100,8 @@ func (r *Repository) newestSnapshot(ctx context.Context, wanted func(name string
 	return state.Backup{}, state.StoredObject{}, false
 }
 
-// password decrypts the password that a backup holds in an object.
-func (r *Repository) password(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (string, error) {
+// decodePassword decrypts the password that a backup holds in an object.
+func (r *Repository) decodePassword(ctx context.Context, id string, o state.StoredObject, plain bool, recipients []string) (string, error) {
 	in, err := r.openArchive(ctx, id, o, plain, recipients)
 	if err != nil {
 		return "", err
@@ -284,17 +284,18 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	if _, err := restic.Program(); err != nil {
 		return nil, r.resticFailed(doing, err)
 	}
-	var in io.ReadCloser
-	repo := r.restic(o.Snapshot.Repository, password)
-	if o.Snapshot.Dump {
-		at, _ := layout.ParseID(id) // the backup was found by it
-		in = repo.Dump(ctx, o.Snapshot.ID, o.Snapshot.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
-	} else {
-		in = repo.Archive(ctx, o.Snapshot.ID, o.Snapshot.Folder, o.Snapshot.Stream, r.opts.Reads)
-	}
+	in := r.readSnapshot(ctx, r.restic(o.Snapshot.Repository, password), id, o.Snapshot)
 	return snapshotReader{in, func(err error) error {
 		return r.resticFailed(doing, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
 	}}, nil
+}
+
+func (r *Repository) readSnapshot(ctx context.Context, repo restic.Repository, id string, s state.Snapshot) io.ReadCloser {
+	if !s.Dump {
+		return repo.Archive(ctx, s.ID, s.Folder, s.Stream, r.opts.Reads)
+	}
+	at, _ := layout.ParseID(id) // the backup was found by it
+	return repo.Dump(ctx, s.ID, s.Folder, r.opts.Reads, func(to io.Writer, dump io.Reader) error { return archive.WritePieces(to, dump, at) })
 }
 
 type snapshotReader struct {

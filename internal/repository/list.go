@@ -200,11 +200,21 @@ func (r *Repository) read(ctx context.Context, id string, there []store.Object, 
 	if b.Checked != nil && b.Checked.Drill != nil {
 		b.Drilled(*b.Checked.Drill)
 	}
+	if b.Problem != nil && r.lacksOnlySpares(b, slices.Concat(there, shared)) {
+		b.Drilled(state.Drill{At: r.clock.Now(), Node: "this machine", Problem: b.Problem.Text, Damaged: true})
+		b.Problem = nil
+	}
 	b.Pinned = r.pinOf(ctx, id, there)
 	if forged != "" {
 		b.Problem = notSigned(forged)
 	}
 	return b, nil
+}
+
+// lacksOnlySpares reports whether an incremental backup has all objects but those that other backups can replace.
+func (r *Repository) lacksOnlySpares(b state.Backup, there []store.Object) bool {
+	needed := slices.DeleteFunc(slices.Clone(b.Stored), func(o state.StoredObject) bool { return o.InRestic() || strings.HasPrefix(o.Name, "config.tar") })
+	return slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) && r.checkSizes(b.ID, needed, there) == nil
 }
 
 // checkManifest refuses what this program did not write like this: names that

@@ -68,6 +68,8 @@ type Options struct {
 	Cache *Cache
 	// Manifests is shared by the repositories with which one run observes and stores. It may be nil.
 	Manifests *Manifests
+	// Salvage lets readers get past damage. With nil they report it.
+	Salvage *Salvage
 }
 
 // Repository is one cluster's part of a repository. Its methods may be called

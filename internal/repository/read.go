@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -42,7 +43,17 @@ func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupDa
 		return nil, err
 	}
 	object.Snapshot = object.Snapshot.Of(d)
-	return r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
+	in, err := r.openObject(ctx, id, object, b.PlainStored, b.Recipients)
+	if err != nil || !object.InRestic() {
+		return in, err
+	}
+	return &resumingReader{ReadCloser: in, reopen: func(failure error) (io.ReadCloser, error) {
+		s, err := r.salvageWhole(ctx, failure, id, d, restic.Scope{})
+		if err != nil {
+			return nil, err
+		}
+		return s.Open(ctx), nil
+	}}, nil
 }
 
 // OpenOwn is OpenObject of the object's own bytes. Where restic holds its data, these are the password.
@@ -254,7 +265,7 @@ func (r *Repository) VerifyWanted(ctx context.Context, id string, wanted func(ob
 		if err == nil {
 			err = r.holds(ctx, id, o)
 		}
-		if err != nil {
+		if err = r.verifyReplacement(ctx, b, o, err); err != nil {
 			faults = append(faults, repoerr.Failed(r.url, o.Name+" of backup "+id+" can't be read", "The backup can't be used until it can", "fix what the message names", err))
 		}
 	}

@@ -66,6 +66,24 @@ func (s *Search) read(ctx context.Context, b *state.Backup, d state.BackupData, 
 	if snapshot.ID == "" || snapshot.Stream {
 		return s.inArchive(ctx, b.ID, d, wants)
 	}
+	list, err := s.inRestic(ctx, b, d, inSnapshot)
+	if err == nil || errors.Is(err, ErrNoDirectory) {
+		return list, err
+	}
+	salvaged, err := s.repo.salvageWhole(ctx, err, b.ID, d, restic.Scope{NamesOnly: true})
+	if err != nil {
+		return nil, err
+	}
+	search, err := salvaged.NewSearch(ctx, s.accepts)
+	if err != nil {
+		return nil, err
+	}
+	snapshot.ID = salvaged.ID
+	return inSnapshot(search, snapshot)
+}
+
+func (s *Search) inRestic(ctx context.Context, b *state.Backup, d state.BackupData, inSnapshot func(*restic.Search, state.Snapshot) ([]Match, error)) ([]Match, error) {
+	snapshot := b.SnapshotOf(d)
 	doing := "reading " + snapshot.Repository + " for backup " + b.ID
 	if s.byRestic[snapshot.Repository] == nil {
 		trusted, o, err := s.repo.object(ctx, b.ID, d.Object)

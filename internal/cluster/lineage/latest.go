@@ -31,12 +31,18 @@ func Fault(b *state.Backup, now time.Time) string {
 		return b.Problem.Text
 	case b.Verified == "":
 		return "it was never verified"
-	case len(b.Suspect) > 0:
+	case len(b.Suspect) > 0 && !isSalvageable(b):
 		return "it is suspect: " + strings.TrimSuffix(strings.ReplaceAll(strings.Join(b.Suspect, "; "), ".; ", "; "), ".")
 	case b.TakenAt.After(now.Add(MaxSkew)):
 		return "it is dated " + words.Time(b.TakenAt) + ", which is in the future"
 	}
 	return ""
+}
+
+// isSalvageable reports whether the only doubt about a backup is damage that a restore may get past. An incremental
+// backup loses single files at most, and a plan opens its swarm before it relies on that.
+func isSalvageable(b *state.Backup) bool {
+	return len(b.Suspect) == 1 && b.StoredDamaged() && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic)
 }
 
 // Selector decides which backup "latest" means, for every command.

@@ -20,6 +20,9 @@ type Choice struct {
 // NewChoice takes clean paths that are relative to the top of a source.
 func NewChoice(paths []string) *Choice { return &Choice{paths: paths, missing: slices.Clone(paths)} }
 
+// Paths returns the chosen paths.
+func (c *Choice) Paths() []string { return c.paths }
+
 // MissingError names the paths that a source lacks.
 type MissingError struct{ Paths []string }
 

@@ -139,9 +139,14 @@ func (t *trees) readKey(ctx context.Context) error {
 
 // readJSON returns the text of an index or a snapshot.
 func (t *trees) readJSON(ctx context.Context, dir, id string) (text []byte, err error) {
-	if text, err = t.readFile(ctx, dir, id); err == nil {
-		text, err = t.key.open(text)
+	if text, err = t.readFile(ctx, dir, id); err != nil {
+		return nil, err
 	}
+	return t.key.openJSON(text)
+}
+
+func (k masterKey) openJSON(sealed []byte) ([]byte, error) {
+	text, err := k.open(sealed)
 	if err == nil && bytes.HasPrefix(text, []byte{compressedFile}) {
 		return archive.DecompressAll(text[1:])
 	}

@@ -48,7 +48,23 @@ func (r Repository) dump(ctx context.Context, snapshot, name string, reads func(
 	if errors.Is(err, errMissing) && r.Check(ctx, snapshot) == nil {
 		return errors.New("its restic repository was pruned while it was read")
 	}
+	if base := path.Base(name); err == nil && base != StreamName && base != DumpName {
+		return r.checkDirectories(ctx, snapshot, strings.TrimPrefix(name, "/"))
+	}
 	return r.explain(ctx, err)
+}
+
+// checkDirectories reads the directories of a folder. At an unreadable one the dump of restic 0.14 ends with status 0.
+func (r Repository) checkDirectories(ctx context.Context, snapshot, folder string) error {
+	search, err := r.NewSearch(ctx, func(string) bool { return false })
+	if err == nil {
+		_, err = search.In(ctx, snapshot, folder)
+	}
+	if !isDamage(err) {
+		return err
+	}
+	readable, err := NewSalvager(r).Salvage(ctx, snapshot, Scope{Folder: folder, NamesOnly: true}, nil) // the damage may be elsewhere in a pack
+	return cmp.Or(err, readable.Damage)
 }
 
 // Archive returns a folder of a snapshot, or with "" all of it, as a tar archive from ./ on. Of a tree it has the

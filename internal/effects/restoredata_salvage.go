@@ -1,0 +1,102 @@
+package effects
+
+import (
+	"context"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// salvagedSource is the readable part of a source. The run keeps it, since to find it all of the source is read.
+type salvagedSource struct {
+	*repository.Salvaged
+	loss    string // names the lost files and their older versions; "" if none is lost
+	refusal error  // set if the part must not be restored
+}
+
+// restoreReadable is Host.RestoreData that gets past the damage of a snapshot of files. A stream does that by itself.
+func (w *World) restoreReadable(ctx context.Context, repo *repository.Repository, h *host.Host, d ports.DataRestore, held state.BackupData, r host.DataRestore,
+	progress func(ports.StoreProgress)) (host.DataRestored, error) {
+	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
+	key := [3]string{d.Repository, d.Backup, held.ID()}
+	known, _ := w.salvaged.Load(key)
+	s, isKnown := known.(salvagedSource)
+	if !isKnown {
+		done, err := h.RestoreData(ctx, r, openCounted(repo, d.Backup, held, progress))
+		if r.Snapshot == nil || !isAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
+			return done, err
+		}
+		if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, err, reads); err != nil {
+			return done, err
+		}
+		if s.judge(ctx, held); ctx.Err() != nil {
+			return done, ctx.Err()
+		}
+		w.salvaged.Store(key, s)
+	}
+	if err := s.permit(ctx, h, d, r); err != nil {
+		return host.DataRestored{}, err
+	}
+	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Folder: held.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
+		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
+			return run(ctx, host.ResticLink{Password: password, Conn: conn})
+		})
+	}}
+	return h.RestoreData(ctx, r, nil)
+}
+
+// judge sets the loss or the refusal.
+func (s *salvagedSource) judge(ctx context.Context, held state.BackupData) {
+	switch {
+	case s.IsAllLost():
+		s.refusal = s.LossError(ctx, held)
+	case slices.ContainsFunc(s.Lost, func(l repository.Loss) bool { return isDatabasePart(held, l) }):
+		s.refusal = diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
+			Detail: s.LossText(held) + " A database is not restored with a file missing.", Remedy: s.LastWholeCopy(ctx, held)}
+	case len(s.Lost) > 0:
+		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held)
+	}
+}
+
+// permit returns nil if the readable part may be unpacked.
+func (s *salvagedSource) permit(ctx context.Context, h *host.Host, d ports.DataRestore, r host.DataRestore) error {
+	switch {
+	case s.loss == "":
+		return s.refusal
+	case d.Incomplete == nil:
+		return errors.New(s.loss)
+	}
+	place, err := h.LookData(ctx, r)
+	if err != nil {
+		return err
+	}
+	return d.Incomplete(s.loss, place.Filled && d.Replace)
+}
+
+// isDatabasePart reports whether a lost file or directory may belong to a database.
+func isDatabasePart(held state.BackupData, l repository.Loss) bool {
+	overlaps := func(dir string) bool {
+		dir, lost := path.Join("/", dir), "/"+l.Path
+		return dir == "/" || state.Within(lost, dir) || state.Within(dir, lost)
+	}
+	isOwner := func(db state.Database) bool {
+		if db.Kind == database.SQLite { // the backup does not record its files
+			return l.IsDirectory
+		}
+		return overlaps(db.Directory)
+	}
+	_, hasSQLiteName := database.MayBeSQLite(l.Path)
+	isThumbnails := strings.EqualFold(path.Base(l.Path), "Thumbs.db")
+	isSQLite := hasSQLiteName && !isThumbnails || database.IsSQLite(l.Head) || slices.ContainsFunc(database.SQLiteLogs, l.HasSibling)
+	return isSQLite || slices.ContainsFunc(held.Databases, isOwner) || slices.ContainsFunc(held.Instances, func(i state.Instance) bool { return overlaps(i.Directory) })
+}

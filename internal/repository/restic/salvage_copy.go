@@ -1,0 +1,216 @@
+package restic
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"syscall"
+
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+)
+
+// isDamage reports whether an error is a fault of one file. Any other error may pass, and must not count as a loss.
+func isDamage(err error) bool {
+	kinds := []error{ErrDamaged, fs.ErrNotExist, syscall.EIO, repoerr.ErrTooLong}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+}
+
+// salvagedCopy is one copy of a repository, with an index that is made of its readable index files and pack headers.
+type salvagedCopy struct {
+	trees
+	listing    []entry            // its keys and index files when the index was made
+	indexes    []string           // the readable index files
+	headers    map[string][]byte  // of the packs that those lack, decrypted
+	packSizes  map[string]int64   // nil until the index is made
+	treePlaces map[string][]place // a blob may be stored more than once
+	damage     error              // of an index file
+}
+
+// isUnchanged reports whether the index is still valid: a backup or a prune may have run, or a share was unmounted.
+func (c *salvagedCopy) isUnchanged(ctx context.Context) (bool, []entry, error) {
+	keys, err := c.files(ctx, keysDir)
+	if err != nil {
+		return false, nil, err
+	}
+	indexes, err := c.files(ctx, indexDir)
+	listing := slices.Concat(keys, indexes)
+	return c.packSizes != nil && slices.Equal(listing, c.listing), listing, err
+}
+
+// rebuildIndex makes the index in memory, unless it is still valid.
+func (c *salvagedCopy) rebuildIndex(ctx context.Context, key masterKey, reads func(int64)) error {
+	isValid, listing, err := c.isUnchanged(ctx)
+	if err != nil || isValid {
+		return err
+	}
+	*c = salvagedCopy{trees: trees{Repository: c.Repository, key: key}, listing: listing, headers: map[string][]byte{}, treePlaces: map[string][]place{}}
+	isIndexed := map[string]bool{}
+	note := func(at place) {
+		if isIndexed[at.pack] = true; at.Type == treeBlob {
+			c.treePlaces[at.ID] = append(c.treePlaces[at.ID], at)
+		}
+	}
+	indexes, err := c.files(ctx, indexDir)
+	if err != nil {
+		return err
+	}
+	for _, f := range indexes {
+		switch err := c.visitIndex(ctx, f.Name, note); {
+		case err == nil:
+			c.indexes = append(c.indexes, f.Name)
+		case isDamage(err):
+			c.damage = err
+		default:
+			return err
+		}
+	}
+	packs, err := c.files(ctx, dataDir)
+	if err != nil {
+		return err
+	}
+	sizes := map[string]int64{}
+	for _, pack := range packs {
+		if sizes[pack.Name] = pack.Size; isIndexed[pack.Name] {
+			continue
+		}
+		header, err := c.readHeader(ctx, pack)
+		if err != nil && !isDamage(err) {
+			return err
+		}
+		c.headers[pack.Name] = header
+		visitHeader(pack.Name, header, note)
+		reads(int64(len(header)))
+	}
+	c.packSizes = sizes
+	return nil
+}
+
+func (c *salvagedCopy) visitIndex(ctx context.Context, id string, visit func(place)) error {
+	text, err := c.readJSON(ctx, indexDir, id)
+	if err != nil {
+		return err
+	}
+	return visitPlaces(text, visit)
+}
+
+// readHeader returns the list of blobs at the end of a pack. The pack's last four bytes are its length.
+func (c *salvagedCopy) readHeader(ctx context.Context, pack entry) ([]byte, error) {
+	end, err := c.readRange(ctx, pack, pack.Size-4, 4)
+	if err != nil {
+		return nil, err
+	}
+	length := int64(binary.LittleEndian.Uint32(end))
+	sealed, err := c.readRange(ctx, pack, pack.Size-4-length, length)
+	if err != nil {
+		return nil, err
+	}
+	return c.key.open(sealed)
+}
+
+// visitHeader visits the entries of a header. Each has a type, a length, a plain length if it is compressed, and an ID.
+func visitHeader(pack string, header []byte, visit func(place)) {
+	const treeBit, compressedBit, idSize, plainEntry = 1, 2, 32, 37
+	for offset := int64(0); len(header) >= plainEntry; {
+		b, size := indexBlob{Type: "data", Offset: offset, Length: int64(binary.LittleEndian.Uint32(header[1:]))}, plainEntry
+		if header[0]&treeBit != 0 {
+			b.Type = treeBlob
+		}
+		if header[0]&compressedBit != 0 {
+			b.Uncompressed, size = int64(binary.LittleEndian.Uint32(header[5:])), min(size+4, len(header))
+		}
+		b.ID = hex.EncodeToString(header[size-idSize : size])
+		visit(place{pack, b})
+		header, offset = header[size:], offset+b.Length
+	}
+}
+
+func (c *salvagedCopy) readRange(ctx context.Context, pack entry, offset, length int64) ([]byte, error) {
+	if offset < 0 || length <= 0 || offset+length > pack.Size {
+		return nil, fmt.Errorf("%w: the pack %s is missing or too short", ErrDamaged, pack.Name)
+	}
+	in, _, err := c.Store.OpenRange(ctx, c.Repository.key(dataDir, pack.Name), offset, length)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = in.Close() }()
+	content := make([]byte, length)
+	_, err = io.ReadFull(in, content)
+	return content, cmp.Or(err, ctx.Err())
+}
+
+// readSpan returns the stored bytes from the start of one blob to the end of another in the same pack.
+func (c *salvagedCopy) readSpan(ctx context.Context, first, last place) ([]byte, error) {
+	return c.readRange(ctx, entry{first.pack, c.packSizes[first.pack]}, first.Offset, last.Offset+last.Length-first.Offset)
+}
+
+// findData returns the places of the wanted data blobs by pack, each list in the pack's order.
+func (c *salvagedCopy) findData(ctx context.Context, wanted map[string]bool) (map[string][]place, error) {
+	byPack := map[string][]place{}
+	note := func(at place) {
+		if at.Type != treeBlob && wanted[at.ID] {
+			byPack[at.pack] = append(byPack[at.pack], at)
+		}
+	}
+	for _, id := range c.indexes {
+		if err := c.visitIndex(ctx, id, note); err != nil {
+			return nil, err
+		}
+	}
+	for pack, header := range c.headers {
+		visitHeader(pack, header, note)
+	}
+	for _, list := range byPack {
+		slices.SortFunc(list, func(a, b place) int { return cmp.Compare(a.Offset, b.Offset) })
+	}
+	return byPack, nil
+}
+
+// largestCorrected bounds the size of a file in which every bit is tried. Keys and snapshots are far smaller.
+const largestCorrected = 4 << 10
+
+// readSmall returns a key or a snapshot, also beside an error for its damage. All data depend on these files, so one
+// flipped bit is corrected: their names are their digests.
+func (r Repository) readSmall(ctx context.Context, dir, id string) ([]byte, error) {
+	content, err := store.ReadAll(ctx, r.Store, r.key(dir, id), mostFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %s/%s is missing", ErrDamaged, dir, id)
+	}
+	if err != nil || idOf(content) == id {
+		return content, err
+	}
+	for bit := 0; len(content) <= largestCorrected && bit < 8*len(content); bit++ {
+		if content[bit/8] ^= 1 << (bit % 8); idOf(content) == id {
+			return content, fmt.Errorf("%w: %s/%s has a flipped bit", ErrDamaged, dir, id)
+		}
+		content[bit/8] ^= 1 << (bit % 8)
+	}
+	return content, fmt.Errorf("%w: %s/%s has other bytes than were stored", ErrDamaged, dir, id)
+}
+
+// borrowedPacks is a store that has only packs of other stores, under new names.
+type borrowedPacks struct {
+	store.Store
+	origins map[string]packOrigin // by key
+}
+
+type packOrigin struct {
+	store store.Store
+	key   string
+}
+
+func (borrowedPacks) List(context.Context, string) ([]store.Object, error) { return nil, nil }
+
+func (b borrowedPacks) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
+	origin, exists := b.origins[key]
+	if !exists {
+		return nil, 0, fs.ErrNotExist
+	}
+	return origin.store.OpenRange(ctx, origin.key, offset, length)
+}
