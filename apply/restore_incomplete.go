@@ -9,16 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// incompleteWords follow the source in the complaint about its lost files.
-const incompleteWords = " is incomplete. "
-
-func isIncomplete(c journal.Record) bool { return strings.Contains(c.Text, incompleteWords) }
-
 // allowIncomplete decides whether the step's source is restored without its lost files, and records the loss.
 // No plan shows the loss, so a plan's digest or a typed name does not approve it.
 func (t *task) allowIncomplete(loss string, replacesData bool) error {
 	source := sourceOf(t.step)
-	text := "The copy of " + source + incompleteWords + loss
+	text := "The copy of " + source + " is incomplete. " + loss
 	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.step.Node,
 		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
 		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" + strings.Join(append(NeedsApproval(t.plan), diag.IncompleteCopy), ",")}

@@ -21,8 +21,10 @@ With -out the files are written into DIR, with their modes and times; they belon
 Nothing is written over, and nothing outside DIR. Links that lead out of DIR, devices and pipes
 are left out and named. -out=- writes one file to the standard output.
 
-The archive is read to its end, so that damage is found. Then nothing that was written into
-DIR stays. To put a whole volume back in its place, use
+The archive is read to its end, so that damage is found. Damaged parts come from another
+repository. If none has them, the exit status is 1: of an incremental backup the other files
+are written and the lost ones named, and of a full archive nothing stays in DIR.
+To put a whole volume back in its place, use
 requeen plan -restore=latest -only=volume.pgdata.
 
 Exit status: 0 if all went well; 1 after an error, if no file fits a PATH, or if something was

@@ -199,7 +199,6 @@ const (
 	ServicesNotResumed    = "RQ431"
 	CommandAfterFailed    = "RQ450"
 	NoClusterLock         = "RQ456"
-	FilesLost             = "RQ457"
 	ApprovalLapsed        = "RQ440"
 	NotGivenUp            = "RQ441"
 )
@@ -394,7 +393,6 @@ var codes = []Code{
 	{WrittenSince, Destructive, "Newer data is set aside", "A service was started again before its data was restored, for instance by docker stack deploy, and began with empty data. requeen still restores the backup's data. What the service has written meanwhile is moved to a directory beside it and stays there until you delete it.", "Approve it. To keep the current data instead: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan. To list afterwards what was set aside: requeen status"},
 	{RestoreOvertaken, Refusal, "Services run without their restored data", "A data restore was interrupted, and its services were started again before it had finished, for instance by docker stack deploy. Their current data may be worth more than the backup, so requeen changes nothing until you choose.", "To restore the backup: requeen plan -restore=ID -only=volume.NAME. To keep the current data: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan"},
 	{IncompleteCopy, Refusal, "An incomplete copy would replace data", "The backup is damaged, and no repository has some of the files. The volume or directory holds data now, perhaps these very files. It was left as it is.", "Use another backup. Or restore the other files: repeat the command, with RQ296 among the codes of -approve."},
-	{FilesLost, Refusal, "Files are missing from the restored data", "The backup is damaged, and no repository has the files that the message names. All other files were restored.", "Take older versions of the files, if the message offers any. Find out what damaged the repository. Then make a new backup: requeen backup run"},
 	{DataUsed, Refusal, "The data is in use", "A container uses the volume or directory that should be replaced. It would continue to write to the old data. A restore stops the services and containers that its plan names, but no job and no container that was started with --rm.", "Stop the container (docker stop NAME), or let the job end. Then: requeen apply"},
 	{DataNotRead, Refusal, "Application data could not be read", "requeen could not stop the application, or could not read and store all of its data. The services are scaled up again. No backup was made.", "Fix what the message names, then: requeen apply. Or set on_error = \"continue\" for this data."},
 	{ServicesNotResumed, Refusal, "Services are still scaled to 0", "requeen scaled them down to read their data and could not scale them up again. Each service has its old scale in the label io.requeen.scale.", "To scale them up again: requeen apply. Or by hand, with the N that docker service inspect shows in io.requeen.scale: docker service scale SERVICE=N, then docker service update --label-rm io.requeen.scale SERVICE"},

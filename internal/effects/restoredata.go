@@ -41,7 +41,7 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 		}
 	}
 	if isTree(stored) {
-		return repo.VerifySource(ctx, d.Backup, held)
+		return w.verifyReadable(ctx, repo, d, held)
 	}
 	object, err := repo.OpenSource(ctx, d.Backup, held)
 	if err != nil {

@@ -28,23 +28,22 @@ type salvagedSource struct {
 func (w *World) restoreReadable(ctx context.Context, repo *repository.Repository, h *host.Host, d ports.DataRestore, held state.BackupData, r host.DataRestore,
 	progress func(ports.StoreProgress)) (host.DataRestored, error) {
 	reads := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n}) }
-	key := [3]string{d.Repository, d.Backup, held.ID()}
-	known, _ := w.salvaged.Load(key)
+	known, _ := w.salvaged.Load(salvageKey(d))
 	s, isKnown := known.(salvagedSource)
 	if !isKnown {
 		done, err := h.RestoreData(ctx, r, openCounted(repo, d.Backup, held, progress))
 		if r.Snapshot == nil || !isAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
 			return done, err
 		}
-		if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, err, reads); err != nil {
+		if s, err = w.salvage(ctx, repo, d, held, err, reads); err != nil {
 			return done, err
 		}
-		if s.judge(ctx, held); ctx.Err() != nil {
-			return done, ctx.Err()
-		}
-		w.salvaged.Store(key, s)
 	}
-	if err := s.permit(ctx, h, d, r); err != nil {
+	place, err := h.LookData(ctx, r)
+	if err == nil {
+		err = s.permit(d, place.Filled)
+	}
+	if err != nil {
 		return host.DataRestored{}, err
 	}
 	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Folder: held.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
@@ -55,8 +54,28 @@ func (w *World) restoreReadable(ctx context.Context, repo *repository.Repository
 	return h.RestoreData(ctx, r, nil)
 }
 
-// judge sets the loss or the refusal.
-func (s *salvagedSource) judge(ctx context.Context, held state.BackupData) {
+// verifyReadable checks a snapshot of files that can't be unpacked yet.
+func (w *World) verifyReadable(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData) error {
+	err := repo.VerifySource(ctx, d.Backup, held)
+	if !errors.Is(err, repoerr.ErrDigest) {
+		return err
+	}
+	s, err := w.salvage(ctx, repo, d, held, err, nil)
+	if err != nil {
+		return err
+	}
+	return s.permit(d, true)
+}
+
+func salvageKey(d ports.DataRestore) [4]string {
+	return [4]string{d.Repository, d.Backup, d.Kind, d.Name}
+}
+
+// salvage finds the readable part of a source after a failure. Without damage it returns that failure.
+func (w *World) salvage(ctx context.Context, repo *repository.Repository, d ports.DataRestore, held state.BackupData, failure error, reads func(int64)) (s salvagedSource, err error) {
+	if s.Salvaged, err = repo.SalvageSource(ctx, d.Backup, held, failure, reads); err != nil {
+		return s, err
+	}
 	switch {
 	case s.IsAllLost():
 		s.refusal = s.LossError(ctx, held)
@@ -66,21 +85,21 @@ func (s *salvagedSource) judge(ctx context.Context, held state.BackupData) {
 	case len(s.Lost) > 0:
 		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held)
 	}
+	if ctx.Err() == nil {
+		w.salvaged.Store(salvageKey(d), s)
+	}
+	return s, ctx.Err()
 }
 
 // permit returns nil if the readable part may be unpacked.
-func (s *salvagedSource) permit(ctx context.Context, h *host.Host, d ports.DataRestore, r host.DataRestore) error {
+func (s *salvagedSource) permit(d ports.DataRestore, isFilled bool) error {
 	switch {
 	case s.loss == "":
 		return s.refusal
 	case d.Incomplete == nil:
 		return errors.New(s.loss)
 	}
-	place, err := h.LookData(ctx, r)
-	if err != nil {
-		return err
-	}
-	return d.Incomplete(s.loss, place.Filled && d.Replace)
+	return d.Incomplete(s.loss, isFilled && d.Replace)
 }
 
 // isDatabasePart reports whether a lost file or directory may belong to a database.
