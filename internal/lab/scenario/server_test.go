@@ -33,11 +33,23 @@ func TestOrdinaryServer(t *testing.T) {
 		t.Fatal("the applications' answers don't show the change")
 	}
 
-	must(t, s.lab.Break(s.ctx, s.manager, lab.Destroy, lab.BreakOptions{}))
-	must(t, s.lab.Heal(s.ctx, s.manager))
+	s.replaceManager()
 	s.applies(0)
 	must(t, s.lab.WaitServer(s.ctx, server))
 	if have := checksums(); have != second {
 		t.Errorf("after the second night the applications answered\n%s\nand now they answer\n%s", second, have)
+	}
+
+	// Once more, with a flipped bit in a new upload and without an index.
+	uploads := server.Applications()[0].Sources[0]
+	s.on(s.manager, "echo last upload >"+uploads.Path+"/last.jpg")
+	s.does("apply", "-auto-approve", "-backup")
+	s.flipBit("last upload\n")
+	s.removeStored("*.restic/*/index/*")
+	s.replaceManager()
+	s.prints(s.applies(1), "volume."+uploads.Volume+" is incomplete", `"last.jpg"`)
+	must(t, s.lab.WaitServer(s.ctx, server))
+	if have := checksums(); have != second {
+		t.Errorf("without the last upload the applications answered\n%s\nand now they answer\n%s", second, have)
 	}
 }
