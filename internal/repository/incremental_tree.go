@@ -17,11 +17,17 @@ func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
 	return &tree{repo: r, id: id, held: d}
 }
 
+// Tree is Repository.Tree of the readable files.
+func (s *Salvaged) Tree(d state.BackupData) staging.Source {
+	return &tree{repo: s.repo, id: s.backup.ID, held: d, salvaged: s}
+}
+
 type tree struct {
-	repo   *Repository
-	id     string
-	held   state.BackupData
-	opened *restic.Tree
+	salvaged *Salvaged // nil for an undamaged source
+	repo     *Repository
+	id       string
+	held     state.BackupData
+	opened   *restic.Tree
 }
 
 func (t *tree) Listing(ctx context.Context) (list []staging.Directory, err error) {
@@ -46,7 +52,9 @@ func (t *tree) read(ctx context.Context, use func() error) error {
 	if err != nil {
 		return err
 	}
-	if t.opened == nil {
+	if t.opened == nil && t.salvaged != nil {
+		t.opened, err = t.salvaged.Repository.Tree(ctx, t.salvaged.ID, t.held.Folder)
+	} else if t.opened == nil {
 		t.opened, err = t.repo.restic(o.Snapshot.Repository, password).Tree(ctx, o.Snapshot.ID, t.held.Folder)
 	}
 	if err == nil {

@@ -154,7 +154,13 @@ func (r *Repository) salvage(ctx context.Context, id string, d state.BackupData,
 	if err != nil {
 		return nil, r.resticFailed("reading "+name+" for backup "+id, err)
 	}
-	return &Salvaged{Salvaged: readable, repo: r, backup: b, object: o}, nil
+	own, err := r.opts.Salvage.open(ctx, r.opts)
+	if err != nil {
+		return nil, err
+	}
+	lasting := *r // the result outlives its first reader
+	lasting.store = own.store
+	return &Salvaged{Salvaged: readable, repo: &lasting, backup: b, object: o}, nil
 }
 
 // password returns the password that a backup holds in an object. All backups in a restic repository have the same one.
