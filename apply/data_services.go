@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -84,6 +85,18 @@ func (t *task) restServices(ctx context.Context) error {
 }
 
 func (t *task) servicesDown(ctx context.Context, services []string) error {
+	var scaled []string
+	err := t.stop(ctx, ports.Workloads{Services: services}, func(ctx context.Context, some ports.Workloads) error {
+		defer func() { scaled = some.Services }()
+		return t.scaleDown(ctx, slices.DeleteFunc(slices.Clone(some.Services), func(name string) bool { return slices.Contains(scaled, name) }))
+	})
+	if err != nil {
+		return err
+	}
+	return t.awaitRest(ctx, services)
+}
+
+func (t *task) scaleDown(ctx context.Context, services []string) error {
 	began := t.Clock.Now()
 	for _, name := range services {
 		if t.stopAsked() {
@@ -101,7 +114,7 @@ func (t *task) servicesDown(ctx context.Context, services []string) error {
 		}
 	}
 	t.deadline = t.deadline.Add(t.Clock.Now().Sub(began)) // the tasks have their time, whatever was waited for
-	return t.awaitRest(ctx, services)
+	return nil
 }
 
 // rest takes the tasks of a service away and journals its scale: a pipeline may replace the labels that

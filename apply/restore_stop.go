@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/plan"
 )
@@ -42,7 +43,25 @@ func withholdServices(ctx context.Context, t *task) error {
 		return err
 	}
 	t.holdImages(ctx, t.step.DataRestore.Services)
-	return t.dataTell(ctx, "Scaling the services to 0", t.Recoverer.Withhold)
+	all := ports.Workloads{Services: t.dataRestore().Services, Containers: map[string][]string{}}
+	steps := lists.Filter(t.plan.Steps[t.step.ID:], func(s plan.Step) bool {
+		return s.Kind == plan.StopContainers && s.DataRestore.ID == t.step.DataRestore.ID && len(all.Services) > 0
+	})
+	for _, s := range steps { // a container may be a service's client, or its database
+		all.Containers[s.Node] = restore.ContainerNames(s.Containers)
+	}
+	return t.stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+		err := t.dataTell(ctx, "Scaling the services to 0", func(ctx context.Context, d DataRestore) error {
+			d.StopsLater = lists.Filter(d.Services, func(name string) bool { return !slices.Contains(some.Services, name) })
+			return t.Recoverer.Withhold(ctx, d)
+		})
+		for _, s := range steps {
+			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
+				_ = t.Containers.StopContainers(ctx, t.runner.task(s).shape(), names) // their own step tries again, and reports a failure
+			}
+		}
+		return err
+	})
 }
 
 func waitWithheld(ctx context.Context, t *task) (string, error) {
@@ -50,7 +69,11 @@ func waitWithheld(ctx context.Context, t *task) (string, error) {
 }
 
 func stopContainers(ctx context.Context, t *task) error {
-	return t.acted(ctx, "Stopping containers on "+t.step.Node, t.Containers.StopContainers(ctx, t.shape(), restore.ContainerNames(t.step.Containers)))
+	node := t.step.Node
+	all := ports.Workloads{Containers: map[string][]string{node: restore.ContainerNames(t.step.Containers)}}
+	return t.stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+		return t.acted(ctx, "Stopping containers on "+node, t.Containers.StopContainers(ctx, t.shape(), some.Containers[node]))
+	})
 }
 
 // containersToStop returns the containers that the step's restore stops on its node.

@@ -21,6 +21,8 @@ type DataRestore struct {
 	// InPlaceOf are the IDs of former restores that end with this one.
 	InPlaceOf []string
 	Services  []string
+	// StopsLater are those of the services that Withhold only records. Another call scales them to 0, after their clients.
+	StopsLater []string
 	// Homes are the nodes on which services start once their volumes are back, by the services' names.
 	Homes      map[string]state.Home
 	Repository string

@@ -2,7 +2,9 @@ package database
 
 import (
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 )
 
 // The methods by which any kind may be copied while it runs. Each Tool is a further one.
@@ -69,11 +71,39 @@ func MethodOfAnswer(answer string) string {
 	return BySnapshot
 }
 
-// SnapshotCommand has a server write its snapshot. It runs as the server's user, with the variables env.
-func (k Kind) SnapshotCommand(c Container) (command, env []string) {
-	args, env := k.Snapshot.Login(c)
-	return k.command("snapshot", args...), env
+// IsInMemory reports whether a server of the kind loses writes if it is killed before it has saved them.
+func (k Kind) IsInMemory() bool { return k.Snapshot.Login != nil }
+
+// Login has the commands for a server whose kind has a Snapshot. They run as the server's user, with the variables Env.
+type Login struct {
+	Env  []string
+	kind Kind
+	args []string
 }
+
+// Login finds out how a server is reached.
+func (k Kind) Login(c Container) *Login {
+	args, env := k.Snapshot.Login(c)
+	return &Login{Env: env, kind: k, args: args}
+}
+
+// SnapshotCommand has the server write its snapshot while it serves.
+func (l *Login) SnapshotCommand() []string { return l.kind.command("snapshot", l.args...) }
+
+// WriteBlock is how long a server acknowledges no write after a SaveCommand. The block ends by itself, since requeen
+// may be killed before it has stopped the server.
+const WriteBlock = 2 * time.Minute
+
+// SaveCommand has the server block writes, and save all that it has acknowledged.
+func (l *Login) SaveCommand() []string {
+	return append(l.kind.command("save", strconv.FormatInt(WriteBlock.Milliseconds(), 10)), l.args...)
+}
+
+// UnblockCommand ends the block of a SaveCommand.
+func (l *Login) UnblockCommand() []string { return l.kind.command("unblock", l.args...) }
+
+// ShutdownCommand ends the server as its stop signal would.
+func (l *Login) ShutdownCommand() []string { return l.kind.command("shut_down", l.args...) }
 
 // Method returns the method that is tried first for most databases of the kind.
 func (k Kind) Method() string {

@@ -10,6 +10,7 @@ ask() {
 
 # redis_login sets address to the first at which the server answers, and exports the one of RQ_PASSWORD_1, _2… that it accepts.
 redis_login() { # ADDRESS…
+	cli=$(command -v redis-cli || command -v valkey-cli) || fail "the image has no $kind-cli"
 	unset REDISCLI_AUTH VALKEYCLI_AUTH
 	said='it listens at no socket and no port' number=0
 	for address; do
@@ -24,13 +25,16 @@ redis_login() { # ADDRESS…
 	fail "no login was found: its password is not in the container's command, variables or configuration file"
 }
 
+needs_snapshot() { # or prints why not
+	case $(ask info persistence) in *aof_enabled:1*) echo log && return 1 ;; esac
+	[ "$(ask config get save)" != save ] || { echo nothing && return 1; }
+}
+
 # snapshot prints "saved". It prints "log" where the server keeps an append-only file instead, and "nothing" where it
 # is to keep no data.
 snapshot() { # ADDRESS…
-	cli=$(command -v redis-cli || command -v valkey-cli) || fail "the image has no $kind-cli"
 	redis_login "$@"
-	case $(ask info persistence) in *aof_enabled:1*) echo log && exit ;; esac
-	[ "$(ask config get save)" != save ] || { echo nothing && exit; }
+	needs_snapshot || exit 0
 	# One that is under way began before the backup.
 	while said=$(ask bgsave); do
 		case $said in *'already in progress'* | *'child process'*) sleep 1 ;; *) break ;; esac
@@ -41,6 +45,29 @@ snapshot() { # ADDRESS…
 	done
 	case $said in *rdb_bgsave_in_progress:0*rdb_last_bgsave_status:ok*) echo saved ;; *) fail "the server could not write its snapshot" ;; esac
 }
+
+# The block of writes is renewed after the save, which may outlast it. Redis before 6.2 can only block all commands,
+# so it saves and blocks in one transaction.
+save() { # MILLISECONDS ADDRESS…
+	block=$1
+	shift
+	redis_login "$@"
+	blocked=$(ask client pause "$block" write)
+	needs_snapshot || exit 0
+	while said=$(ask save); do
+		case $said in *'already in progress'*) sleep 1 ;; *) break ;; esac
+	done
+	[ "$said" = OK ] || fail "it could not write its snapshot, and its log says why ($said)"
+	if [ "$blocked" = OK ]; then
+		said=$(printf '%s\n' "client pause $block write" 'info persistence' | ask)
+		case $said in OK*rdb_changes_since_last_save:0*) ;; *) fail "it has accepted writes since its snapshot" ;; esac
+	else
+		said=$(printf '%s\n' multi save "client pause $block" exec | ask)
+		case $said in *QUEUED?OK?OK) ;; *) fail "it does not block writes: $blocked" ;; esac
+	fi
+}
+unblock() { redis_login "$@" && ask client unpause; }
+shut_down() { redis_login "$@" && ask shutdown; }
 
 redis_answers() { case $("$tool" -s "$PWD/drill.sock" dbsize) in '' | *[!0-9]*) return 1 ;; esac; }
 redis_starts() { # OPTION…

@@ -13,7 +13,8 @@ func TestEveryKindIsComplete(t *testing.T) {
 		if k.Name == "" || k.Title == "" || Named(k.Name).Title != k.Title {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
-		for function, isNeeded := range map[string]bool{"drill": true, "copy": k.Tool.Method != "", "snapshot": k.Snapshot.Login != nil, "survey": k.Omissions != nil, "dump": k.HasDump, "restore": k.HasDump} {
+		for function, isNeeded := range map[string]bool{"drill": true, "copy": k.Tool.Method != "", "snapshot": k.Snapshot.Login != nil, "save": k.IsInMemory(),
+			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "dump": k.HasDump, "restore": k.HasDump} {
 			command := k.command("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {

@@ -99,26 +99,36 @@ func (s Side) eachService(ctx context.Context, list []state.MovedService, f func
 // stopPatience is how long tasks may take to end.
 const stopPatience = 15 * time.Minute
 
-// StopServices takes the tasks of the move's services away, and waits until they have ended. No other run gives them back.
-func (s Side) StopServices(ctx context.Context, m *state.Move) error {
-	err := s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		return c.WithholdService(ctx, o.Name, "move "+m.ID, o.Scale)
-	})
-	names := lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name })
-	for until := time.Now().Add(stopPatience); err == nil && len(names) > 0; {
-		alive := 0
-		err = s.call(ctx, func(ctx context.Context, c *engine.Client) error {
-			standing, err := c.ServiceScale(ctx, names[0])
-			alive = standing.Alive
+// Stop stops the move's services, and its containers on those of the nodes that are old ones. It waits until the tasks
+// have ended, and keeps their anonymous volumes. No other run gives the tasks back. unsaved is as in ports.Stop.
+func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved func(string, error) error) error {
+	all, scales := ports.Workloads{Containers: map[string][]string{}}, map[string]string{}
+	for _, o := range m.Stopped() {
+		all.Services, scales[o.Name] = append(all.Services, o.Name), o.Scale
+	}
+	for _, node := range nodes {
+		all.Containers[node] = containerNames(lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.Node == node }))
+		if _, err := s.w.KeepVolumes(ctx, node, all.Services); err != nil {
 			return err
+		}
+	}
+	err := s.w.Stop(ctx, ports.Stop{Workloads: all, Nodes: nodes, Unsaved: unsaved, Halt: func(ctx context.Context, some ports.Workloads) error {
+		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+			return withholdAll(ctx, c, some.Services, "move "+m.ID, scales)
 		})
-		switch {
-		case errors.Is(err, engine.ErrNoSuchService), err == nil && alive == 0:
-			names, err = names[1:], nil
-		case err == nil && time.Now().After(until):
-			err = fmt.Errorf("the tasks of %s have not ended after %s", names[0], words.Span(stopPatience))
-		case err == nil:
-			err = pause(ctx, sidePoll)
+		if err != nil {
+			return err
+		}
+		return errors.Join(eachAtOnce(nodes, nodesAtOnce, func(node string) error {
+			return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error { return c.StopContainers(ctx, some.Containers[node]) })
+		})...)
+	}})
+	for until := time.Now().Add(stopPatience); err == nil; err = pause(ctx, sidePoll) {
+		switch haveEnded, seen, err := s.w.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services}); {
+		case err == nil && haveEnded, err != nil && !errors.Is(err, ports.ErrNoManager):
+			return err
+		case time.Now().After(until):
+			return cmp.Or(err, fmt.Errorf("after %s there are %s", words.Span(stopPatience), seen))
 		}
 	}
 	return err
@@ -159,10 +169,10 @@ func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) 
 	return err
 }
 
-// eachNode calls f for the containers of each old node, on the node that successors name or else on that one.
-func (s Side) eachNode(ctx context.Context, m *state.Move, successors map[string]string, f func(context.Context, *engine.Client, []state.MovedContainer) error) error {
+// eachNode calls f for the containers of each old node.
+func (s Side) eachNode(ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error) error {
 	return errors.Join(eachAtOnce(words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node }), nodesAtOnce, func(list []state.MovedContainer) error {
-		return s.w.onEngineFor(ctx, cmp.Or(successors[list[0].Node], list[0].Node), stopPatience, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
+		return s.w.onEngineFor(ctx, list[0].Node, stopPatience, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
 	})...)
 }
 
@@ -172,7 +182,7 @@ func containerNames(list []state.MovedContainer) []string {
 
 // ReadContainers adds the restart policies of the containers to a record.
 func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.ReadRestartPolicies(ctx, list)
 		for _, read := range list {
 			at := slices.IndexFunc(m.Containers, func(o state.MovedContainer) bool { return o.Node == read.Node && o.Name == read.Name })
@@ -182,23 +192,16 @@ func (s Side) ReadContainers(ctx context.Context, m *state.Move) error {
 	})
 }
 
-// StopContainers stops the containers of the old side.
-func (s Side) StopContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
-		return c.StopContainers(ctx, containerNames(list))
-	})
-}
-
 // HoldContainers keeps the containers of the old side from starting with their host.
 func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetRestartPolicies(ctx, list, false)
 	})
 }
 
-// StartContainers undoes HoldContainers and StopContainers. It leaves one that does not start to the wait that follows.
+// StartContainers undoes HoldContainers and Stop. It leaves one that does not start to the wait that follows.
 func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
 		_, failure := c.StartContainers(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })))
 		return errors.Join(err, failure)
@@ -207,7 +210,7 @@ func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 
 // SetContainersAside renames the containers of the old side, whose node stays in use.
 func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
-	return s.eachNode(ctx, m, nil, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
+	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		return c.SetContainersAside(ctx, lists.Filter(list, func(o state.MovedContainer) bool { return o.IsHeld }), m.ID)
 	})
 }

@@ -61,10 +61,9 @@ func (w *World) Withhold(ctx context.Context, d ports.DataRestore) error {
 		if err != nil {
 			return err
 		}
-		for _, name := range d.Services {
-			if err := c.WithholdService(ctx, name, d.Label, record.Services[name]); err != nil && !errors.Is(err, engine.ErrNoSuchService) {
-				return err
-			}
+		now := lists.Filter(d.Services, func(name string) bool { return !slices.Contains(d.StopsLater, name) })
+		if err := withholdAll(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
+			return err
 		}
 		if err := c.RestoreWithheld(ctx, d.RestoreID, w.o.Now()); err != nil {
 			return err

@@ -33,6 +33,16 @@ func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, se
 	return releaseAll(ctx, c, d, waiting, scales)
 }
 
+// withholdAll scales services to 0, and labels them as waiting. A service that the swarm does not have is passed over.
+func withholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
+	return cmp.Or(eachAtOnce(services, releasesAtOnce, func(name string) error {
+		if err := c.WithholdService(ctx, name, label, scales[name]); !errors.Is(err, engine.ErrNoSuchService) {
+			return err
+		}
+		return nil
+	})...)
+}
+
 // releaseAll gives services their scale back. A service that the swarm does not have is passed over.
 func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string) error {
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)

@@ -37,7 +37,7 @@ func (c *cutOver) StopNew(ctx context.Context, m *state.Move) error {
 		}
 	}
 	if !m.Whole {
-		err = errors.Join(c.old.StopServices(ctx, m), c.drainTargets(ctx, m))
+		err = errors.Join(c.old.Stop(ctx, m, reached, c.noteUnsaved), c.drainTargets(ctx, m))
 	}
 	for _, name := range reached {
 		at := ports.Shape{Cluster: side.cfg.Cluster.Name, Node: name, Token: max(highestToken(st), 1), Host: *st.Host(name)}

@@ -93,9 +93,7 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	b, err := c.backUp(ctx, document.StageLast, m, func(ctx context.Context) error {
 		c.note("stops the applications on " + words.Some(m.Origins()))
 		c.stoppedAt = c.before.Now()
-		containers := make(chan error, 1)
-		go func() { containers <- c.old.StopContainers(ctx, m) }()
-		return errors.Join(c.old.StopServices(ctx, m), <-containers)
+		return c.old.Stop(ctx, m, m.Origins(), func(name string, cause error) error { return c.refuseUnsaved(m, name, cause) })
 	})
 	if err != nil {
 		return "", err
@@ -115,6 +113,26 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 		return "", err
 	}
 	return b.ID, cmp.Or(c.checkSilent(ctx, m), c.mayGoOn())
+}
+
+// refuseUnsaved fails the cut-over for a server that could not save, unless none of its data move.
+func (c *cutOver) refuseUnsaved(m *state.Move, name string, cause error) error {
+	if name == "" {
+		return cause
+	}
+	for _, d := range cluster.Join(c.before.cfg, c.before.seen).SourcesOf(m.Block) {
+		isMoved := d.Shared || slices.Contains(m.Sources, d.ID())
+		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
+				Remedy: "If requeen can't log in to it, give it appendonly yes, or stop it yourself before the move."}
+		}
+	}
+	return c.noteUnsaved(name, cause)
+}
+
+func (c *cutOver) noteUnsaved(_ string, cause error) error {
+	c.note(cause.Error())
+	return nil
 }
 
 // checkSilent returns an error if anything of the old side runs, as after a deployment or a restart of its host.

@@ -135,14 +135,19 @@ func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string)
 
 // snapshot has a server write its data, and returns the method by which its files are then copied.
 func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (method string, err error) {
+	login := r.login(ctx, node, db.server, db.started)
+	var answer Head
+	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: login.SnapshotCommand(), Env: login.Env, Stdout: &answer})
+	return database.MethodOfAnswer(answer.String()), err
+}
+
+// login searches a server's container for its address and password.
+func (r *Reader) login(ctx context.Context, node string, server state.LocalDatabase, started engine.Started) *database.Login {
 	readFile := func(name string) string {
 		var content strings.Builder
-		_, _ = r.inDatabase(ctx, node, db.server, engine.Exec{Args: database.ReadCommand(name), Stdout: &content})
+		_, _ = r.inDatabase(ctx, node, server, engine.Exec{Args: database.ReadCommand(name), Stdout: &content})
 		return content.String()
 	}
-	command, env := database.Named(db.Kind).SnapshotCommand(database.Container{Command: db.started.Command, Env: db.started.Env,
-		Directory: db.server.Directory, Title: db.server.Title, Addresses: db.server.Addresses, ReadFile: readFile})
-	var answer Head
-	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: command, Env: env, Stdout: &answer})
-	return database.MethodOfAnswer(answer.String()), err
+	return database.Named(server.Kind).Login(database.Container{Command: started.Command, Env: started.Env,
+		Directory: server.Directory, Title: server.Title, Addresses: server.Addresses, ReadFile: readFile})
 }
