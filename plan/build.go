@@ -187,6 +187,11 @@ func (p *planner) decide() []*cluster.Need {
 	needs := p.cluster.Needs(p.in.Now, func(block string) bool {
 		return p.in.Backup && !slices.Contains(p.in.Made, block) || move != nil && move.Block == block
 	})
+	for _, n := range needs {
+		if move != nil && move.Block == n.Block.Name {
+			n.Reason = neededByMove
+		}
+	}
 	if p.in.First {
 		for _, n := range needs {
 			n.Block.Consistency, n.Block.Keep = schema.ConsistencyLive, nil

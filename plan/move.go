@@ -99,6 +99,7 @@ func (p *planner) cutOver() {
 		if p.checkMove(m); len(p.plan.Unmet) == 0 {
 			p.cutOverSteps(&m.Move, state.MoveStopping)
 			p.moveHazards(m)
+			p.warnOfAdaptations(m)
 		}
 	}
 }

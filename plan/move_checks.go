@@ -3,16 +3,20 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 const (
+	neededByMove = "the move needs it"
 	noMoveBlock  = "A move goes through a backup of all applications, and no block makes one."
 	addMoveBlock = "Add these lines to a backup block: incremental = true, applications {}"
 )
@@ -29,7 +33,7 @@ func (p *planner) checkMove(m *cluster.Move) {
 	p.checkOrigins(m)
 	p.checkTargets(m)
 	for _, s := range m.Stopped() {
-		if db := p.cluster.AnonymousDatabaseOf(s.Name); db != nil {
+		if db := p.cluster.AnonymousDatabaseOf(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
 			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
 		}
 	}
@@ -127,7 +131,36 @@ func (p *planner) moveHazards(m *cluster.Move) {
 	}
 	if len(m.Vanishing) > 0 {
 		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.NotMoved,
-			Text:   fmt.Sprintf("Docker deletes the anonymous volumes of a service when it stops, as in a deployment. These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
+			Text:   fmt.Sprintf("A service with several tasks gets new anonymous volumes, as in a deployment. These start empty, on either side: %s.", words.Few(m.Vanishing, 20)),
 			Remedy: "If the files matter, mount a named volume at that path first. Otherwise approve this code."})
+	}
+}
+
+// warnOfAdaptations names the services that get a named volume, and those that name a node whose ID does not move.
+// Only the manager from which a new swarm is made keeps its ID.
+func (p *planner) warnOfAdaptations(m *cluster.Move) {
+	for _, s := range m.Services {
+		for _, target := range slices.Sorted(maps.Keys(s.Anonymous)) {
+			p.plan.Hazards = append(p.plan.Hazards, data.VolumeHazard(state.ServiceVolume{Service: s.Name, Target: target}))
+		}
+	}
+	for _, n := range m.Nodes {
+		verb := "does not get"
+		if m.Whole && p.cluster.Node(n.Name).IsManager() {
+			if verb = "may not get"; len(p.cluster.Managers()) == 1 {
+				continue
+			}
+		}
+		var pinned []string
+		for _, s := range m.Services {
+			if slices.ContainsFunc(s.Constraints, func(c string) bool { return strings.Contains(c, n.ID) }) {
+				pinned = append(pinned, s.Name)
+			}
+		}
+		if len(pinned) > 0 {
+			p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.ServiceAdapted,
+				Text:   fmt.Sprintf("%s %s the node ID of %s. requeen changes the constraints that name it, in %s.", n.To, verb, n.Name, words.Few(pinned, 8)),
+				Remedy: "A panel or a stack file keeps the old ID, so its next deployment would go wrong. Enter the new ID there. The cut-over prints it at its end."})
+		}
 	}
 }

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -71,7 +72,7 @@ func (s staging) backUp(isLast bool) {
 		s.unmet(s.cluster.UnusableRepository(n))
 		return
 	}
-	n.Block.Consistency, n.Block.Drill, n.Reason = schema.ConsistencyLive, nil, "the move needs it"
+	n.Block.Consistency, n.Block.Drill, n.Reason = schema.ConsistencyLive, nil, neededByMove
 	if isLast {
 		s.limitToLast(n, m)
 	}
@@ -91,7 +92,9 @@ func (s staging) backUp(isLast bool) {
 
 // isSameMove reports whether two records stop the same things, and move the same data.
 func isSameMove(a, b *state.Move) bool {
-	isSameService := func(x, y state.MovedService) bool { return x.Name == y.Name && x.Scale == y.Scale }
+	isSameService := func(x, y state.MovedService) bool {
+		return x.Name == y.Name && x.Scale == y.Scale && maps.Equal(x.Anonymous, y.Anonymous)
+	}
 	isSameContainer := func(x, y state.MovedContainer) bool { return x.Name == y.Name && x.Node == y.Node }
 	return slices.Equal(a.Sources, b.Sources) && slices.EqualFunc(a.Stopped(), b.Stopped(), isSameService) && slices.EqualFunc(a.Containers, b.Containers, isSameContainer)
 }

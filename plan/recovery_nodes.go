@@ -77,7 +77,8 @@ func (p *recovering) replaceLostNodes(b *state.Backup, store *state.Store) {
 		}
 	}
 	for _, n := range p.cluster.Nodes {
-		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && isNew(n) {
+		hasInheritedID := p.plan.Move != nil && p.recoveredID(n, b) == b.NodeID
+		if declares := len(n.Declared.Labels) > 0 || n.Declared.Availability != ""; declares && (isNew(n) || hasInheritedID) {
 			p.add(n, Step{Kind: UpdateNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout),
 				Join:   &JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
 				Reason: fmt.Sprintf("Gives %s its declared labels and availability.", n.Declared.Name)})

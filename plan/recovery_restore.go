@@ -258,7 +258,9 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	r.Asked = p.in.Restore != ""
 	p.declaredAddresses(r, target)
 	p.evidence(r, b.Raft.RaftID)
-	r.FreshIdentity = b.NodeID != "" && target.NodeID() != b.NodeID && (target.Declared.Name != b.Node || hasNodeID(p.cluster, b.NodeID))
+	// The old host of a move stays in the old swarm, so it never comes back with that ID (safety rule 3).
+	isSameNode := target.Declared.Name == b.Node || p.plan.Move != nil && slices.Contains(target.Declared.Replaces, b.Node)
+	r.FreshIdentity = b.NodeID != "" && target.NodeID() != b.NodeID && (!isSameNode || hasNodeID(p.cluster, b.NodeID))
 	if p.plan.Move == nil { // the old managers of a move answer, and have no tasks
 		r.Unfenced = p.unfenced(target, b.Raft.Members)
 	}

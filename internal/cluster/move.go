@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -18,7 +19,7 @@ type Move struct {
 	state.Move
 	// Behind names the data and containers that the new side does not get.
 	Behind []string
-	// Vanishing are the IDs of the anonymous volumes that the engine deletes with the tasks.
+	// Vanishing are the IDs of the anonymous volumes of services with several tasks, which no backup holds.
 	Vanishing []string
 	// Users are the applications that are stopped, or whose data move.
 	Users []string
@@ -134,7 +135,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 		if !m.concerns(application) || a.IsJob() || a.Finished || staysEverywhere {
 			continue
 		}
-		s := state.MovedService{Name: a.Name, Ran: a.Ran(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image}
+		s := state.MovedService{Name: a.Name, Ran: a.Ran(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}
 		nodes := lists.Set(lists.Map(a.Tasks, func(t state.PlannedTask) string { return t.NodeID }))
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(c.SourcesOf(m.Block), func(d *Source) bool {
@@ -156,11 +157,17 @@ func (c *Cluster) addMovedServices(m *Move) {
 				}
 			}
 		}
+		for _, d := range data {
+			target, isOwn := strings.CutPrefix(d.origin.Owner, a.Name+":")
+			if last := c.lastCopy(d.ID(), d.Node); isOwn && (last.Kind == "" || !last.Empty()) {
+				s.Anonymous[target] = d.Volume
+			}
+		}
 		elsewhere := map[string]state.SwarmNode{}
 		for _, name := range m.Targets() {
 			elsewhere[name] = state.SwarmNode{ID: "another", Hostname: "another"}
 		}
-		if namesOldNode := !slices.Equal(m.Placed(s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode && !m.Whole {
+		if namesOldNode := !slices.Equal(m.Placed(s.Constraints, elsewhere), s.Constraints); s.Scale != "" || namesOldNode {
 			m.Services = append(m.Services, s)
 		}
 	}
@@ -168,7 +175,7 @@ func (c *Cluster) addMovedServices(m *Move) {
 
 // CanRead reports whether the last backup can read a source, once the services are stopped.
 func (m *Move) CanRead(d *Source) bool {
-	needsTask := d.IsAnonymous || d.Dump != nil
+	needsTask := d.Dump != nil || d.IsAnonymous && m.Successors()[d.Node] == ""
 	return !needsTask || !slices.ContainsFunc(d.Services, m.Stops)
 }
 
@@ -179,10 +186,6 @@ func (c *Cluster) addMovedSources(m *Move) {
 		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
 		switch {
 		case !isLeaving || d.Image != nil || d.Dump != nil || isOnShare:
-		case !m.CanRead(d):
-			if last := c.lastCopy(d.ID(), d.Node); last.Kind == "" || !last.Empty() {
-				m.Vanishing = append(m.Vanishing, d.ID())
-			}
 		case c.DataObstacle(d).Code != "":
 			m.Behind = append(m.Behind, d.ID())
 		default:

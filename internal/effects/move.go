@@ -141,13 +141,9 @@ func (s Side) PlaceServices(ctx context.Context, m *state.Move, place func(state
 	})
 }
 
-// ResetImages gives the stopped services their own references back, where a restore has given them others.
-func (s Side) ResetImages(ctx context.Context, m *state.Move) error {
-	pinned := lists.Filter(m.Stopped(), func(o state.MovedService) bool { return state.IsPinned(o.Image) || !state.IsLocalImage(o.Image) })
-	return s.eachService(ctx, pinned, func(ctx context.Context, c *engine.Client, o state.MovedService) error {
-		_, err := c.AdaptService(ctx, o.Name, engine.Adaptation{FormerImage: state.LocalTag(o.Image), Image: o.Image})
-		return err
-	})
+// ResetServices gives the stopped services the images and anonymous volumes that they had on the old side.
+func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
+	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error { return c.ResetService(ctx, o) })
 }
 
 // StartServices gives the stopped services their scale back. homes has the IDs of the nodes with the data, by the

@@ -42,6 +42,7 @@ func ownDoors(pool *host.Pool) source.Doors { return doors{New(Options{Pool: poo
 type doors struct{ w *World }
 
 func (d doors) Host(node string) (*host.Host, error) { return d.w.host(node) }
+func (d doors) Predecessors(node string) []string    { return d.w.o.Nodes[node].Replaces }
 func (d doors) Now() time.Time                       { return d.w.o.Now() }
 
 func (d doors) EngineSocket(ctx context.Context, node string) (string, error) {

@@ -28,6 +28,8 @@ type Node struct {
 	Manager bool
 	Service string // its engine's unit as declared, "" to find it there
 	DownMax time.Duration
+	// Replaces are the names of the nodes whose place it has taken.
+	Replaces []string
 }
 
 // File is a configuration file that goes into a backup.

@@ -34,7 +34,7 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 				container.Image, changes = a.Image, append(changes, "the image "+a.Image)
 			}
 			for _, v := range a.Volumes {
-				if mountNamed(container, v) {
+				if mountVolume(container, v.Named(), v.Target) {
 					changes = append(changes, "the volume "+v.Named()+" at "+v.Target)
 				}
 			}
@@ -68,10 +68,10 @@ func (a Adaptation) place(spec *swarm.ServiceSpec) (changes []string) {
 	return changes
 }
 
-// mountNamed mounts the named volume in place of whatever is at its path, and reports whether that is a change.
-func mountNamed(container *swarm.ContainerSpec, v state.ServiceVolume) bool {
-	named := mount.Mount{Type: mount.TypeVolume, Source: v.Named(), Target: v.Target}
-	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == v.Target })
+// mountVolume mounts a volume in place of whatever is at a path, and reports whether that is a change.
+func mountVolume(container *swarm.ContainerSpec, volume, target string) bool {
+	named := mount.Mount{Type: mount.TypeVolume, Source: volume, Target: target}
+	at := slices.IndexFunc(container.Mounts, func(m mount.Mount) bool { return path.Clean(m.Target) == target })
 	switch {
 	case at < 0:
 		container.Mounts = append(container.Mounts, named)

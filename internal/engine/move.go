@@ -33,6 +33,26 @@ func (c *Client) PlaceService(ctx context.Context, name string, constraints []st
 	})
 }
 
+// ResetService readies a service that a move has stopped for its old node. It gets its image back, where a restore has
+// given it another reference. It mounts its former anonymous volumes by their names, since a new task would get empty ones.
+func (c *Client) ResetService(ctx context.Context, was state.MovedService) error {
+	return c.rescale(ctx, "reset a service", was.Name, func(spec *swarm.ServiceSpec) error {
+		task, err := spec.TaskTemplate.ContainerSpec, errUnchanged
+		if task == nil || !resting(spec) {
+			return err
+		}
+		if state.IsPinOf(task.Image, was.Image) || state.IsPinned(was.Image) && task.Image == state.LocalTag(was.Image) {
+			task.Image, err = was.Image, nil
+		}
+		for target, volume := range was.Anonymous {
+			if mountVolume(task, volume, target) {
+				err = nil
+			}
+		}
+		return err
+	})
+}
+
 // eachContainer calls f for those of the containers that the engine has.
 func (c *Client) eachContainer(ctx context.Context, what string, list []state.MovedContainer, f func(*state.MovedContainer, container.InspectResponse) error) error {
 	found, names, err := c.inspectEach(ctx, lists.Map(list, func(m state.MovedContainer) string { return m.Name }))

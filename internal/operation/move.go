@@ -33,9 +33,8 @@ type cutOver struct {
 	wasInterrupted bool
 	stoppedAt      time.Time // zero unless this command has stopped the applications
 	downtime       time.Duration
-	hadStarted     bool     // the new side was stopped again
-	changes        []string // sentences about the services that were changed
-	trouble        error    // of a return that has ended all the same
+	hadStarted     bool  // the new side was stopped again
+	trouble        error // of a return that has ended all the same
 }
 
 var _ move.Sides = (*cutOver)(nil)

@@ -1,16 +1,18 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/move"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
@@ -35,7 +37,7 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	if due := schedulesOf(s.cfg); len(due) > 0 && !isInterruption(err) {
 		err = s.laterSchedules(ctx, following, due, err)
 	}
-	text, left := c.outcome(m)
+	text, left := c.outcome(m, s)
 	c.emitStep(apply.StepDone)
 	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(left, " ")})
 	if !s.JSON {
@@ -71,7 +73,7 @@ func (c *cutOver) dropCopies(ctx context.Context, s *Session, m *state.Move) {
 }
 
 // outcome returns what the move has done, and the things that are left to the user.
-func (c *cutOver) outcome(m *state.Move) (text string, left []string) {
+func (c *cutOver) outcome(m *state.Move, newSide *Session) (text string, left []string) {
 	old := words.Some(m.Origins())
 	text = "The applications run on " + words.Some(m.Targets()) + "."
 	if c.downtime > 0 {
@@ -82,8 +84,8 @@ func (c *cutOver) outcome(m *state.Move) (text string, left []string) {
 			left = append(left, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
 		}
 	}
-	if len(c.changes) > 0 {
-		left = append(left, "Make these changes in your stack files or your panel, or the next deployment undoes them. "+strings.Join(lists.Set(c.changes), " "))
+	if newSide.seen != nil && newSide.seen.Swarm != nil {
+		left = append(left, deploymentChanges(m, newSide.seen)...)
 	}
 	if len(m.Applications) > 0 {
 		return text, append(left, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
@@ -91,6 +93,40 @@ func (c *cutOver) outcome(m *state.Move) (text string, left []string) {
 	return text, append(left,
 		fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then: requeen apply", old),
 		fmt.Sprintf("Switch %s off once you trust the move. Its data are untouched. What runs there outside Docker, such as cron jobs, has not moved.", old))
+}
+
+// deploymentChanges returns a line for each change that the user has to repeat where the services are deployed from.
+func deploymentChanges(m *state.Move, now *state.State) (lines []string) {
+	for _, n := range m.Nodes {
+		if h := now.Host(n.To); h != nil && h.NodeID() != "" && h.NodeID() != n.ID {
+			lines = append(lines, fmt.Sprintf("Where a panel names the node ID of %s (%s), enter that of %s: %s", n.Name, n.ID, n.To, h.NodeID()))
+		}
+	}
+	services := map[string][]string{} // by the change
+	for _, was := range m.Services {
+		a := state.FindApplication(now.Swarm.Applications, was.Name)
+		if a == nil {
+			continue
+		}
+		add := func(change string) { services[change] = append(services[change], was.Name) }
+		if own := state.OwnConstraints(a.Constraints); !slices.Equal(own, was.Constraints) {
+			add("the constraints: " + cmp.Or(strings.Join(own, ", "), "none"))
+		}
+		if a.Image != was.Image {
+			add("the image: " + a.Image)
+		}
+		for target := range was.Anonymous {
+			if volume := (state.ServiceVolume{Service: was.Name, Target: target}).Named(); a.MountsVolume(volume) {
+				add("the volume: " + volume + ":" + target)
+			}
+		}
+	}
+	for _, change := range slices.Sorted(maps.Keys(services)) {
+		for some := range slices.Chunk(services[change], 4) {
+			lines = append(lines, fmt.Sprintf("Before you deploy %s again, set %s", words.List(some), change))
+		}
+	}
+	return lines
 }
 
 // failure says why a cut-over has ended, and which side runs.

@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -216,11 +215,6 @@ func (c *cutOver) recoverSwarm(ctx context.Context, m *state.Move) (effects.Side
 	if err != nil {
 		return side, err
 	}
-	for _, h := range p.Hazards {
-		if h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped {
-			c.changes = append(c.changes, h.Text)
-		}
-	}
 	_, err = c.start(ctx, p, true, nil)
 	return side, err
 }
@@ -242,11 +236,6 @@ func (c *cutOver) switchNodes(ctx context.Context, m *state.Move) (homes map[str
 		if m.ReplacesNodes() {
 			err = errors.Join(err, c.old.SetAvailability(ctx, homes[n.Name], cmp.Or(c.during.cfg.Node(n.To).Availability, n.Availability)),
 				c.old.SetAvailability(ctx, n.ID, schema.AvailabilityDrain))
-		}
-	}
-	for _, s := range m.Services {
-		if added := lists.Filter(m.Placed(s.Constraints, targets), func(o string) bool { return !slices.Contains(s.Constraints, o) }); len(added) > 0 {
-			c.changes = append(c.changes, fmt.Sprintf("Service %s gets the constraint %s.", s.Name, words.List(added)))
 		}
 	}
 	if err != nil {

@@ -209,7 +209,7 @@ func (s *Session) effects() effects.Options {
 	}
 	for _, n := range s.cfg.Nodes {
 		if !n.Connection.None {
-			o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax}
+			o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
 		}
 	}
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn

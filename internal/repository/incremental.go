@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -69,22 +70,37 @@ func (r *Repository) PasswordName(node string) string {
 	return resticStem(node) + mark(append([]string{r.cluster}, slices.Sorted(slices.Values(r.recipients.Texts))...)...)
 }
 
-// Password returns the password for a host that has none: that of the node's newest backup if the identity
-// opens it, as after a recovery; else a new one.
-func (r *Repository) Password(ctx context.Context, node string) string {
-	b, o, found := r.newestSnapshot(ctx, func(name string) bool { return isResticOf(name, resticStem(node)) })
-	if found && r.takesAsIs(b) && !r.isForeign(ctx, o) {
-		if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
-			return password
+// Password returns the password for a host that has none. nodes are its node, and then those that it replaces. It is
+// that of their newest backup if the identity opens it, as after a recovery or a move; else a new one. A restic
+// repository belongs to the node that wrote to it last, whichever node it is named after.
+func (r *Repository) Password(ctx context.Context, nodes ...string) string {
+	all, err := r.newestFirst(ctx)
+	if err != nil { // the next write reports the storage
+		return restic.NewPassword()
+	}
+	var others []string // the marks of other nodes' passwords
+	for b := range all {
+		for _, o := range b.Stored {
+			if b.Problem != nil || !o.InRestic() || !isOfNode(o) {
+				continue
+			}
+			stem, passwordMark := stemOf(o.Snapshot.Repository)
+			if writer := (holder{&b, o}).node(); writer != "" {
+				stem = resticStem(writer)
+			}
+			if !slices.ContainsFunc(nodes, func(node string) bool { return resticStem(node) == stem }) {
+				others = append(others, passwordMark)
+				continue
+			}
+			if !slices.Contains(others, passwordMark) && r.takesAsIs(b) && !r.isForeign(ctx, o) {
+				if password, err := r.password(ctx, b.ID, o, b.PlainStored, b.Recipients); err == nil {
+					return password
+				}
+			}
+			return restic.NewPassword()
 		}
 	}
 	return restic.NewPassword()
-}
-
-// isResticOf reports whether a restic repository's name has a stem, and not a longer one that begins alike.
-func isResticOf(name, stem string) bool {
-	rest, has := strings.CutPrefix(name, stem)
-	return has && strings.Count(rest, ".") == 1
 }
 
 // newestSnapshot returns the newest good backup with a snapshot in one of the wanted restic repositories.
@@ -134,7 +150,8 @@ type Incremental struct {
 	restic restic.Repository
 }
 
-// OpenIncremental opens the newest restic repository that a node has with a password, or makes one.
+// OpenIncremental opens the newest restic repository that has a node's password, or makes one. It may be named after
+// a node that this one has replaced.
 func (r *Repository) OpenIncremental(ctx context.Context, node, password string) (*Incremental, error) {
 	if !restic.IsPassword(password) {
 		return nil, fmt.Errorf("the password that %s keeps for restic is damaged: remove /var/lib/requeen/restic/%s there", node, r.PasswordName(node))
@@ -152,8 +169,12 @@ func (in *Incremental) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	slices.SortStableFunc(names, func(a, b string) int { return strings.Compare(path.Ext(a), path.Ext(b)) })
 	for _, name := range slices.Backward(names) {
-		if id, is := strings.CutPrefix(name, in.stem); !is || !layout.IsBackup(id) {
+		if !resticName.MatchString(name) || !strings.HasPrefix(name, nodeKind+"-") {
+			continue
+		}
+		if _, passwordMark := stemOf(name); passwordMark != mark(in.restic.Password) {
 			continue
 		}
 		in.name, in.restic = name, r.restic(name, in.restic.Password)

@@ -231,6 +231,9 @@ func (r *Repository) anyPassword(ctx context.Context, holders []holder) string {
 			continue
 		}
 		asked[h.node()] = true
+		if isOfNode(h.object) { // a successor keeps the password under its own name
+			stem = resticStem(h.node())
+		}
 		for _, password := range r.opts.HostPasswords(ctx, h.node(), stem) {
 			if restic.IsPassword(password) && mark(password) == wanted {
 				return password

@@ -148,7 +148,7 @@ func (b *batch) open(ctx context.Context, repo *repository.Repository) error {
 	name := repo.PasswordName(b.node)
 	password, err := b.host.ResticPassword(ctx, b.machineID, name, "")
 	if err == nil && password == "" {
-		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, b.node))
+		password, err = b.host.ResticPassword(ctx, b.machineID, name, repo.Password(ctx, append([]string{b.node}, b.doors.Predecessors(b.node)...)...))
 	}
 	if err == nil {
 		b.in, err = repo.OpenIncremental(ctx, b.node, password)

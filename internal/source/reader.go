@@ -15,6 +15,8 @@ import (
 // Doors lead to the hosts, engines and repositories of a run.
 type Doors interface {
 	Host(node string) (*host.Host, error)
+	// Predecessors returns the names of the nodes that a node has replaced.
+	Predecessors(node string) []string
 	EngineSocket(ctx context.Context, node string) (string, error)
 	// OnEngine calls f with a client of the node's engine, for limit at most.
 	OnEngine(ctx context.Context, node string, limit time.Duration, f func(context.Context, *engine.Client) error) error

@@ -66,6 +66,8 @@ type MovedService struct {
 	Volumes     []string `json:"volumes,omitempty"`     // that it used there
 	Constraints []string `json:"constraints,omitempty"` // its owner's
 	Image       string   `json:"image,omitempty"`       // the reference in its spec
+	// Anonymous are the engine's names of its anonymous volumes that have files, by their paths in the container.
+	Anonymous map[string]string `json:"anonymous,omitempty"`
 }
 
 // MovedContainer is a container outside the swarm as it was before a cut-over.

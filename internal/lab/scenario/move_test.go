@@ -3,27 +3,25 @@
 package scenario
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
 )
 
 // movedApplications are a stack with a database, and a container outside the swarm. data_web refuses to start on a
-// host that has /etc/broken.
+// host that has /etc/broken, and its volume is anonymous.
 const movedApplications = `set -e
 docker service rm data_mariadb data_redis data_queue data_sqlite
 docker service create -q --no-resolve-image --stop-signal KILL --name data_web --label com.docker.stack.namespace=data --container-label com.docker.stack.namespace=data \
-	--constraint node.hostname==m1 --mount src=data_files,dst=/files --mount type=bind,src=/etc,dst=/host,readonly localhost/box:1 sh -c '[ ! -e /host/broken ] && exec sleep 9999999'
+	--constraint node.hostname==m1 --mount dst=/files --mount type=bind,src=/etc,dst=/host,readonly localhost/box:1 sh -c '[ ! -e /host/broken ] && exec sleep 9999999'
 docker service create -q --no-resolve-image --stop-signal KILL --name agent --mode global localhost/box:1 sleep 9999999
 docker run -d --name notes-1 --restart always --stop-signal KILL -l com.docker.compose.project=notes -v notes_files:/files localhost/box:1 sleep 9999999`
 
 type moving struct{ rolledBack }
-
-var cutOver = []string{"apply", "-cut-over", "-auto-approve"}
 
 func newMove(t *testing.T, name string, workers int) moving {
 	s := moving{rolledBack{databases{&shop{swarm: newSwarm(t, lab.Options{Name: name, Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}}}
@@ -39,24 +37,10 @@ func newMove(t *testing.T, name string, workers int) moving {
 	return s
 }
 
-func (s moving) initialises(repository string) {
-	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+repository, "-identity", s.identity())
-	s.adopts("written/cluster.rq.hcl")
-	s.edit("\nrecovery {", "\nrecovery {\n service_timeout = \"30s\"")
-}
-
-// declaresSuccessor boots a host that replaces m1, and returns its name.
-func (s moving) declaresSuccessor() string {
-	n, err := s.lab.AddNode(s.ctx, "manager")
-	must(s.t, err)
-	s.append(fmt.Sprintf("node %q {\n address = %q\n role = \"manager\"\n replaces = [\"m1\"]\n}\n", n.Name, n.Address))
-	return n.Name
-}
-
 // TestMoveOfASwarm moves a server under load, after cut-overs that are killed, fail and are given up.
 func TestMoveOfASwarm(t *testing.T) {
 	s := newMove(t, "move", 0)
-	s.initialises(s.repository())
+	s.initialisesForMove()
 	s.refuses([]string{"RQ290", "Nothing is to move"}, cutOver...)
 	next := s.declaresSuccessor()
 	client := s.writesNumbers("m1", next)
@@ -97,7 +81,7 @@ func TestMoveOfASwarm(t *testing.T) {
 // TestMoveWithinASwarm replaces the manager of a living swarm under load, and then moves the applications to a worker.
 func TestMoveWithinASwarm(t *testing.T) {
 	s := newMove(t, "movenode", 1)
-	s.initialises(s.repository())
+	s.initialisesForMove()
 	next := s.declaresSuccessor()
 	client := s.writesNumbers("m1", next, "w1")
 	s.prints(s.does("apply", "-auto-approve"), "has copies of 3 sources")
@@ -135,4 +119,28 @@ func (s moving) removesBlockOf(node string) {
 	text, err := os.ReadFile(file)
 	must(s.t, err)
 	s.configure(regexp.MustCompile(`(?s)node "`+node+`" \{.*?\n\}\n`).ReplaceAllString(string(text), ""))
+}
+
+// TestStopsKeepWrites stops Redis for a cut-over in which it can't save, for a backup, and for a restore of other data.
+func TestStopsKeepWrites(t *testing.T) {
+	s := newCountingServer(t, "stops")
+	next := s.declaresSuccessor()
+	const snapshot = "/var/lib/docker/volumes/redis/_data/dump.rdb"
+	s.on("m1", askMovedRedis+"config set stop-writes-on-bgsave-error no && mkdir "+snapshot)
+	s.refuses([]string{"RQ460", "the applications run on m1 again", "Redis of redis could not save"}, cutOver...)
+	s.hasAllCounts("m1", 1)
+	s.on("m1", "rmdir "+snapshot)
+	moving{rolledBack{databases{s}}}.removesBlockOf(next)
+
+	s.edit("\n  applications {", "\n  volume \"redis\" {\n node = \"m1\"\n quiesce = [\"redis\", \"counter\"]\n}\n  applications {")
+	s.does("backup", "run", "state")
+	s.hasAllCounts("m1", 2)
+
+	s.on("m1", `docker run -d --name plain --restart always -v plain:/data -v settings:/settings --stop-timeout 3600 localhost/redis:1 \
+		sh -c 'echo one >/settings/file; redis-server --dir /data; echo ended'`)
+	s.succeeds("m1", "docker exec plain redis-cli -e ping")
+	s.does("backup", "run", "state")
+	s.on("m1", "docker exec plain redis-cli -e set newer kept")
+	s.does("apply", "-restore=latest", "-only=volume.settings,volume.redis", "-auto-approve", "-approve="+diag.DataReplaced)
+	s.succeeds("m1", "docker exec plain redis-cli get newer | grep kept")
 }

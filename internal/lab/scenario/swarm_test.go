@@ -347,7 +347,10 @@ type backup struct {
 	Stored     []struct {
 		Name     string
 		Size     int64
-		Snapshot struct{ ID string }
+		Snapshot struct {
+			ID    string
+			Added int64
+		}
 	}
 	Data []struct {
 		Kind, Name string

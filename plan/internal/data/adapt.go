@@ -31,7 +31,7 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 			continue
 		}
 		if a := state.FindApplication(r.To.Services, v.Service); !r.To.Known || a != nil && !a.MountsVolume(v.Named()) {
-			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, volumeHazard(*v))
+			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, VolumeHazard(*v))
 		}
 	}
 	for i := range r.To.Services {
@@ -68,7 +68,8 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 	}
 }
 
-func volumeHazard(v state.ServiceVolume) document.Hazard {
+// VolumeHazard says that a service gets a named volume in place of an anonymous one.
+func VolumeHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty anonymous one.", v.Service, v.Named(), v.Target),
 		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
