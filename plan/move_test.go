@@ -91,6 +91,10 @@ func TestCutOver(t *testing.T) {
 		"an old host that is off": {config: replaced, code: "RQ290", says: "w1 can't be checked", edit: func(in *plan.Input) { lose(in.State, "w1") }},
 		"a constraint that the target does not fulfil": {config: taken, code: "RQ290", says: "m2 does not fulfil node.role==worker",
 			edit: func(in *plan.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.role==worker"} }},
+		"a service that names the node's ID": {config: replaced, steps: all, code: "RQ194", says: "w2 does not get the node ID of w1",
+			edit: func(in *plan.Input) {
+				in.State.Swarm.Applications[0].Constraints = []string{"node.id==" + member(in.State, "w1").ID}
+			}},
 		"a writer of another application": {config: taken, code: "RQ290", says: "volume.shop_files also belongs to importer",
 			edit: onWorker(state.LocalContainer{Name: "importer", Running: true, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_files"}}})},
 		"interrupted in the stop":  {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},

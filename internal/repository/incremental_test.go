@@ -2,6 +2,7 @@ package repository
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -32,14 +33,19 @@ func putStream(in *Incremental, d state.BackupData, src io.Reader) (state.Snapsh
 // backUpOrders makes a backup whose one source is a stream in restic.
 func backUpOrders(t *testing.T, r *Repository, id, password string, content []byte) state.StoredObject {
 	t.Helper()
-	in, err := r.OpenIncremental(ctx, "w1", password)
+	return backUpOrdersOn(t, r, "w1", id, password, content)
+}
+
+func backUpOrdersOn(t *testing.T, r *Repository, node, id, password string, content []byte) state.StoredObject {
+	t.Helper()
+	in, err := r.OpenIncremental(ctx, node, password)
 	succeeds(t, err)
 	s, err := putStream(in, ordersDump, bytes.NewReader(content))
 	succeeds(t, err)
 	o, err := in.PutAhead(ctx, id, s)
 	succeeds(t, err)
 	d := ordersDump
-	d.Object = o.Name
+	d.Node, d.Object = node, o.Name
 	commit(t, r, id, o, d)
 	return o
 }
@@ -75,6 +81,35 @@ func TestASecondNightAddsOnlyItsChanges(t *testing.T) {
 	succeeds(t, err)
 	if replaced.Password(ctx, "w1") == password || replaced.PasswordName("w1") == name {
 		t.Error("a replaced identity knows the password of new backups")
+	}
+}
+
+func TestASuccessorContinuesTheResticRepository(t *testing.T) {
+	t.Parallel()
+	r, _ := newRepository(t)
+	const secondID = "20260302T040506Z-0a1b2d"
+	password, rows := r.Password(ctx, "w1"), storetest.Content(1, 1<<20)
+	first := backUpOrders(t, r, testID, password, rows)
+	second := backUpOrdersOn(t, r, "w2", secondID, r.Password(ctx, "w2", "w1"), rows)
+	if second.Snapshot.Added > first.Snapshot.Added/10 {
+		t.Errorf("the old node has stored %+v, and its successor %+v", first.Snapshot, second.Snapshot)
+	}
+	if r.Password(ctx, "w3", "w2") != password {
+		t.Error("the next successor does not get the password")
+	}
+	if r.Password(ctx, "w1") == password {
+		t.Error("a new node with the old name gets the successor's password")
+	}
+	b, err := r.Get(ctx, secondID)
+	succeeds(t, err)
+	r.identity, r.opts.HostPasswords = "", func(_ context.Context, node, prefix string) []string {
+		if node != "w2" || !strings.HasPrefix(r.PasswordName("w2"), prefix) {
+			return nil
+		}
+		return []string{password}
+	}
+	if r.anyPassword(ctx, []holder{{&b, second}}) != password {
+		t.Error("a prune without the identity does not get the password from the successor")
 	}
 }
 
