@@ -43,12 +43,14 @@ func withholdServices(ctx context.Context, t *task) error {
 		return err
 	}
 	t.holdImages(ctx, t.step.DataRestore.Services)
-	all := ports.Workloads{Services: t.dataRestore().Services, Containers: map[string][]string{}}
-	steps := lists.Filter(t.plan.Steps[t.step.ID:], func(s plan.Step) bool {
-		return s.Kind == plan.StopContainers && s.DataRestore.ID == t.step.DataRestore.ID && len(all.Services) > 0
-	})
-	for _, s := range steps { // a container may be a service's client, or its database
-		all.Containers[s.Node] = restore.ContainerNames(s.Containers)
+	all := ports.Workloads{Services: t.step.DataRestore.Services, Containers: map[string][]string{}}
+	var steps []plan.Step
+	for _, s := range t.plan.Steps[t.step.ID:] { // a container of the next steps may be a service's client, or its database
+		if s.Kind != plan.StopContainers || len(all.Services) == 0 {
+			break
+		}
+		steps = append(steps, s)
+		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], restore.ContainerNames(t.failures().Narrow(s).Containers)...)
 	}
 	return t.stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
 		err := t.dataTell(ctx, "Scaling the services to 0", func(ctx context.Context, d DataRestore) error {
@@ -57,7 +59,7 @@ func withholdServices(ctx context.Context, t *task) error {
 		})
 		for _, s := range steps {
 			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
-				_ = t.Containers.StopContainers(ctx, t.runner.task(s).shape(), names) // their own step tries again, and reports a failure
+				_ = t.Containers.StopContainers(ctx, t.task(s).shape(), names) // their own step tries again, and reports a failure
 			}
 		}
 		return err
