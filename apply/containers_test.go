@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
 )
@@ -156,5 +158,25 @@ func TestARollbackStopsNothingWithoutTheOldImages(t *testing.T) {
 	var failed *apply.RunError
 	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "Nothing was stopped") || !w.Containers[edge].Running {
 		t.Errorf("%v; the containers are: %s", err, containersNow(w))
+	}
+}
+
+func TestAPrunedContainerIsNamed(t *testing.T) {
+	for stage, says := range map[string]string{
+		applytest.After:  "adminer was removed while it was stopped, and is made again",
+		applytest.Before: "requeen apply -restore=20260228T030000Z-bbbbbb -only=" + adminer,
+	} {
+		w, p := withContainers()
+		w.Hook = func(c applytest.Call) error {
+			if c.Port == "StopContainers" && c.Stage == stage {
+				delete(w.Containers, adminer)
+			}
+			return nil
+		}
+		process := w.Process()
+		_, err, _ := start(process, request(p, t.TempDir()))
+		if said := fmt.Sprint(err, texts(process, apply.Note)); !strings.Contains(said, says) || (err == nil) != (containersNow(w) == containersRestored) {
+			t.Errorf("removed %s its stop: %s; the containers are: %s", stage, said, containersNow(w))
+		}
 	}
 }

@@ -57,13 +57,23 @@ func (t *task) releaseOthers(ctx context.Context, starter ports.EarlyStarter) er
 func (t *task) startContainers(ctx context.Context, node string, names []string) error {
 	s := t.shape()
 	s.Node, s.Host = node, t.host(node)
+	before, unseen := t.Containers.ContainerStates(ctx, node, names)
 	problems, err := t.Containers.StartContainers(ctx, s, names)
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(problems)) {
-		if err := t.complain(containerDown(name, node, words.Clause(problems[name])+". Once that is fixed, type there: docker start "+name)); err != nil {
-			return err
+	for _, name := range lists.Set(names) {
+		_, wasThere := before[name]
+		wasRemoved, remedy := unseen == nil && !wasThere, ". Once that is fixed, type there: docker start "+name
+		if wasRemoved {
+			remedy = ". To bring it back: requeen apply -restore=" + t.step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
+		}
+		if problems[name] != "" {
+			if err := t.complain(containerDown(name, node, words.Clause(problems[name])+remedy)); err != nil {
+				return err
+			}
+		} else if wasRemoved {
+			t.note(t.step, "the container %s was removed while it was stopped, and is made again. Files outside its volumes are lost", name)
 		}
 	}
 	return nil

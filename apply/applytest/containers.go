@@ -26,6 +26,10 @@ func (p *Process) StopContainers(_ context.Context, s ports.Shape, names []strin
 		for _, name := range names {
 			if c := p.w.Containers[state.ContainerID(name, s.Node)]; c != nil {
 				c.Running = false
+				if p.w.stopped == nil {
+					p.w.stopped = map[string]*Container{}
+				}
+				p.w.stopped[state.ContainerID(name, s.Node)] = c
 			}
 		}
 		return nil
@@ -112,20 +116,23 @@ func (p *Process) MakeContainers(_ context.Context, r ports.ContainerRestore) ([
 	return made, nil
 }
 
-// StartContainers starts those that are there and have no problem.
+// StartContainers starts those that have no problem, also if they were removed since their stop.
 func (p *Process) StartContainers(_ context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
 	return problems, p.atHost("StartContainers", s, func(*host) error {
 		for _, name := range names {
-			switch c := p.w.Containers[state.ContainerID(name, s.Node)]; {
+			id := state.ContainerID(name, s.Node)
+			switch c := cmp.Or(p.w.Containers[id], p.w.stopped[id]); {
 			case c == nil:
+				problems[name] = "it was removed"
 			case c.Problem != "":
 				problems[name] = c.Problem
 			default:
 				if place := p.w.Places[c.Uses]; place != nil && place.Holds == "" {
 					p.w.violate("the container %s is started, and its data are not back", name)
 				}
-				c.Running = true
+				c.Running, p.w.Containers[id] = true, c
+				delete(p.w.stopped, id)
 			}
 		}
 		return nil

@@ -33,6 +33,7 @@ type appData struct {
 	// Containers are those outside the swarm, and HeldContainers those of the backups.
 	Containers     map[string]*Container
 	HeldContainers map[string]Container
+	stopped        map[string]*Container // whose definitions their hosts keep
 	// RestoresTogether makes the processes a ports.TogetherRestorer.
 	RestoresTogether bool
 }

@@ -16,8 +16,8 @@ type Containers interface {
 	ReadyContainers(ctx context.Context, r ContainerRestore) (problems map[string]string, err error)
 	// MakeContainers makes containers of backups, unless the engine has them, and starts none. It returns an outcome for each.
 	MakeContainers(ctx context.Context, r ContainerRestore) ([]ContainerMade, error)
-	// StartContainers starts containers in Compose's order. It returns why one did not start, by its name. One that is
-	// gone is passed over.
+	// StartContainers starts containers in Compose's order. It returns why one did not start, by its name. One that was
+	// removed since StopContainers or MakeContainers is made again first.
 	StartContainers(ctx context.Context, s Shape, names []string) (problems map[string]string, err error)
 	// ContainerStates returns how containers stand, by their names.
 	ContainerStates(ctx context.Context, node string, names []string) (map[string]state.ContainerState, error)

@@ -94,14 +94,14 @@ func (w *World) onContainers(ctx context.Context, s ports.Shape, f func(context.
 
 // StopContainers stops containers outside the swarm.
 func (w *World) StopContainers(ctx context.Context, s ports.Shape, names []string) error {
-	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.StopContainers(ctx, names) })
+	return w.onStopped(ctx, s, func(ctx context.Context, c stoppedContainers) error { return c.stop(ctx, names) })
 }
 
 // StartContainers starts containers outside the swarm.
 func (w *World) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
-	return problems, w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		failures, err := c.StartContainers(ctx, names)
+	return problems, w.onStopped(ctx, s, func(ctx context.Context, c stoppedContainers) error {
+		failures, err := c.start(ctx, names)
 		for name, failure := range failures {
 			if problems[name] = diag.Hide(failure.Error()); engineSilent(failure) {
 				err = failure
@@ -148,17 +148,20 @@ func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([
 		return nil, err
 	}
 	made := make([]ports.ContainerMade, len(list))
-	return made, w.onContainers(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
+	return made, w.onStopped(ctx, r.Shape, func(ctx context.Context, c stoppedContainers) error {
+		var starting []engine.Recreation
 		for _, i := range ownersFirst(list) {
-			aside, err := c.Recreate(ctx, list[i])
+			aside, err := c.engine.Recreate(ctx, list[i])
 			if engineSilent(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
 			if made[i].Aside = aside; err != nil {
 				made[i].Problem = diag.Hide(err.Error())
+			} else if r.List[i].Start {
+				starting = append(starting, list[i])
 			}
 		}
-		return nil
+		return c.keep(ctx, starting)
 	})
 }
 

@@ -51,6 +51,7 @@ var (
 	DataStream      = Guard + Join("restic", "data_stream")
 	ResticPassword  = Guard + Join("restic_password")
 	ResticPasswords = Guard + Join("restic_passwords")
+	Stopped         = Guard + Join("stopped")
 	DataCommand     = Guard + Join("data_command")
 	DataPaused      = Guard + Join("tar_options", "data_paused")
 	DataPause       = Guard + Join("data_pause")

@@ -1,0 +1,117 @@
+package effects
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
+)
+
+// stoppedContainers stops and starts the containers of a node. Panels prune stopped containers, so the host keeps the
+// definition of each until it has started again.
+type stoppedContainers struct {
+	host      *host.Host
+	machineID string
+	engine    *engine.Client
+}
+
+// onStopped is onContainers for work that stops or starts them.
+func (w *World) onStopped(ctx context.Context, s ports.Shape, f func(context.Context, stoppedContainers) error) error {
+	h, err := w.host(s.Node)
+	if err != nil {
+		return err
+	}
+	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return f(ctx, stoppedContainers{h, s.Host.MachineID, c})
+	})
+}
+
+// startTries bounds how often containers are made again that are pruned while they wait for others to start.
+const startTries = 3
+
+func (s stoppedContainers) stop(ctx context.Context, names []string) error {
+	definitions, err := s.engine.Definitions(ctx, names)
+	if err != nil {
+		return err
+	}
+	var list []engine.Recreation
+	for name, d := range definitions {
+		list = append(list, engine.Recreation{Definition: d, Name: name})
+	}
+	if err := s.keep(ctx, list); err != nil {
+		return err
+	}
+	return s.engine.StopContainers(ctx, names)
+}
+
+func (s stoppedContainers) keep(ctx context.Context, list []engine.Recreation) error {
+	var lines strings.Builder
+	for _, r := range list {
+		if err := json.NewEncoder(&lines).Encode(r); err != nil {
+			return err
+		}
+	}
+	return s.host.KeepStopped(ctx, s.machineID, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
+}
+
+// start starts containers, and first makes those again that are gone. It returns the errors by their names.
+func (s stoppedContainers) start(ctx context.Context, names []string) (map[string]error, error) {
+	failures, pending := map[string]error{}, names
+	for try := range startTries {
+		states, err := s.engine.ContainerStates(ctx, names)
+		if err != nil {
+			return nil, err
+		}
+		gone := lists.Filter(names, func(name string) bool { _, isThere := states[name]; return !isThere })
+		if try > 0 {
+			pending = gone
+		}
+		if len(pending) == 0 {
+			break
+		}
+		if err := s.recreate(ctx, gone, failures); err != nil {
+			return nil, err
+		}
+		unstarted, err := s.engine.StartContainers(ctx, pending)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(failures, unstarted)
+	}
+	started := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return failures[name] != nil })
+	_ = s.host.ForgetStopped(ctx, s.machineID, started) // the next stop replaces a definition that stays
+	return failures, nil
+}
+
+// recreate makes containers from their kept definitions, and updates their failures.
+func (s stoppedContainers) recreate(ctx context.Context, names []string, failures map[string]error) error {
+	lines, err := s.host.Stopped(ctx, s.machineID, names)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		failures[name] = errors.New("it was removed, and its host has not kept its definition")
+	}
+	var list []engine.Recreation
+	for line := range strings.Lines(lines) {
+		var r engine.Recreation
+		if json.Unmarshal([]byte(line), &r) == nil {
+			list = append(list, r)
+		}
+	}
+	for _, i := range ownersFirst(list) {
+		delete(failures, list[i].Name)
+		if err := s.engine.RecreatePruned(ctx, list[i]); err != nil {
+			failures[list[i].Name] = fmt.Errorf("it was removed, and can't be made again: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/containerd/errdefs"
+)
+
+// RecreatePruned makes a container again that was removed from this engine. It refuses where a volume was removed too:
+// the container would start on an empty one.
+func (c *Client) RecreatePruned(ctx context.Context, r Recreation) error {
+	asked, err := r.creation(r.Volumes)
+	if err != nil {
+		return err
+	}
+	r.Image = cmp.Or(r.Image, asked.config.Image)
+	err = c.do(ctx, "inspect volumes", func(ctx context.Context) error {
+		for _, v := range r.Definition.Volumes {
+			name := cmp.Or(r.Volumes[v.Name], v.Name)
+			if _, err := c.api.VolumeInspect(ctx, name); errdefs.IsNotFound(err) {
+				return fmt.Errorf("its volume %s was removed too", name)
+			} else if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		_, err = c.Recreate(ctx, r)
+	}
+	return err
+}
