@@ -10,7 +10,6 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
-	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
 )

@@ -63,7 +63,7 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 		if t.seen.Swarm != nil && !isWaiting || !t.Clock.Now().Before(t.deadline) {
 			break
 		}
-		if text := diag.Hide(restore.Progress(list)); text != shown {
+		if text := diag.Hide(restore.Progress(list)); text != shown || text != restore.Tally(list) { // a log shows only some progress
 			shown = text
 			t.emit(Event{Type: StepProgress, Text: text})
 		}

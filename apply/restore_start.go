@@ -16,6 +16,7 @@ import (
 )
 
 func releaseServices(ctx context.Context, t *task) error {
+	t.ahead.whileStopped = nil
 	t.forgetLeft(ctx)
 	if err := t.startStopped(ctx); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/ports"
@@ -66,7 +67,43 @@ func withholdServices(ctx context.Context, t *task) error {
 	})
 }
 
+// stoppedObservedFor is how long one observation serves the guards of steps while applications are down for them. Each
+// guard still checks the locks, and each host checks who uses a place before it replaces anything.
+const stoppedObservedFor = 5 * time.Second
+
+// observeForGuard observes, unless applications are down and the last observation is recent enough for the step.
+func (t *task) observeForGuard(ctx context.Context) error {
+	isRecent := t.seen == t.ahead.whileStopped && t.Clock.Now().Sub(t.ahead.whileStoppedAt) < stoppedObservedFor
+	if isRecent && t.canReuseObservation() {
+		return nil
+	}
+	err := t.look(ctx)
+	if t.ahead.whileStopped != nil && err == nil {
+		t.ahead.whileStopped, t.ahead.whileStoppedAt = t.seen, t.Clock.Now()
+	}
+	return err
+}
+
+// canReuseObservation reports whether the step needs nothing that the steps before it have changed.
+func (t *task) canReuseObservation() bool {
+	if t.seen.Swarm == nil || t.unreached(t.step.Node) {
+		return false
+	}
+	switch s := t.step; {
+	case s.Kind == plan.Quiesce || s.Kind == plan.Adapt:
+		return false
+	case s.RestoresData() && (s.Kind == plan.Resume || s.DataRestore.Dump != nil): // it chooses the nodes on which services start
+		return len(t.seen.Hosts) == 1 && len(t.seen.Swarm.Nodes) == 1
+	}
+	return t.step.RestoresData() || t.step.BringsObjects()
+}
+
+// waitWithheld waits until the tasks have ended, and observes for the next steps meanwhile.
 func waitWithheld(ctx context.Context, t *task) (string, error) {
+	if err := t.look(ctx); err != nil {
+		return "", err
+	}
+	t.ahead.whileStopped, t.ahead.whileStoppedAt = t.seen, t.Clock.Now()
 	return t.dataPoll(ctx, "no task of "+strings.Join(t.step.DataRestore.Services, ", ")+" is left", t.Recoverer.Withheld)
 }
 

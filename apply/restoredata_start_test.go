@@ -2,6 +2,7 @@ package apply_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -48,5 +49,23 @@ func TestAnInterruptEndsTheWaitForRestoredServices(t *testing.T) {
 	_, err, _ := start(w.Process(), q)
 	if waited := w.Clock.Now().Sub(at); waited > time.Minute || !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("the run waits for %s after the interrupt, and ends with: %v", waited, err)
+	}
+}
+
+func TestOneObservationServesTheStepsOfAStoppedApplication(t *testing.T) {
+	w, p := withContainers()
+	var calls []string
+	w.Hook = func(c applytest.Call) error {
+		if c.Stage == applytest.Before {
+			calls = append(calls, c.Port)
+		}
+		return nil
+	}
+	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	swap := calls[slices.Index(calls, "RestoreData"):slices.Index(calls, "StartContainers")]
+	if slices.Contains(swap, "Observe") || !slices.Contains(calls, "Observe") {
+		t.Errorf("the calls are %q", calls)
 	}
 }

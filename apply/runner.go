@@ -51,6 +51,10 @@ type workAhead struct {
 	filled    map[int]DataRestored // by step: data that are in their place
 
 	loadsObserved time.Time // when the guard of an image's step observed last
+
+	// whileStopped is the latest observation between a restore's stop and its start, nil at other times.
+	whileStopped   *state.State
+	whileStoppedAt time.Time
 }
 
 // Start runs a plan, or goes on with it where its journal shows that an earlier

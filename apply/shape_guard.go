@@ -21,7 +21,7 @@ func (t *task) guarded(ctx context.Context, check func() []plan.Change) error {
 	var list []plan.Change
 	until := t.Clock.Now().Add(missingFor)
 	err := t.poll(ctx, "the managers answer", func(ctx context.Context) (bool, error) {
-		if err := t.look(ctx); err != nil {
+		if err := t.observeForGuard(ctx); err != nil {
 			return false, err
 		}
 		if t.seen.Swarm == nil {

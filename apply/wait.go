@@ -19,6 +19,8 @@ const (
 	callTimeout = 30 * time.Second
 	// progressEvery is how often a wait tells that it is one.
 	progressEvery = time.Second
+	// quickPollsFor is how long a restore polls more often: applications are down, and most tasks end within it.
+	quickPollsFor = 2 * time.Second
 	// deadAfter is for how long a unit must be seen ended before that is
 	// believed: systemd tells it a moment before it is so or after.
 	deadAfter = 5 * time.Second
@@ -60,7 +62,11 @@ func (t *task) poll(ctx context.Context, what string, look func(context.Context)
 			t.emit(Event{Type: StepProgress, Text: fmt.Sprintf("waits until %s: %s of at most %s",
 				what, now.Sub(began).Round(time.Second), t.patience())})
 		}
-		if err := t.sleep(ctx, t.req.PollEvery); err != nil {
+		pause := t.req.PollEvery
+		if t.step.RestoresData() && now.Sub(began) < quickPollsFor {
+			pause /= 5
+		}
+		if err := t.sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
