@@ -16,7 +16,7 @@ var waveVolumes = []string{"a", "b", "c", "d"}
 // withWave returns a swarm whose services each use an empty volume of m1, and the plan that fills these volumes.
 func withWave() (*applytest.World, *plan.Plan) {
 	w := applytest.New(3)
-	w.RestoresTogether, w.Places, w.Apps = true, map[string]*applytest.Place{}, map[string]*applytest.App{}
+	w.Places, w.Apps = map[string]*applytest.Place{}, map[string]*applytest.App{}
 	var places []string
 	for _, name := range waveVolumes {
 		place := "m1 volume." + name

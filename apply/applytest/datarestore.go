@@ -34,7 +34,7 @@ type appData struct {
 	Containers     map[string]*Container
 	HeldContainers map[string]Container
 	stopped        map[string]*Container // whose definitions their hosts keep
-	// RestoresTogether makes the processes a ports.TogetherRestorer.
+	// RestoresTogether has no effect: every process is a ports.TogetherRestorer.
 	RestoresTogether bool
 }
 

@@ -88,6 +88,7 @@ type World struct {
 	// ScaledUp is the service that somebody scales up while data is read.
 	ScaledUp string
 	commands []string
+	holders  map[string][]string // the services whose images are held, by node
 }
 
 // The stages of a call.
@@ -109,7 +110,7 @@ type Call struct {
 func New(managers int) *World {
 	w := &World{
 		Clock: NewClock(time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)),
-		Index: 100, DownMax: 120 * time.Second, repos: map[string]*repo{}, epochs: map[string][]string{},
+		Index: 100, DownMax: 120 * time.Second, repos: map[string]*repo{}, epochs: map[string][]string{}, holders: map[string][]string{},
 		appData: appData{disturbed: map[string]bool{}},
 	}
 	for i := 1; i <= managers; i++ {
@@ -183,7 +184,7 @@ func (p *Process) drop(gone chan struct{}) {
 
 // Ports are the world as the process sees it.
 func (p *Process) Ports() ports.Ports {
-	return ports.Ports{Observer: p, Hosts: p, Archive: p, Locker: p, Recoverer: p.recoverer(), Shaper: p, Scheduler: p, Objects: p, Data: p, Applications: p, Containers: p, Clock: p.w.Clock, Sink: p}
+	return ports.Ports{Observer: p, Hosts: p, Archive: p, Locker: p, Recoverer: p, Shaper: p, Scheduler: p, Objects: p, Data: p, ImageHolders: p, Applications: p, Containers: p, Clock: p.w.Clock, Sink: p}
 }
 
 // Event keeps an event.
