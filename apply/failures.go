@@ -89,6 +89,8 @@ type LockLostError struct {
 	// Unseen tells that no manager answers any more: the lock is this run's as far as is
 	// known, and nobody can act on the cluster.
 	Unseen bool
+	// IsAway reports that the repository's storage stopped answering, and is no longer waited for.
+	IsAway bool
 }
 
 // Diagnostic is the error with its remedy.
@@ -97,7 +99,11 @@ func (e *LockLostError) Diagnostic() diag.Diagnostic {
 		return diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock, Summary: "No manager answers any more, so the cluster's lock is gone",
 			Detail: strings.TrimSpace("This run started nothing more. " + e.Back), Remedy: "To see what the swarm needs: requeen plan. Once it answers, continue: requeen apply"}
 	}
+	code, summary := diag.LockHeld, words.Capital(lockName(e.Repository))+" was lost"
 	remedy := "To see who has it: requeen plan. When no other run is active, continue: requeen apply"
+	if e.IsAway {
+		code, summary, remedy = diag.StorageAway, "The storage of repository "+e.Repository+" is away", diag.Remedy(diag.StorageAway)
+	}
 	if e.Recovery && e.Repository != "" {
 		remedy += ". If the repository itself is gone and nobody else runs requeen: requeen apply -lock=false"
 	}
@@ -106,8 +112,8 @@ func (e *LockLostError) Diagnostic() diag.Diagnostic {
 		why = words.Sentence(words.Capital(e.Why)) + " So this run started nothing more."
 	}
 	return diag.Diagnostic{
-		Severity: diag.Error, Code: diag.LockHeld,
-		Summary: words.Capital(lockName(e.Repository)) + " was lost",
+		Severity: diag.Error, Code: code,
+		Summary: summary,
 		Detail:  strings.TrimSpace(why + " " + e.Back),
 		Remedy:  remedy,
 	}

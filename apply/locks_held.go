@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -69,6 +70,9 @@ func (r *runner) lost(h heldLock, err error) *LockLostError {
 		lost.Unseen = errors.Is(err, ErrNoManager)
 	} else if d, ok := diagnosticOf(err); ok {
 		lost.Why = d.Summary
+		if lost.IsAway = d.Code == diag.StorageAway; !isLost(h.lock) { // the detail has the storage's error
+			lost.Why = sentencesOf(err)
+		}
 	}
 	return lost
 }
@@ -117,8 +121,8 @@ func (r *runner) checked(ctx context.Context, h heldLock) error {
 	}
 }
 
-// storagePatience is how long a lock that could not be looked at is looked at again. A repository
-// that does not answer for longer is away.
+// storagePatience is how long a lock that could not be looked at is looked at again. The check itself
+// waits for a storage that is away.
 const storagePatience = 15 * time.Second
 
 func isLost(l Lock) bool {

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
@@ -27,7 +28,43 @@ func (r *runner) readyRestic(ctx context.Context) error {
 			}
 		}
 	}
+	r.readShares(ctx)
 	return nil
+}
+
+// readShares checks the earlier data of each node that is to be backed up, while all services still run. A storage
+// that fails is left to the step that writes to it.
+func (r *runner) readShares(ctx context.Context) {
+	reader, can := r.Data.(ports.ShareReader)
+	if !can || slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Quick }) { // somebody waits for a quick backup
+		return
+	}
+	isRead := map[[2]string]bool{}
+	for _, s := range r.plan.Steps {
+		if s.Kind != plan.ArchiveData || r.journal.Done(s.ID) {
+			continue
+		}
+		for _, d := range s.Data.Sources {
+			if key := [2]string{s.Repository, d.Node}; d.Incremental && !isRead[key] {
+				isRead[key] = true
+				r.readShare(ctx, reader, s, d.Node)
+			}
+		}
+	}
+}
+
+func (r *runner) readShare(ctx context.Context, reader ports.ShareReader, s plan.Step, node string) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.whileLocked(ctx, cancel)
+	err := reader.ReadShare(ctx, s.Repository, node, func(StoreProgress) {
+		if r.stopAsked() {
+			cancel()
+		}
+	})
+	if err != nil && ctx.Err() == nil {
+		r.note(s, "the earlier data of %s could not be checked: %s", node, oneText(err))
+	}
 }
 
 // resticNodes returns the nodes whose restic a step can't do without; "" stands for requeen's machine alone.

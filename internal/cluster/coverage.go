@@ -137,7 +137,10 @@ func (c *Cluster) DataDue(n *Need, now time.Time) {
 			back = append(back, s.Copied(now))
 		}
 	}
-	switch {
+	switch damaged := n.Newest.DamagedSources(); {
+	case len(damaged) > 0:
+		n.Due, n.Lacks = true, true
+		n.Reason = fmt.Sprintf("the newest backup, %s, has a damaged copy of %s", n.Newest.ID, words.Few(damaged, 8))
 	case len(lacks) > 0:
 		n.Due, n.Lacks = true, true
 		n.Reason = fmt.Sprintf("the newest verified backup, %s (%s), does not hold %s", n.Newest.ID, words.Time(n.Newest.TakenAt), words.Few(lacks, 8))

@@ -93,6 +93,8 @@ const (
 	MoveFailed            = "RQ460"
 	ServicesStop          = "RQ160"
 	DataWhileWritten      = "RQ161"
+	SourcesDamaged        = "RQ158"
+	StorageAway           = "RQ458"
 	GlobalStops           = "RQ162"
 	DataLeftOut           = "RQ163"
 	ServicesAtRest        = "RQ164"
@@ -274,6 +276,7 @@ var codes = []Code{
 	{MoveFailed, Refusal, "The cut-over has failed", "The message says why, and which side runs now.", "Fix the cause, then: requeen apply -cut-over. To return to the old side: requeen abandon"},
 	{BackupsRemoved, Hazard, "Backups are deleted", "Your keep rules no longer cover them. Deleted backups can't be recovered. The newest verified backup always stays.", "Check the list of backups. To keep more of them, raise a number in the keep block and plan again."},
 	{ServicesStop, Hazard, "Services are down while their data is read", "requeen scales the services that use a volume or directory to 0, reads the data, and scales them up again. During that time, each service has its old scale in the label io.requeen.scale. Docker remembers only one earlier version of a service, so docker service rollback does nothing useful after the backup.", "Run the backup at a quiet time. Or declare a before command that makes a consistent copy of the data, and remove quiesce. To go back to an earlier release after a backup, deploy that release again."},
+	{SourcesDamaged, Notice, "Stored data are damaged", "A file that incremental backups share is missing or has changed. The sources that need it are marked in every backup. The rest of those backups is good, and a restore reads all that it can. The next backup uploads the node's data anew.", "Check the storage's disk, and find out what else writes there. To see the marks: requeen backup list"},
 	{DataWhileWritten, Notice, "Data is read while it may change", "Applications may write while the data is read, or did so in the backup that is restored: neither quiesce nor a before command is configured, or somebody started a service meanwhile. A database restored from such a copy may be damaged.", "List the services that use the data in quiesce, or declare a before command that makes a consistent copy. If nothing writes to the data, there is nothing to do."},
 	{GlobalStops, Hazard, "A global service stops on every node", "A global service can't be scaled down. While its data is read, requeen stops it on all nodes, even on nodes whose data is not read.", "If the service must not stop everywhere, use a before command instead."},
 	{DataLeftOut, Hazard, "The backup is made without some data", "The data can't be read, and on_error = \"continue\" allows a backup without it. The backup's manifest says so.", "Fix what the message names. If you want no backup without this data, set on_error = \"fail\"."},
@@ -354,6 +357,7 @@ var codes = []Code{
 	{DiskUnread, Hazard, "A swarm directory can't be read", "requeen can't tell if this host has the swarm's state, or can't read its node certificate or raft log.", "Check Docker's data directory and the mounts on that host. If a disk is gone for good, remove its line from /etc/fstab there, then: systemctl daemon-reload"},
 	{HostIncomplete, Hazard, "A host lacks needed programs", "requeen needs sh, coreutils, tar and systemd 236 or newer on every host, and a login shell that runs commands.", "Install what is missing."},
 	{UnfinishedRun, Notice, "An earlier run did not finish", "It left a journal here or files on a host. If the message says that it is still active, wait for it.", "To finish it or clean it up: requeen apply"},
+	{StorageAway, Refusal, "The storage is away", "The repository's storage stopped answering during a run. requeen waits five minutes for it, and 50 seconds while no manager answers. Then the run starts nothing more.", "Check the storage and the network. Then continue: requeen apply"},
 	{LockHeld, Refusal, "Another run holds the lock", "Only one run at a time may change a cluster. A run that has lost its lock stops.", "Wait until that run has finished. If its machine is gone for good, use the number in the message: requeen force-unlock NUMBER"},
 	{PlanStale, Refusal, "The plan is out of date", "Something has changed since the plan was made.", "Make a new plan: requeen plan"},
 	{PlanAltered, Refusal, "The plan file was changed", "Its digest does not match its content.", "Never edit a plan file. Make a new plan: requeen plan"},

@@ -53,12 +53,18 @@ func (w *World) Lock(ctx context.Context, name, runDigest string, minNumber uint
 	w.mu.Lock()
 	seen, alone := w.holders[name], w.unlocked
 	w.mu.Unlock()
-	held, err := repo.Lock().Acquire(ctx, lock.Options{Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, Seen: seen})
+	held, err := repo.Lock().Acquire(ctx, lock.Options{Run: runDigest, MinNumber: minNumber, FindDead: true, Alone: alone, HasClusterLock: w.hasClusterLock, Seen: seen})
 	if err == nil {
 		return held, nil
 	}
 	err = errors.Join(err, repo.Close())
 	return nil, noLock(name, err)
+}
+
+func (w *World) hasClusterLock() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return !w.unlocked
 }
 
 // noLock tells a run why it has no lock of a repository, where it can go on for that reason.

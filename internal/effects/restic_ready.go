@@ -5,6 +5,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/repository"
 )
 
 var _ ports.ResticKeeper = (*World)(nil)
@@ -23,4 +24,18 @@ func (w *World) ReadyRestic(ctx context.Context, node string) error {
 	}
 	_, err = h.Restic(ctx)
 	return err
+}
+
+var _ ports.ShareReader = (*World)(nil)
+
+// ReadShare is ports.ShareReader's.
+func (w *World) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
+	repo, err := w.repositoryToStore(ctx, name, func(o *repository.Options) {
+		o.Reads = func(bytes int64) { progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: bytes}) }
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	return repo.ReadShare(ctx, node)
 }

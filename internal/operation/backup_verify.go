@@ -83,7 +83,7 @@ func (s *Session) VerifyBackup(ctx context.Context, id, level, on string, readAl
 // noteDamage notes with a backup what a check found damaged: else it counts on as one that can be restored, and others
 // are removed for it.
 func noteDamage(ctx context.Context, repo *repository.Repository, b state.Backup, now time.Time, found error) error {
-	if !errors.Is(found, repoerr.ErrDigest) || b.Problem != nil { // which every listing tells
+	if !errors.Is(found, repoerr.ErrDigest) || repository.IsMarked(found) || b.Problem != nil { // which every listing tells
 		return nil
 	}
 	here, err := os.Hostname()

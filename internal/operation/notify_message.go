@@ -35,7 +35,7 @@ func (s *Session) runReport(e hookEvent) (r verdict.Night) {
 			failure = v.Failed(e.Backup, failureCause(e), nextStep(e.Remedy))
 			failure.Code, failure.Node = e.Code, e.where
 		}
-		r.Flaws, r.Unjudged = []verdict.Flaw{failure}, true
+		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, s.storages.flaws(e.Backup, false)...), true
 		return r
 	}
 	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.cfg.Backup(e.Backup).Applications != nil && !v.cluster.Usable()
@@ -43,6 +43,7 @@ func (s *Session) runReport(e hookEvent) (r verdict.Night) {
 	if e.Event == eventFailed && !isExplained {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))
 	}
+	r.Flaws = append(r.Flaws, s.storages.flaws(e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
 	if newest == nil {
 		newest = &s.fresh
 	}

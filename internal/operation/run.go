@@ -83,7 +83,9 @@ func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error
 }
 
 func (s *Session) ports(p *plan.Plan) apply.Ports {
-	world := effects.New(s.effects())
+	o := s.effects()
+	s.watchStorages(o.Repositories)
+	world := effects.New(o)
 	world.Knows(s.world)
 	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
 }
@@ -107,6 +109,7 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 // interrupts is the function of this name, and remembers that an interrupt came.
 func (s *Session) interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 	first, stop := interrupts(p)
+	s.storages.interrupt = first
 	return first, func() {
 		stop()
 		select {

@@ -83,6 +83,7 @@ type Session struct {
 	inventoried *state.State
 
 	manifests repository.Manifests
+	storages  storageTrouble
 
 	triedLogins bool // see tryNewHosts
 	loginLacks  []plan.LoginLack

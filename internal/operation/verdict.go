@@ -41,6 +41,7 @@ func (s *Session) verdictWith(made []state.Backup, leftOut map[string][]apply.Le
 			unread[left.Source] = left.Reason
 		}
 	}
+	s.storages.addMarks(&st)
 	c, now := cluster.Join(s.cfg, &st), s.Now().UTC()
 	return judged{verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread}), c}
 }

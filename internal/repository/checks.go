@@ -128,7 +128,10 @@ func together(a, b *state.Checks) *state.Checks {
 	if a == nil {
 		return b
 	}
-	c := state.Checks{Objects: newest(a.Objects, b.Objects), Raft: newest(a.Raft, b.Raft), Plan: newest(a.Plan, b.Plan), Boot: newest(a.Boot, b.Boot), Drill: a.Drill}
+	c := state.Checks{Objects: newest(a.Objects, b.Objects), Raft: newest(a.Raft, b.Raft), Plan: newest(a.Plan, b.Plan), Boot: newest(a.Boot, b.Boot), Drill: a.Drill, Damage: a.Damage}
+	if b.Damage != nil && (a.Damage == nil || b.Damage.At.After(a.Damage.At)) {
+		c.Damage = b.Damage
+	}
 	if b.Drill != nil && (a.Drill == nil || b.Drill.Prevails(a.Drill)) {
 		c.Drill = b.Drill
 	}

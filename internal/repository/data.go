@@ -68,7 +68,7 @@ func (r *Repository) Continue(ctx context.Context, id string, ahead []state.Stor
 		if err := r.checkStored(ctx, id, o); err != nil {
 			return nil, repoerr.Failed(r.url, "reading "+o.Name+" of backup "+id+" back failed", "The backup does not exist", "fix what the message names, then run it again", err)
 		}
-		if err := r.readBackAhead(ctx, o); err != nil {
+		if err := r.holdsAhead(ctx, o); err != nil {
 			return nil, err
 		}
 	}

@@ -32,14 +32,13 @@ func (r *Repository) copySnapshots(ctx context.Context, from *Repository, b stat
 			err = r.copySnapshot(ctx, source, target, h, reads)
 		}
 		if errors.Is(err, restic.ErrDamaged) {
-			if own := source.NoteDamage(ctx, source.ReadAll(ctx, o.Snapshot.ID, "", reads)); own != nil {
-				from.doubtNewest(ctx, name, own)
+			if own := from.markDamage(ctx, name, password, source.ReadAll(ctx, o.Snapshot.ID, "", reads)); own != nil {
 				return from.resticFailed("reading "+name+" for backup "+b.ID, own)
 			}
 			if exit := new(restic.ExitError); errors.As(err, &exit) { // restic may have failed for another cause
 				err = cmp.Or(target.CheckAll(ctx, []string{o.Snapshot.ID}), error(exit))
 			}
-			r.doubtNewest(ctx, name, target.NoteDamage(ctx, err))
+			err = r.markDamage(ctx, name, password, err)
 		}
 		if marks, _ := target.Marks(ctx); marks.IsClosed() { // the name is the same, so both have to begin anew
 			_ = source.Set(ctx, restic.Retired, "its copy in "+r.name+" is closed") // one that is read-only gets no backups

@@ -71,6 +71,9 @@ func TestVerifyNamesTheDamagedSources(t *testing.T) {
 			if !errors.Is(err, repoerr.ErrDigest) || !strings.Contains(err.Error(), "2 of its 3 sources can't be read: volume.uploads, volume.mirror") {
 				t.Errorf("verify returns %v", err)
 			}
+			if b, _ := r.Get(ctx, testID); !IsMarked(err) || !slices.Equal(b.DamagedSources(), []string{"volume.mirror", "volume.uploads"}) {
+				t.Errorf("the marked sources are %q", b.DamagedSources())
+			}
 			for _, d := range volumes {
 				if err := r.VerifySource(ctx, testID, d); (err == nil) != (d.Name == "mail") {
 					t.Errorf("before a restore of %s: %v", d.ID(), err)

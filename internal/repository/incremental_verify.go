@@ -1,10 +1,10 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -13,9 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
-
-// Backups of a node share the files of its restic repository, so damage would pass from each to the next.
-// Whoever finds some marks the restic repository, and the node's next backup begins a new one.
 
 const (
 	// A check reads a restic repository of up to smallRestic bytes in full, and a larger one in checkShares days.
@@ -78,7 +75,10 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 		}
 		held := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Object == o.Name })
 		check, err := r.verifySnapshot(ctx, r.restic(o.Snapshot.Repository, password), o.Snapshot.ID, all)
-		if err != nil {
+		if err == nil && check.Damage != "" { // other backups may have lost data
+			_ = r.markDamage(ctx, o.Snapshot.Repository, password, r.restic(o.Snapshot.Repository, "").Damage(ctx))
+		}
+		if err = r.markDamage(ctx, o.Snapshot.Repository, password, err); err != nil {
 			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)))
 		}
 		if len(held) == 1 {
@@ -123,7 +123,7 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	case d.Folder == "":
 		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
 	case d.Bytes <= smallRestic || repo.Damage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
-		err = repo.NoteDamage(ctx, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
+		err = r.noteUnreadable(ctx, id, o.Snapshot.Repository, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
 	if err != nil {
 		return r.resticFailed("checking "+d.ID()+" in "+o.Snapshot.Repository+" for backup "+id, err)
@@ -173,46 +173,21 @@ func (r *Repository) holds(ctx context.Context, id string, o state.StoredObject)
 	}
 	repo := r.restic(o.Snapshot.Repository, "")
 	if err := repo.Holds(ctx, o.Snapshot.ID); err != nil {
-		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, repo.NoteDamage(ctx, err))
+		return r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.markDamage(ctx, o.Snapshot.Repository, "", err))
 	}
 	return nil
 }
 
-// readBackAhead is the night's check of a snapshot that is to become a part of a backup.
-func (r *Repository) readBackAhead(ctx context.Context, o state.StoredObject) error {
+// holdsAhead checks a snapshot that is to become a part of a backup.
+func (r *Repository) holdsAhead(ctx context.Context, o state.StoredObject) error {
 	if !o.InRestic() {
 		return nil
 	}
 	repo := r.restic(o.Snapshot.Repository, "")
-	err := repo.Holds(ctx, o.Snapshot.ID) // it may have been pruned since, which is no damage of the others
-	if err == nil {
-		_, err = r.readBack(ctx, repo, o.Snapshot.ID, sharesOfNight)
-		r.doubtNewest(ctx, o.Snapshot.Repository, err)
-	}
-	if err != nil {
+	if err := cmp.Or(repo.Holds(ctx, o.Snapshot.ID), repo.Damage(ctx)); err != nil { // it may have been pruned since, which is no damage of the others
 		return r.resticFailed("reading "+o.Snapshot.Repository+" back", err)
 	}
 	return nil
-}
-
-// doubtNewest records damage of a restic repository with the newest backup that needs it. The older ones are left
-// to a check: most are whole, and keep rules remove a backup that is suspect.
-func (r *Repository) doubtNewest(ctx context.Context, name string, found error) {
-	if !errors.Is(found, restic.ErrDamaged) {
-		return
-	}
-	if b, _, exists := r.newestSnapshot(ctx, func(other string) bool { return other == name }); exists {
-		_ = r.noteUnreadable(ctx, b.ID, name, found)
-	}
-}
-
-// noteUnreadable records damage of a restic repository there, and with a backup that needs it. It returns found.
-func (r *Repository) noteUnreadable(ctx context.Context, id, name string, found error) error {
-	if errors.Is(r.restic(name, "").NoteDamage(ctx, found), restic.ErrDamaged) {
-		here, _ := os.Hostname()
-		_ = r.RecordDrill(ctx, id, state.Drill{At: r.clock.Now(), Node: here, Problem: name + ": " + found.Error(), Damaged: true}) // the mark remains
-	}
-	return found
 }
 
 // resume reports whether the node can go on with its restic repository, and marks the start of an upload.
@@ -236,12 +211,6 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	return true, in.restic.Set(ctx, restic.Uploading, in.node)
-}
-
-// noteDamage records err if it is damage, and returns it.
-func (in *Incremental) noteDamage(ctx context.Context, err error) error {
-	in.repo.doubtNewest(ctx, in.name, in.restic.NoteDamage(ctx, err))
-	return err
 }
 
 // noteLost gives a Problem to the backups that name a restic repository which is not there.

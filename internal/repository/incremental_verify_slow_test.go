@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -78,15 +77,12 @@ func TestEachNightReadsAShareBack(t *testing.T) {
 	n := newNights(t, 1)
 	pack := n.dataPacks()[0]
 	flipByte(t, pack)
-	in, s := n.upload(1)
-	ahead, err := in.PutAhead(ctx, night(2), s)
-	succeeds(t, err)
-	for day := 0; err == nil && day < nightShares; day++ {
+	for day := range nightShares {
 		n.after(time.Duration(day) * 24 * time.Hour)
-		_, err = n.Continue(ctx, night(2), []state.StoredObject{ahead})
+		succeeds(t, n.ReadShare(ctx, "w1"))
 	}
-	if b, _ := n.Get(ctx, night(1)); !errors.Is(err, repoerr.ErrDigest) || !b.StoredDamaged() {
-		t.Errorf("after %d nights: %v, and the backup before is suspect for %q", nightShares, err, b.Suspect)
+	if damaged := n.last.Snapshot.Repository; n.backUp(2).Snapshot.Repository == damaged || !n.isMarked(1) {
+		t.Errorf("the damage is not found in %d nights", nightShares)
 	}
 	if shares := sharesOfNight(500 << 30); (500<<30)/shares > nightBytes {
 		t.Errorf("a large repository has only %d shares", shares)
@@ -132,8 +128,8 @@ func TestNoDamageFailsTwoNights(t *testing.T) {
 			if n.backUp(3).Snapshot.Repository == first {
 				t.Error("the source does not begin anew")
 			}
-			if b, _ := n.Get(ctx, night(1)); !b.StoredDamaged() {
-				t.Error("the backup is not suspect")
+			if !n.isMarked(1) {
+				t.Error("the backup is not marked")
 			}
 		})
 	}
@@ -251,15 +247,12 @@ func TestDamageOnEitherSideOfACopyHeals(t *testing.T) {
 		} else {
 			flipByte(t, from.dataPacks()[0])
 		}
-		if from.readsBack(from.dataPacks()[0]) { // the copy is to find it, and not the night's share
-			from.after(24 * time.Hour)
-		}
 		backUpOrders(t, from.Repository, night(2), from.password, rowsOf(1))
 		if err := to.copyFrom(from, 2); !errors.Is(err, repoerr.ErrDigest) {
 			t.Errorf("damage in the copy %v: %v", inCopy, err)
 		}
-		if b, _ := from.Get(ctx, night(2)); b.StoredDamaged() == inCopy {
-			t.Errorf("damage in the copy %v: the original is suspect for %q", inCopy, b.Suspect)
+		if from.isMarked(2) == inCopy {
+			t.Errorf("damage in the copy %v: the original has the wrong mark", inCopy)
 		}
 		from.backUp(3)
 		succeeds(t, to.copyFrom(from, 3))
@@ -267,8 +260,43 @@ func TestDamageOnEitherSideOfACopyHeals(t *testing.T) {
 	}
 }
 
-// readsBack reports whether a pack is in the share of a backup made now.
-func (n *nights) readsBack(pack string) bool {
-	number, _ := strconv.ParseInt(filepath.Base(pack)[:8], 16, 64)
-	return number%nightShares == n.clock.Now().Unix()/(24*60*60)%nightShares
+func (n *nights) isMarked(i int) bool {
+	n.t.Helper()
+	b, err := n.Get(ctx, night(i))
+	if err != nil || len(b.Suspect) > 0 {
+		n.t.Errorf("night %d is lost as a whole: %q, %v", i, b.Suspect, err)
+	}
+	return b.IsDamaged(ordersDump.ID())
+}
+
+func TestANightMarksEveryBackupThatSharesTheDamage(t *testing.T) {
+	t.Parallel()
+	n := newNights(t, 1)
+	pack := n.dataPacks()[0]
+	backUpOrders(t, n.Repository, night(2), n.password, rowsOf(1))
+	n.backUp(3)
+	succeeds(t, os.Rename(pack, pack+".away"))
+	identity := n.identity
+	n.identity = "" // as in a schedule's run
+	var found Finding
+	n.opts.OnDamage = func(f Finding) { found = f }
+	in, s := n.upload(1)
+	if _, err := in.PutAhead(ctx, night(4), s); err == nil || !in.IsDamaged(ctx) {
+		t.Fatalf("the upload builds on a missing pack: %v", err)
+	}
+	backUpOrders(t, n.Repository, night(4), n.password, rowsOf(1))
+	n.identity = identity
+	n.restores(4, rowsOf(1))
+	if marks := []bool{n.isMarked(1), n.isMarked(2), n.isMarked(3), n.isMarked(4)}; !slices.Equal(marks, []bool{true, true, false, false}) {
+		t.Errorf("the marks are %v", marks)
+	}
+	if len(found.Backups) != 2 || !strings.Contains(found.Cause, filepath.Base(pack)[:8]) {
+		t.Errorf("the finding is %+v", found)
+	}
+	succeeds(t, os.Rename(pack+".away", pack))
+	_, err := n.VerifySnapshots(ctx, night(1), true, false)
+	succeeds(t, errors.Join(err, n.RecordChecked(ctx, night(1), state.LevelRaft, true, time.Now())))
+	if n.isMarked(1) {
+		t.Error("the mark stays after the pack is back")
+	}
 }

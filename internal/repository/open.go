@@ -70,7 +70,14 @@ type Options struct {
 	Manifests *Manifests
 	// Salvage lets readers get past damage. With nil they report it.
 	Salvage *Salvage
+	// OnDamage is called when damage is found in a restic repository. It may be nil.
+	OnDamage func(Finding)
+	// Outage is shared by all that one run opens of this repository. With it a storage that goes away is waited for.
+	Outage *Outage
 }
+
+// Outage is the store's.
+type Outage = store.Outage
 
 // Repository is one cluster's part of a repository. Its methods may be called
 // from several goroutines.
@@ -95,7 +102,7 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{
-		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: store.Logged(s, o.Name),
+		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: o.Outage.Around(store.Logged(s, o.Name)),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	if err := layout.CheckCluster(o.Cluster); err != nil {

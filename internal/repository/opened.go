@@ -39,6 +39,9 @@ func (r *Repository) RecordChecked(ctx context.Context, id, level string, opened
 		if d := c.Drill; d != nil && d.Damaged && len(d.Data) == 0 && at.After(d.At) { // data are for a drill to read
 			c.Drill, changed = nil, true
 		}
+		if len(m.DamagedSources()) > 0 && at.After(c.Damage.At) {
+			c.Damage, changed = &state.Damage{At: at.UTC()}, true
+		}
 		if c != (state.Checks{}) {
 			m.Checked = &c
 		}

@@ -1,69 +1,83 @@
 package repository
 
 import (
+	"errors"
 	"net/http"
+	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/lock"
-	"github.com/requeen/requeen/internal/repository/store/object"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 )
 
-// TestAServerThatKnowsNoParts: the line broke while an object was read, and the server gives all of it again instead of
-// the rest. The backup is not damaged for that.
-func TestAServerThatKnowsNoParts(t *testing.T) {
-	defer func(p time.Duration) { object.Pause = p }(object.Pause)
-	object.Pause = time.Millisecond
-	objects := &storetest.S3Objects{Objects: map[string][]byte{}, Parts: map[string][]byte{}}
-	var breaks atomic.Bool
-	r := s3Server(t, func(w http.ResponseWriter, q *http.Request) {
-		if q.Method == http.MethodGet && strings.HasSuffix(q.URL.Path, ".zst") {
-			q.Header.Del("Range")
-			if breaks.CompareAndSwap(true, false) {
-				w = &storetest.BreakingWriter{ResponseWriter: w, Left: 1000}
-			}
+// removableDirectory returns a store, and a function that takes it away or brings it back.
+func removableDirectory(t *testing.T) (store.Store, func(isAway bool)) {
+	root := t.TempDir() + "/nas"
+	s, err := openStore(Options{URL: "file://" + root, Seen: t.TempDir()})
+	succeeds(t, err)
+	return s, func(isAway bool) {
+		if isAway {
+			succeeds(t, os.Rename(root, root+".away"))
+		} else {
+			succeeds(t, os.Rename(root+".away", root))
 		}
-		objects.ServeHTTP(w, q)
-	})
-	store1(t, r, testID, map[string][]byte{"swarm.tar": storetest.Content(1, 1<<20)})
-	if err := r.VerifyObjects(ctx, testID); err != nil {
-		t.Fatal(err)
-	}
-	breaks.Store(true)
-	if err := r.VerifyObjects(ctx, testID); err != nil || breaks.Load() {
-		t.Errorf("a good backup: %v", err)
 	}
 }
 
-// A connection that has died without a word, as when a router has forgotten it, costs no lock:
-// the next one gets through.
-func TestAHeartbeatThatHangsBeginsAnew(t *testing.T) {
+func removableBucket(t *testing.T) (store.Store, func(isAway bool)) {
+	var isAway atomic.Bool
 	server := &storetest.S3Objects{Objects: map[string][]byte{}}
-	r := s3Server(t, server.ServeHTTP)
-	h, err := r.Lock().Acquire(ctx, lock.Options{Run: "one", HeartbeatEvery: 200 * time.Millisecond, StaleAfter: 3 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	beats := make(chan bool, 1000)
-	var once sync.Once
-	server.First(func(q *http.Request) {
-		once.Do(func() { <-q.Context().Done() })
-		if strings.HasSuffix(q.URL.Path, ".heartbeat") && q.Method == http.MethodPut {
-			beats <- true
+	t.Setenv("AWS_MAX_ATTEMPTS", "1")
+	return s3Server(t, func(w http.ResponseWriter, q *http.Request) {
+		if isAway.Load() {
+			panic(http.ErrAbortHandler)
 		}
-	})
-	for range 3 {
-		select {
-		case <-beats:
-		case <-h.Lost():
-			t.Fatal(h.Err())
+		server.ServeHTTP(w, q)
+	}).store, isAway.Store
+}
+
+func TestAStorageIsWaitedForOnceItHasAnswered(t *testing.T) {
+	for _, open := range []func(*testing.T) (store.Store, func(bool)){removableDirectory, removableBucket} {
+		s, setAway := open(t)
+		succeeds(t, store.WriteAll(ctx, s, "prod/a", []byte("a")))
+		_, err := s.List(ctx, "prod/")
+		succeeds(t, err)
+		var news []string
+		s = (&Outage{Report: func(text string) {
+			if news = append(news, text); len(news) == 1 {
+				setAway(false)
+			}
+		}}).Around(s)
+		read := func() error { _, err := store.ReadAll(ctx, s, "prod/a", 1); return err }
+		if setAway(true); read() == nil || len(news) > 0 {
+			t.Fatalf("a storage that never answered is waited for: %q", news)
+		}
+		setAway(false)
+		succeeds(t, read())
+		setAway(true)
+		succeeds(t, read())
+		if len(news) != 2 || !strings.HasPrefix(news[0], "is away: ") || !strings.HasPrefix(news[1], "is back after ") {
+			t.Errorf("the reports are %q", news)
 		}
 	}
-	if err := h.Release(ctx); err != nil {
-		t.Error(err)
+}
+
+func TestAnInterruptEndsTheWaitForAStorage(t *testing.T) {
+	s, setAway := removableDirectory(t)
+	r, _ := newRepository(t)
+	interrupt := make(chan struct{})
+	r.store = (&Outage{Interrupt: interrupt, Report: func(string) { close(interrupt) }}).Around(s)
+	held, err := r.Lock().Acquire(ctx, lock.Options{HeartbeatEvery: time.Minute, StaleAfter: time.Hour})
+	succeeds(t, err)
+	setAway(true)
+	var failure *repoerr.Error
+	if err := held.Check(ctx); !errors.As(err, &failure) || failure.Code != diag.StorageAway || held.Err() == nil {
+		t.Errorf("the check returns %v", err)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
@@ -20,7 +19,6 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 // The incremental sources of a node are stored in four steps:
@@ -45,6 +43,7 @@ type batch struct {
 	servers         func() (host.Databases, error) // asks once
 	progress        func(ports.StoreProgress)
 	items           []*item
+	foundDamage     bool // in the restic repository, so nothing was stored
 
 	over    chan struct{} // closed when the volumes need not stay mounted
 	holding sync.WaitGroup
@@ -90,36 +89,6 @@ func (it *item) liveFiles() *item {
 	return live
 }
 
-// storeIncremental returns a result for each request. A volume that is mounted only while a container uses it takes
-// a connection to the engine all the while, and may hang. So its moment gets a batch of its own.
-func (r *Reader) storeIncremental(ctx context.Context, list []ports.DataRequest, progress func(ports.StoreProgress)) []ports.DataResult {
-	items := lists.Map(list, func(req ports.DataRequest) *item {
-		name := repository.Folder(req.Source)
-		return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
-	})
-	each(items, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
-	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
-	batchOf := map[int]int{} // by moment; 0 is the common one
-	for _, it := range readable {
-		if it.req.Source.Kind == state.DataVolume && it.volume.Directory() == "" {
-			batchOf[it.req.Moment] = it.req.Moment + 1
-		}
-	}
-	var bytes int64
-	batches := words.Alike(readable, func(it *item) string { return strconv.Itoa(batchOf[it.req.Moment]) })
-	for i, some := range batches {
-		first := some[0].req
-		b := &batch{Reader: r, node: first.Source.Node, machineID: first.Host.MachineID, items: some, progress: progress, over: make(chan struct{}),
-			bytes: bytes, isLast: i == len(batches)-1}
-		err := b.store(ctx, first)
-		bytes = b.bytes
-		for _, it := range some {
-			it.err = cmp.Or(it.err, err)
-		}
-	}
-	return lists.Map(items, func(it *item) ports.DataResult { return ports.DataResult{Stored: it.out, Err: it.err} })
-}
-
 func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) {
 	if b.host, err = b.doors.Host(b.node); err != nil {
 		return err
@@ -137,10 +106,13 @@ func (b *batch) store(ctx context.Context, first ports.DataRequest) (err error) 
 	}
 	b.in.IsDirect = first.Direct
 	composition, err := b.read(ctx)
-	if err != nil || len(composition.Folders) == 0 {
-		return err
+	if err == nil && len(composition.Folders) > 0 {
+		err = b.commit(ctx, first.ID, composition)
 	}
-	return b.commit(ctx, first.ID, composition)
+	if hasFailed := err != nil || len(b.good()) == 0; hasFailed && ctx.Err() == nil {
+		b.foundDamage = b.in.IsDamaged(ctx)
+	}
+	return err
 }
 
 // open opens the node's restic repository with the password that its host keeps.

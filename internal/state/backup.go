@@ -200,6 +200,8 @@ type Checks struct {
 	Boot    time.Time `json:"boot,omitzero"`    // an engine booted it, see Drill
 	// Drill is the newest one, nil where there was none. A check that found an object damaged is noted as one.
 	Drill *Drill `json:"drill,omitempty"`
+	// Damage is the newest finding on the data that restic holds, nil where none was ever damaged.
+	Damage *Damage `json:"damage,omitempty"`
 }
 
 // Drill is a restore of a backup apart from everything, which was compared with it.

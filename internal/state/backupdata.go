@@ -181,7 +181,7 @@ func (b *Backup) HoldsAny(id string) bool { return b.Holds(id) && !b.Source(id).
 // HoldsAsWell tells whether a backup holds something of a data source, and of one moment if another
 // backup's copy is: it can take its place then.
 func (b *Backup) HoldsAsWell(id string, as *Backup) bool {
-	return b.HoldsAny(id) && (!b.Source(id).IsDoubtful() || as.Source(id).IsDoubtful())
+	return b.HoldsAny(id) && !b.IsDamaged(id) && (!b.Source(id).IsDoubtful() || as.Source(id).IsDoubtful())
 }
 
 // HoldsWhole tells whether a backup holds something of a data source that is not doubtful.

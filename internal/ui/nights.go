@@ -29,7 +29,7 @@ func isFlawed(d state.BackupData) bool {
 
 func nightOf(b *state.Backup) night {
 	switch {
-	case isDamaged(b) || len(b.Suspect) > 0 || b.Verified == "":
+	case isDamaged(b), len(b.DamagedSources()) > 0, len(b.Suspect) > 0, b.Verified == "":
 		return nightFailed
 	case slices.ContainsFunc(b.Data, isFlawed) || len(b.Homeless) > 0:
 		return nightPartial

@@ -22,6 +22,7 @@ const (
 	Homeless   Kind = "homeless"   // a database's files are in no source
 	Unchecked  Kind = "unchecked"  // the node can't be read now
 	Suspect    Kind = "suspect"    // the copy does not continue the last good one
+	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
 	Torn       Kind = "torn"       // the copy is not of one moment
 	Drill      Kind = "drill"      // a database did not start from its copy
 	New        Kind = "new"        // the next backup takes the application

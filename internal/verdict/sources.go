@@ -48,7 +48,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if len(s.applications) == 0 {
 			s.applications = []string{s.id}
 		}
-		isGood := func(b *state.Backup) bool { return b.Holds(s.id) && !b.Source(s.id).IsDoubtful() }
+		isGood := func(b *state.Backup) bool { return b.Holds(s.id) && !b.Source(s.id).IsDoubtful() && !b.IsDamaged(s.id) }
 		if s.good = s.newest; s.newest != nil && !isGood(s.newest) {
 			s.good = j.Cluster.NewestWith(n, j.Now, isGood)
 		}
@@ -122,6 +122,9 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	}
 	if d.IsSuspect() {
 		add(Flaw{Kind: Suspect, Applications: s.applications, Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d)})
+	}
+	if s.newest.IsDamaged(s.id) {
+		add(Flaw{Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id}, cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow})
 	}
 	hasFlawedDatabase := false
 	for _, db := range d.Databases {

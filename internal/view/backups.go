@@ -68,6 +68,8 @@ func backupState(b state.Backup, verbose bool) string {
 		return "damaged: " + b.Problem.Text
 	case len(b.Suspect) > 0:
 		return "suspect: " + strings.Join(b.Suspect, "; ")
+	case len(b.DamagedSources()) > 0:
+		return "partly damaged: " + someOf(b.DamagedSources())
 	case b.Verified == "":
 		return "not verified"
 	}

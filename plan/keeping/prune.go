@@ -117,6 +117,7 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 		if newest == nil || newest.Kind == state.DataImage {
 			continue
 		}
+		isInDoubt := func(i int) bool { return copies[i].IsDoubtful() || backups[i].IsDamaged(source) }
 		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
 		for _, d := range copies {
 			if d != nil && !slices.Contains(marks[d.Node], d.Machine) {
@@ -133,10 +134,10 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 				of[i] = former(source, d, newest, len(marks[d.Node]) > 1)
 				items[i].Holds = append(slices.Clone(it.Holds), of[i])
 			}
-			disturbed[of[i]] = disturbed[of[i]] || d.IsDoubtful()
+			disturbed[of[i]] = disturbed[of[i]] || isInDoubt(i)
 		}
 		for i := range items {
-			if good := of[i]; good.Source != "" && disturbed[good] && !copies[i].IsDoubtful() {
+			if good := of[i]; good.Source != "" && disturbed[good] && !isInDoubt(i) {
 				good.Good = true
 				items[i].Holds = append(slices.Clone(items[i].Holds), good)
 			}

@@ -74,6 +74,22 @@ func TestIncrementalUpkeep(t *testing.T) {
 	if left := largePacks(t, s.repository()+"-far"); len(left) != 1 || left[0] != far[0] {
 		t.Errorf("only the second night is left, and the packs are %q", left)
 	}
+	s.storesDespiteDamage("data/*/*", "That affects directory.files in 1 backup")
+	s.prints(s.does("backup", "list"), "partly damaged: directory.files")
+	s.storesDespiteDamage("index/*", "No backup has lost data")
+}
+
+// storesDespiteDamage removes files of the newest restic repository, and expects a whole backup of the next run.
+func (s *shop) storesDespiteDamage(pattern, cost string) {
+	all, err := filepath.Glob(filepath.Join(s.repository(), "*.restic/*"))
+	must(s.t, err)
+	files, err := filepath.Glob(filepath.Join(all[len(all)-1], pattern))
+	must(s.t, err)
+	for _, file := range files {
+		must(s.t, os.Remove(file))
+	}
+	s.prints(s.does("apply", "-auto-approve", "-backup"), "RQ158", cost)
+	s.prints(s.does("backup", "verify", "-repository", "far", "-read-all", "latest"), "all its data were decrypted")
 }
 
 // largePacks returns the packs of a repository that hold a night's noise.

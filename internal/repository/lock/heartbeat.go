@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
@@ -67,6 +68,9 @@ func (h *Held) Check(ctx context.Context) error {
 	if err == nil || errors.Is(err, repoerr.ErrLocked) {
 		return h.Err()
 	}
+	if h.judge(err); h.Err() != nil {
+		return h.Err()
+	}
 	return repoerr.Failed(h.locker.url, "its lock can't be looked at", "Another run may hold it by now", "fix what the message names", err)
 }
 
@@ -106,11 +110,15 @@ func (h *Held) own(ctx context.Context) (bool, error) {
 }
 
 func (h *Held) lose(why string) error {
+	return h.loseBy(h.locker.refuse(repoerr.ErrLocked, fmt.Sprintf("this run has lost lock number %d: %s", h.Number(), why),
+		"Another run may be changing the cluster", "plan again when the other run has ended", nil))
+}
+
+func (h *Held) loseBy(cause error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.cause == nil {
-		h.cause = h.locker.refuse(repoerr.ErrLocked, fmt.Sprintf("this run has lost lock number %d: %s", h.Number(), why),
-			"Another run may be changing the cluster", "plan again when the other run has ended", nil)
+		h.cause = cause
 		close(h.lost)
 	}
 	return h.cause
@@ -205,10 +213,19 @@ func (h *Held) judge(err error) {
 	silent := elapsed(h.lastGood, h.locker.clock.Now())
 	h.mu.Unlock()
 	limit := h.opts.StaleAfter - h.opts.HeartbeatEvery
-	if remote, ok := store.As[store.Remote](h.locker.store); ok && !h.opts.Alone {
+	outage := store.OutageOf(h.locker.store)
+	switch remote, isRemote := store.As[store.Remote](h.locker.store); {
+	case h.opts.Alone && (h.opts.HasClusterLock == nil || !h.opts.HasClusterLock()):
+	case isRemote:
 		limit += remote.MaxOutage()
+	case outage != nil:
+		limit += store.MaxOutage
 	}
-	if silent >= limit {
+	switch isAwaited, away := outage.Status(); {
+	case away != nil && (silent >= limit || !isAwaited):
+		_ = h.loseBy(&repoerr.Error{Kind: repoerr.ErrLocked, Code: diag.StorageAway, URL: h.locker.url, Remedy: diag.Remedy(diag.StorageAway),
+			What: fmt.Sprintf("no answer for %s: %v", silent.Round(time.Second), away)})
+	case silent >= limit:
 		_ = h.lose(fmt.Sprintf("no heartbeat could be written for %s: %v", silent.Round(time.Second), err))
 	}
 }

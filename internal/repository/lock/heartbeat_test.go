@@ -57,6 +57,22 @@ func TestALockOutlivesItsLine(t *testing.T) {
 	}
 }
 
+// A recovery has only this lock until its swarm answers.
+func TestTheClustersLockLetsARecoveryWait(t *testing.T) {
+	for _, hasClusterLock := range []bool{false, true} {
+		r, _, f := twoRuns(t)
+		r.store = new(store.Outage).Around(r.store)
+		h := acquire(t, r, Options{Alone: true, HasClusterLock: func() bool { return hasClusterLock }})
+		f.At = f.At.Add(store.MaxOutage)
+		if h.judge(errors.New("the share hangs")); isLost(h) == hasClusterLock {
+			t.Errorf("with the cluster's lock %v: lost is %v", hasClusterLock, isLost(h))
+		}
+		if err := h.Release(ctx); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 // hanging is a store in which nothing ends before it is let go.
 type hanging struct {
 	store.Store

@@ -69,6 +69,8 @@ type Options struct {
 	// Alone tells that the run could not take the cluster's lock, since no manager answered:
 	// only this one keeps others away from the cluster.
 	Alone bool
+	// HasClusterLock reports whether such a run has taken the cluster's lock since, as a recovery does. It may be nil.
+	HasClusterLock func() bool
 	// Seen is an earlier look at the holder: for how long it has stood still counts from
 	// then on.
 	Seen Sight

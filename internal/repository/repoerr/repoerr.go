@@ -41,6 +41,9 @@ var (
 // its disk or share is not mounted.
 var ErrNotMounted = fmt.Errorf("%w: not the repository that it was", ErrUnavailable)
 
+// ErrAway marks a failure to reach a storage that may pass by itself.
+var ErrAway = errors.New("the server can't be reached")
+
 // ErrNoConditionalWrites is an ErrLockUntrusted of a storage that ignores, refuses or does
 // not know conditional writes: it can't hold the lock, and holds backups like any other.
 var ErrNoConditionalWrites = fmt.Errorf("%w: it has no conditional writes", ErrLockUntrusted)

@@ -39,8 +39,11 @@ type PartSweeper interface {
 	SweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
 }
 
-// As returns s as one of the optional interfaces, also where it is logged.
+// As returns s as one of the optional interfaces, also where it is logged or waits.
 func As[T any](s Store) (T, bool) {
+	if w, ok := s.(waiting); ok {
+		s = w.Store
+	}
 	if l, ok := s.(logged); ok {
 		s = l.Store
 	}

@@ -265,7 +265,8 @@ func (s *fileStore) Settle(_ context.Context, prefix string) error {
 		err := syncDir(dir)
 		inside := strings.HasPrefix(dir, s.root)
 		if err != nil && (inside || !errors.Is(err, fs.ErrPermission)) {
-			return err
+			_, away := s.look()
+			return cmp.Or(away, err)
 		}
 		if dir == above || dir == filepath.Dir(dir) || (above == "" && dir == s.root) {
 			return nil

@@ -117,7 +117,7 @@ func (s Service) explainSilence(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	text := clean(err.Error())
+	text, away := clean(err.Error()), errors.Join(err, repoerr.ErrAway)
 	var silent errStalled
 	var lookup *net.DNSError
 	var op *net.OpError
@@ -131,15 +131,15 @@ func (s Service) explainSilence(err error) error {
 		strings.Contains(text, "DefaultAzureCredential"), strings.Contains(text, "failed to get shared config profile"):
 		return repoerr.Plain("no credentials were found", "set them: "+s.Login, err)
 	case errors.As(err, &silent):
-		return repoerr.Plain(silent.Error(), "run it again when the server or the line is well", err)
+		return repoerr.Plain(silent.Error(), "run it again when the server or the line is well", away)
 	case errors.As(err, &lookup):
-		return repoerr.Plain("the server's name is not known: "+lookup.Error(), reach, err)
+		return repoerr.Plain("the server's name is not known: "+lookup.Error(), reach, away)
 	case IsCertificateError(err):
 		return repoerr.Plain("the server's certificate is not accepted: "+deepest(err), "have it signed by an authority that this machine trusts, or name that authority's file in AWS_CA_BUNDLE (s3://) or SSL_CERT_FILE", err)
 	case errors.As(err, &op):
-		return repoerr.Plain("the server can't be reached: "+op.Error(), reach, err)
+		return repoerr.Plain("the server can't be reached: "+op.Error(), reach, away)
 	case errors.As(err, &address):
-		return repoerr.Plain("the server can't be reached: "+clean(address.Err.Error()), reach, err)
+		return repoerr.Plain("the server can't be reached: "+clean(address.Err.Error()), reach, away)
 	}
 	return repoerr.Plain(text, "", err)
 }
@@ -194,7 +194,8 @@ func (a Answer) conflicts() bool {
 	return a.Code == "ConditionalRequestConflict" || a.Status == http.StatusConflict
 }
 
-// refusal returns store.ErrProtected or store.ErrDeclined for an answer that refuses a change for good, else nil.
+// refusal returns store.ErrProtected or store.ErrDeclined for an answer that refuses a change for good,
+// repoerr.ErrAway for that of a server that is busy or of its proxy, else nil.
 func (a Answer) refusal() error {
 	if a.keeps() {
 		return store.ErrProtected
@@ -202,6 +203,8 @@ func (a Answer) refusal() error {
 	switch a.Status {
 	case http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusConflict, http.StatusPreconditionFailed:
 		return store.ErrDeclined
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return repoerr.ErrAway
 	}
 	return nil
 }

@@ -10,12 +10,13 @@ import (
 
 	"gocloud.dev/blob"
 
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
 )
 
 // Patience is for how long a reader begins again without having got one more byte: a router that
 // starts anew, or a line that its provider ends each night, is back by then. Replaced in tests.
-var Patience = 2 * time.Minute
+var Patience = store.MaxOutage
 
 // resuming reads an object and, when the connection breaks, goes on where it
 // was: what took an hour to come is not thrown away for one broken connection.

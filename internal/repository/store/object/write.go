@@ -27,9 +27,9 @@ const PartsAtOnce = 1
 // smallObject is the size up to which an object is stored without an estimate of its size.
 const smallObject = 1 << 20
 
-// UploadTries is how often a part of an upload is sent, for two minutes: see Patience. Left alone the
+// UploadTries is how often a part of an upload is sent, for five minutes: see Patience. Left alone the
 // libraries give up after seconds, and with the part all that went before it.
-const UploadTries = 11
+const UploadTries = 24
 
 // ContentType is the type of every object.
 const ContentType = "application/octet-stream"

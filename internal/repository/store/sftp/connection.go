@@ -10,6 +10,7 @@ import (
 	"github.com/pkg/sftp"
 
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // limits are how long a server is waited for. Tests shorten them.
@@ -19,7 +20,7 @@ type limits struct {
 	pause   time.Duration // between two attempts to connect
 }
 
-var defaultLimits = limits{outage: 2 * time.Minute, silence: 2 * time.Minute, pause: 3 * time.Second}
+var defaultLimits = limits{outage: store.MaxOutage, silence: 2 * time.Minute, pause: 3 * time.Second}
 
 const connectTimeout = 15 * time.Second
 

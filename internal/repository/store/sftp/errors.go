@@ -31,7 +31,7 @@ const (
 )
 
 // errUnreachable marks a failure to connect that may pass by itself.
-var errUnreachable = errors.New("the server can't be reached")
+var errUnreachable = repoerr.ErrAway
 
 func hasStatus(err error, codes ...uint32) bool {
 	var status *sftp.StatusError

@@ -1,0 +1,95 @@
+package operation
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// storageTrouble is what the runs of a command learn about their storages.
+type storageTrouble struct {
+	mu        sync.Mutex
+	findings  []repository.Finding
+	interrupt <-chan struct{} // of the current run
+}
+
+// watchStorages has a run wait for a storage that goes away, and report that and any damage.
+func (s *Session) watchStorages(all map[string]repository.Options) {
+	for name, o := range all {
+		o.OnDamage = s.reportDamage
+		o.Outage = &repository.Outage{Interrupt: s.storages.interrupt, Report: func(news string) {
+			s.storages.mu.Lock()
+			defer s.storages.mu.Unlock()
+			_, _ = fmt.Fprintf(s.Err, "The storage of repository %q %s.\n", name, diag.Hide(news))
+		}}
+		all[name] = o
+	}
+}
+
+func (s *Session) reportDamage(f repository.Finding) {
+	s.storages.mu.Lock()
+	defer s.storages.mu.Unlock()
+	isReported := slices.ContainsFunc(s.storages.findings, func(o repository.Finding) bool { return damageSummary(o) == damageSummary(f) })
+	if s.storages.findings = append(s.storages.findings, f); !isReported {
+		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
+			Summary: damageSummary(f), Detail: damageDetail(f) + ".", Remedy: diag.Remedy(diag.SourcesDamaged)}})
+	}
+}
+
+func damageSummary(f repository.Finding) string {
+	return fmt.Sprintf("Stored data of %s are damaged in repository %q", f.Node, f.Repository)
+}
+
+// damageDetail returns the cause and the cost of damage, without the last full stop.
+func damageDetail(f repository.Finding) string {
+	var sources []string
+	for _, d := range f.Backups {
+		sources = lists.AppendNew(sources, d.Sources...)
+	}
+	slices.Sort(sources)
+	cost := "No backup has lost data"
+	if len(sources) > 0 {
+		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.Backups), "backup", "backups"))
+	}
+	if f.Unrecorded != nil {
+		cost += ". The repository did not take the marks"
+	}
+	return words.Sentence(words.Capital(f.Cause)) + " " + cost
+}
+
+// addMarks enters the findings into an observation that is older than they are.
+func (t *storageTrouble) addMarks(st *state.State) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, f := range t.findings {
+		if r := st.Repository(f.Repository); r != nil {
+			r.Backups = slices.Clone(r.Backups)
+			for i := range r.Backups {
+				r.Backups[i].AddDamage(f.Backups[r.Backups[i].ID])
+			}
+		}
+	}
+}
+
+// flaws returns the findings for a night's message.
+func (t *storageTrouble) flaws(block string, isNewBackupWhole bool) (list []verdict.Flaw) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	remedy := diag.Remedy(diag.SourcesDamaged)
+	if isNewBackupWhole {
+		remedy = "The new backup is whole. " + remedy
+	}
+	for _, alike := range words.Alike(t.findings, damageSummary) {
+		f := alike[len(alike)-1]
+		list = append(list, verdict.Other("damage "+f.Repository+" "+f.Node, block, damageSummary(f)+". "+damageDetail(f), remedy))
+	}
+	return list
+}
