@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -40,25 +41,26 @@ type bucket struct {
 	proxy  http.Server
 }
 
-// gateway returns the S3 server's program, and builds it if it is not cached.
-func (b *bench) gateway(ctx context.Context) (string, error) {
-	dir := filepath.Join(lab.Root, path.Base(objectstore.Gateway))
-	program := filepath.Join(dir, "versitygw")
+// tool returns the program of a Go package at a version, and builds it if it is not cached.
+func (b *bench) tool(ctx context.Context, source string) (string, error) {
+	dir := filepath.Join(lab.Root, path.Base(source))
+	name, _, _ := strings.Cut(path.Base(source), "@")
+	program := filepath.Join(dir, name)
 	if _, err := os.Stat(program); err == nil {
 		return program, nil
 	}
-	b.say("building the S3 server; it is kept for the next run")
-	install := exec.CommandContext(ctx, "go", "install", objectstore.Gateway)
+	b.say("building %s; it is kept for the next run", name)
+	install := exec.CommandContext(ctx, "go", "install", source)
 	install.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS=")
 	if out, err := install.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("the S3 server can't be built; it needs the Go module proxy once: %w\n%s", err, out)
+		return "", fmt.Errorf("%s can't be built; it needs the Go module proxy once: %w\n%s", name, err, out)
 	}
 	return program, nil
 }
 
 // openBucket starts a bucket in the swarm's directory. The caller closes it, also after an error.
 func (s *swarm) openBucket(ctx context.Context, b *bucket) error {
-	program, err := s.gateway(ctx)
+	program, err := s.tool(ctx, objectstore.Gateway)
 	if err != nil {
 		return err
 	}

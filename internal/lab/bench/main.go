@@ -27,6 +27,7 @@ const (
 	labServer      = "bnserver"
 	labSources     = "bnmany"
 	labMove        = "bnmove"
+	labRollback    = "bnback"
 	labPage        = "bnpage"
 	labWriter      = "bnwrite"
 
@@ -38,6 +39,7 @@ var largeSize = fmt.Sprintf("%d services and %d secrets", manyServices, manySecr
 // bench is one run of this program.
 type bench struct {
 	program  string // requeen
+	restic   string // a current one; "" to build it
 	out      string // directory of the results
 	page     string // file that tells them
 	readme   string // file with the headline
@@ -56,9 +58,9 @@ type bench struct {
 
 // amounts are the sizes of the sections about the server and the application that writes.
 type amounts struct {
-	server, media, writing, move int64 // bytes
-	sources, files               int
-	searchFiles, searchNights    int
+	server, media, writing, move, rollback int64 // bytes
+	sources, files                         int
+	searchFiles, searchNights              int
 }
 
 func main() {
@@ -80,6 +82,8 @@ func main() {
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionStandstill)
 	flag.Int64Var(&b.amounts.writing, "writing-bytes", largeBytes, "`N` bytes in "+sectionWriting)
 	flag.Int64Var(&b.amounts.move, "move-bytes", 10_000_000_000, "`N` bytes of files in "+sectionMove+"; its database has a tenth of that")
+	flag.Int64Var(&b.amounts.rollback, "rollback-bytes", 10_000_000_000, "`N` bytes of files in "+sectionRollback+"; "+sectionRollbackSmall+" has a tenth of that")
+	flag.StringVar(&b.restic, "restic", "", "a `PROGRAM` of restic 0.17 or later for "+sectionRollback+"; without it one is built")
 	flag.IntVar(&b.amounts.searchFiles, "search-files", 100_000, "`N` files in "+sectionSearch)
 	flag.IntVar(&b.amounts.searchNights, "search-nights", historyBackups, "`N` backups in "+sectionSearch)
 	flag.Parse()
@@ -127,7 +131,7 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
-		b.serverSections, b.serverStorage, b.writers, b.move,
+		b.serverSections, b.serverStorage, b.writers, b.move, b.rollbacks,
 		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots, b.search, b.pageViews,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {

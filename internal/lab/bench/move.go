@@ -131,7 +131,7 @@ func (m *mover) byRecovery(ctx context.Context) (float64, error) {
 	}
 	var boot time.Duration
 	down, err := m.whileWriting(ctx, "m1", func() error {
-		if _, err := m.lab.Run(ctx, "m1", scaleMoved(0)+`; while [ -n "$(docker ps -q)" ]; do sleep 0.1; done`); err != nil {
+		if _, err := m.lab.Run(ctx, "m1", scaleMoved(0)+awaitStopped); err != nil {
 			return err
 		}
 		if err := m.timed(ctx, "backup of the stopped applications", "backup", "run", "state"); err != nil {
@@ -233,6 +233,16 @@ func (m *mover) write(ctx context.Context, c *client, nodes []string) {
 // whileWriting returns the longest time without an acknowledged write while a way takes the applications from m1 to a
 // node. It fails unless that node then has all acknowledged writes.
 func (m *mover) whileWriting(ctx context.Context, to string, way func() error) (time.Duration, error) {
+	c, err := m.writeDuring(ctx, to, way)
+	if err != nil {
+		return 0, err
+	}
+	return c.longestGap, errors.Join(m.holdsAll(ctx, to, inPostgres+" /sql 'select n from written'", c.acknowledged),
+		m.holdsAll(ctx, to, inUploads+" ls /data/written", c.acknowledged))
+}
+
+// writeDuring lets a client write from before a way until after it.
+func (m *mover) writeDuring(ctx context.Context, to string, way func() error) (*client, error) {
 	var c client
 	var writing sync.WaitGroup
 	call, stop := context.WithCancel(ctx)
@@ -249,11 +259,8 @@ func (m *mover) whileWriting(ctx context.Context, to string, way func() error) (
 		err = awaitWrite()
 	}
 	stop()
-	if writing.Wait(); err != nil {
-		return 0, err
-	}
-	return c.longestGap, errors.Join(m.holdsAll(ctx, to, inPostgres+" /sql 'select n from written'", c.acknowledged),
-		m.holdsAll(ctx, to, inUploads+" ls /data/written", c.acknowledged))
+	writing.Wait()
+	return &c, err
 }
 
 // holdsAll fails unless a command lists all numbers.

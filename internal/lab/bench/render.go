@@ -33,9 +33,8 @@ var about = map[string]struct{ title, method string }{
 		"Both store in the same S3 server.\n\n" +
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
-		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says.\n" +
-		"In a separate run with a `file://` repository, requeen took about 3 s for the swarm, 14 s for the images while it unpacks the data, and 2 s to put those in place. The\n" +
-		"applications then started for 9 s. requeen shares the two cores with the host, and loads each image by a call of its own."},
+		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says, but\nwithout `docker-state.json`: with that file Docker often rejects the tasks.\n" +
+		"requeen shares the two cores with the host."},
 	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
 		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
@@ -55,6 +54,13 @@ var about = map[string]struct{ title, method string }{
 		"A client writes numbered rows and files. The figure is the longest time in which none is acknowledged, and none may be lost.\n" +
 		"The cut-over copies ahead once more before it stops the applications.\n" +
 		"The other way scales the services to 0, runs `requeen backup run`, recovers on an empty host, and scales them up once their data are back."},
+	sectionRollback: {"Rollback of a large application", "The server and the client of [the move](#move-to-another-server), with a database of a hundredth of the files' size. After the backup, every\n" +
+		"hundredth file and 1 % of the rows are rewritten. requeen runs `apply -restore=ID -only=application.…`, which first backs up the present.\n" +
+		"The other way scales the services to 0, runs `restic restore --overwrite always --delete` for each volume, and scales them up.\n" +
+		"That restic reads its repositories straight from the disk, and keeps nothing of the present. The rewritten files and rows must be back afterwards.\n\n" +
+		"Fetched is all that the host receives during the run. Room is the peak growth of the disk, sampled every 100 ms, without that of\n" +
+		"the repository. The files that differ include the database's, but not its log."},
+	sectionRollbackSmall: {"Rollback of a small application", "The same with a tenth of the data. The restart is `docker service update --force` of both services at once."},
 	sectionApplications: {"Three managers from full archives", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
 old names and addresses. The clock runs from the first command until the page counts all rows and files.
 requeen runs ` + "`" + `plan` + "`" + ` and ` + "`" + `apply` + "`" + `, decrypts and checks; the new cluster's first backup is not waited for. The script

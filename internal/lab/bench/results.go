@@ -19,6 +19,8 @@ const (
 	sectionStandstill     = "standstill"
 	sectionWriting        = "writing"
 	sectionMove           = "move"
+	sectionRollback       = "rollback"
+	sectionRollbackSmall  = "rollback-small"
 	sectionApplications   = "applications"
 	sectionDatabase       = "database"
 	sectionIncremental    = "incremental"
@@ -38,7 +40,7 @@ const (
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
-	sectionMove, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+	sectionMove, sectionRollback, sectionRollbackSmall, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 
 // Results are what results.json holds.

@@ -55,11 +55,13 @@ recover() {
 	done
 }
 
-# restore_swarm follows Docker's guide.
+# restore_swarm follows Docker's guide, but starts the engine outside its swarm. A cluster that is forced on an
+# active engine may reject all tasks with an overlay network.
 restore_swarm() { # ADDRESS
 	systemctl stop docker.socket docker.service
 	rm -rf /var/lib/docker/swarm
 	tar -xf $stage/swarm.tar -C /var/lib/docker
+	rm /var/lib/docker/swarm/docker-state.json
 	systemctl start docker.socket docker.service
 	docker swarm init --force-new-cluster --advertise-addr "$1" >/dev/null
 }
