@@ -279,7 +279,7 @@ func (r *Repository) ServeSnapshot(ctx context.Context, id, name string, reads f
 	if err == failed { //nolint:errorlint // the very error: the storage has not failed
 		return err
 	}
-	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
+	return r.resticFailed("reading "+o.Snapshot.Repository+" for backup "+id, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
 }
 
 // ShareSnapshot is ServeSnapshot for a host that reads from the storage itself, with all rights of its credentials.
@@ -307,7 +307,7 @@ func (r *Repository) openSnapshot(ctx context.Context, id string, o state.Stored
 	}
 	in := r.readSnapshot(ctx, r.restic(o.Snapshot.Repository, password), id, o.Snapshot)
 	return snapshotReader{in, func(err error) error {
-		return r.resticFailed(doing, r.noteUnreadable(ctx, id, o.Snapshot.Repository, err))
+		return r.resticFailed(doing, r.noteUnreadable(ctx, o.Snapshot.Repository, err))
 	}}, nil
 }
 

@@ -84,7 +84,7 @@ func damagedSources(ctx context.Context, trace *restic.Trace, h holder) (ids []s
 }
 
 // noteUnreadable is markDamage for a reader. Damage that is known is not traced again for each of its sources.
-func (r *Repository) noteUnreadable(ctx context.Context, _, name string, found error) error {
+func (r *Repository) noteUnreadable(ctx context.Context, name string, found error) error {
 	if !errors.Is(found, restic.ErrDamaged) || r.restic(name, "").Damage(ctx) != nil {
 		return found
 	}

@@ -157,7 +157,7 @@ func (p *pruning) prune(ctx context.Context, name string) error {
 		return repo.Remove(ctx, c)
 	}
 	for _, h := range n.holders {
-		err = cmp.Or(p.noteUnreadable(ctx, h.backup.ID, name, c.Lacks([]string{h.object.Snapshot.ID})), err)
+		err = cmp.Or(p.noteUnreadable(ctx, name, c.Lacks([]string{h.object.Snapshot.ID})), err)
 	}
 	if err == nil && c.Marks.Has(restic.Damaged) {
 		err = repo.Damage(ctx)
@@ -205,7 +205,7 @@ func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents
 	if err = repo.Prune(ctx, c, n.kept(), p.opts.Reads); errors.As(err, new(*restic.ExitError)) {
 		err = cmp.Or(repo.CheckAll(ctx, n.kept()), err) // damage, or another cause
 	}
-	return repo.NoteDamage(ctx, err)
+	return p.markDamage(ctx, name, repo.Password, err)
 }
 
 func (h holder) node() string {

@@ -123,7 +123,7 @@ func (r *Repository) VerifySource(ctx context.Context, id string, d state.Backup
 	case d.Folder == "":
 		_, err = r.verifySnapshot(ctx, repo, o.Snapshot.ID, false)
 	case d.Bytes <= smallRestic || repo.Damage(ctx) != nil || repo.Check(ctx, o.Snapshot.ID) != nil:
-		err = r.noteUnreadable(ctx, id, o.Snapshot.Repository, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
+		err = r.noteUnreadable(ctx, o.Snapshot.Repository, repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, r.opts.Reads))
 	}
 	if err != nil {
 		return r.resticFailed("checking "+d.ID()+" in "+o.Snapshot.Repository+" for backup "+id, err)

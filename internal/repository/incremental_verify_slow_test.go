@@ -128,8 +128,8 @@ func TestNoDamageFailsTwoNights(t *testing.T) {
 			if n.backUp(3).Snapshot.Repository == first {
 				t.Error("the source does not begin anew")
 			}
-			if !n.isMarked(1) {
-				t.Error("the backup is not marked")
+			if isRebuilt := c.files == "index/*"; n.isMarked(1) == isRebuilt {
+				t.Errorf("the backup is marked: %v", isRebuilt)
 			}
 		})
 	}

@@ -111,7 +111,7 @@ func (r *Repository) salvageAfter(ctx context.Context, failure error, id string,
 		return nil, failure
 	}
 	r.notify("", "%s. Using all that can be read, there or in other copies.", s.cause())
-	_ = r.noteUnreadable(ctx, id, s.object.Snapshot.Repository, s.Damage)
+	_ = r.noteUnreadable(ctx, s.object.Snapshot.Repository, s.Damage)
 	return s, nil
 }
 

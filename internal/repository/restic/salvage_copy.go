@@ -150,6 +150,19 @@ func (c *salvagedCopy) readSpan(ctx context.Context, first, last place) ([]byte,
 	return c.readRange(ctx, entry{first.pack, c.packSizes[first.pack]}, first.Offset, last.Offset+last.Length-first.Offset)
 }
 
+// visitAll visits every blob of the rebuilt index.
+func (c *salvagedCopy) visitAll(ctx context.Context, visit func(place)) error {
+	for _, id := range c.indexes {
+		if err := c.visitIndex(ctx, id, visit); err != nil {
+			return err
+		}
+	}
+	for pack, header := range c.headers {
+		visitHeader(pack, header, visit)
+	}
+	return nil
+}
+
 // findData returns the places of the wanted data blobs by pack, each list in the pack's order.
 func (c *salvagedCopy) findData(ctx context.Context, wanted map[string]bool) (map[string][]place, error) {
 	byPack := map[string][]place{}
@@ -158,13 +171,8 @@ func (c *salvagedCopy) findData(ctx context.Context, wanted map[string]bool) (ma
 			byPack[at.pack] = append(byPack[at.pack], at)
 		}
 	}
-	for _, id := range c.indexes {
-		if err := c.visitIndex(ctx, id, note); err != nil {
-			return nil, err
-		}
-	}
-	for pack, header := range c.headers {
-		visitHeader(pack, header, note)
+	if err := c.visitAll(ctx, note); err != nil {
+		return nil, err
 	}
 	for _, list := range byPack {
 		slices.SortFunc(list, func(a, b place) int { return cmp.Compare(a.Offset, b.Offset) })

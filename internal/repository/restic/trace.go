@@ -20,7 +20,7 @@ type Trace struct {
 // shortID matches the ID of a pack or a blob in a message, and captures as much as restic prints of one.
 var shortID = regexp.MustCompile(`\b([0-9a-f]{8})[0-9a-f]*\b`)
 
-// NewTrace compares the index with the packs. It decrypts the packs that the text of a finding names, also by a blob,
+// NewTrace compares the rebuilt index with the packs. It decrypts the packs that the text of a finding names, also by a blob,
 // and all packs of a repository of up to readLimit bytes.
 func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int64) (*Trace, error) {
 	t := &Trace{composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
@@ -28,8 +28,12 @@ func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int6
 	if err := cmp.Or(r.checkKey(ctx), t.readKey(ctx)); err != nil {
 		return nil, err
 	}
+	index := &salvagedCopy{trees: trees{Repository: r}}
+	if err := index.rebuildIndex(ctx, t.key, func(int64) {}); err != nil {
+		return nil, err
+	}
 	blobs := map[string][]indexBlob{} // by pack
-	if err := t.eachBlob(ctx, func(at place) { blobs[at.pack] = append(blobs[at.pack], at.indexBlob) }); err != nil {
+	if err := index.visitAll(ctx, func(at place) { blobs[at.pack] = append(blobs[at.pack], at.indexBlob) }); err != nil {
 		return nil, err
 	}
 	packs, err := r.files(ctx, dataDir)
@@ -53,7 +57,7 @@ func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int6
 func (t *Trace) addPack(ctx context.Context, pack entry, blobs []indexBlob, reads bool) (err error) {
 	var content []byte
 	if reads {
-		if content, err = store.ReadAll(ctx, t.Store, t.Repository.key(dataDir, pack.Name), mostFile); err != nil {
+		if content, err = store.ReadAll(ctx, t.Store, t.Repository.key(dataDir, pack.Name), mostFile); err != nil && !isDamage(err) {
 			return err
 		}
 		pack.Size = int64(len(content))
