@@ -103,11 +103,11 @@ func (r *Repository) Password(ctx context.Context, nodes ...string) string {
 	return restic.NewPassword()
 }
 
-// newestSnapshot returns the newest good backup with a snapshot in one of the wanted restic repositories.
-func (r *Repository) newestSnapshot(ctx context.Context, wanted func(name string) bool) (state.Backup, state.StoredObject, bool) {
+// newestSnapshot returns the newest good backup with a snapshot that is wanted.
+func (r *Repository) newestSnapshot(ctx context.Context, wanted func(holder) bool) (state.Backup, state.StoredObject, bool) {
 	if all, err := r.newestFirst(ctx); err == nil { // else the next write reports the storage
 		for b := range all {
-			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(o.Snapshot.Repository) })
+			at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() && wanted(holder{&b, o}) })
 			if at >= 0 && b.Problem == nil {
 				return b, b.Stored[at], true
 			}

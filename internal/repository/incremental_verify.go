@@ -197,7 +197,7 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	if err != nil || !marks.Exists() || marks.IsClosed() {
 		return false, err
 	}
-	_, o, hasParent := in.repo.newestSnapshot(ctx, func(other string) bool { return other == in.name })
+	_, o, hasParent := in.repo.newestSnapshot(ctx, func(h holder) bool { return h.object.Snapshot.Repository == in.name })
 	if in.Parent = o.Snapshot.ID; hasParent {
 		err = in.restic.Holds(ctx, in.Parent)
 	}
