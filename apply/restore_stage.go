@@ -104,7 +104,7 @@ func dataNotReady(s plan.Step, err error) error {
 // out of another backup.
 func (r *runner) outOfAnother(damaged plan.Step, err error) error {
 	var run *RunError
-	if !errors.As(err, &run) || !r.damagedData(run) {
+	if !errors.As(err, &run) || !r.damagedData(run) || strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // it offers a copy already
 		return err
 	}
 	own := r.applicationOf(damaged)

@@ -118,6 +118,8 @@ func waitRestored(_ context.Context, t *task) (string, error) {
 		return fmt.Sprintf(keptWords+", for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
 		return "it was restored before" + asideWords(r), nil
+	case len(t.journal.Complaints[t.step.ID]) > 0 && d.Dump == nil:
+		return "the readable files are in " + r.Place + asideWords(r), nil
 	case d.Dump != nil:
 		return d.Dump.Service + " has taken the dump" + asideWords(r), nil
 	}

@@ -97,7 +97,7 @@ func (r *Repository) SalvageSource(ctx context.Context, id string, d state.Backu
 }
 
 func (r *Repository) salvageAfter(ctx context.Context, failure error, id string, d state.BackupData, scope restic.Scope, reads func(int64)) (*Salvaged, error) {
-	if r.opts.Salvage == nil || ctx.Err() != nil {
+	if r.opts.Salvage == nil || ctx.Err() != nil || errors.Is(failure, repoerr.ErrAway) {
 		return nil, failure
 	}
 	s, err := r.salvage(ctx, id, d, scope, reads)

@@ -48,6 +48,8 @@ func isSalvageable(b *state.Backup) bool {
 // Selector decides which backup "latest" means, for every command.
 type Selector struct {
 	WithSafety bool // safety copies serve, too: for a recovery that has nothing else left
+	// WithDamaged lets backups serve whose only fault is a mark of damage: for a recovery that has no other.
+	WithDamaged bool
 	// Partial accepts the backups of some applications that serve, too. Without it none does.
 	Partial Want
 	// Before leaves out the backups from this time on, unless it is zero.
@@ -207,6 +209,14 @@ func (s Selector) admits(b *state.Backup) bool {
 	return s.Before.IsZero() || b.Taken().Before(s.Before)
 }
 
+func (s Selector) isUsable(b *state.Backup) bool {
+	if s.WithDamaged && len(b.Suspect) == 1 && b.StoredDamaged() {
+		unmarked := *b
+		unmarked.Suspect, b = nil, &unmarked
+	}
+	return Fault(b, s.now) == ""
+}
+
 func (s Selector) isUnread(c Candidate) bool {
 	isUnread := func(b *state.Backup) bool { return b.Problem != nil && b.Problem.Code == diag.BackupUnread }
 	return isUnread(c.Backup) && !slices.ContainsFunc(s.backups, func(o Candidate) bool { return o.Backup.ID == c.Backup.ID && o.Backup.Problem == nil })
@@ -230,7 +240,7 @@ func (s Selector) best(among Want, wants []Want) (best *Candidate) {
 		for i, c := range s.backups {
 			b := c.Backup
 			isBetter := among(b) && (best == nil || s.compare(b, best.Backup) > 0)
-			if isBetter && s.admits(b) && Fault(b, s.now) == "" && want(b) {
+			if isBetter && s.admits(b) && s.isUsable(b) && want(b) {
 				best = &s.backups[i]
 			}
 		}

@@ -37,7 +37,12 @@ func (p *Planner) NewestBackup(withSafety bool) (*lineage.Candidate, string) {
 	isDamaged := func(b *state.Backup) bool { return b.Opening != nil && b.Opening.Damaged }
 	s := p.selector
 	s.WithSafety = withSafety
-	best, refusal := p.latest(s, func(b *state.Backup) bool { return !isDamaged(b) })
+	opens := func(b *state.Backup) bool { return !isDamaged(b) }
+	best, refusal := p.latest(s, opens)
+	if best == nil && refusal == "" {
+		s.WithDamaged = true
+		best, refusal = p.latest(s, opens)
+	}
 	why := "no repository that could be read has a backup of it"
 	for _, r := range p.cluster.PlacesFirst() {
 		if r.Looked != state.Present {
