@@ -14,15 +14,15 @@ import (
 
 // Tree returns the files of a source that restic has stored. Nothing is read until they are asked for.
 func (r *Repository) Tree(id string, d state.BackupData) staging.Source {
-	return &tree{repo: r, id: id, held: d}
+	return &sourceTree{repo: r, id: id, held: d}
 }
 
 // Tree is Repository.Tree of the readable files.
 func (s *Salvaged) Tree(d state.BackupData) staging.Source {
-	return &tree{repo: s.repo, id: s.backup.ID, held: d, salvaged: s}
+	return &sourceTree{repo: s.repo, id: s.backup.ID, held: d, salvaged: s}
 }
 
-type tree struct {
+type sourceTree struct {
 	salvaged *Salvaged // nil for an undamaged source
 	repo     *Repository
 	id       string
@@ -30,7 +30,7 @@ type tree struct {
 	opened   *restic.Tree
 }
 
-func (t *tree) Listing(ctx context.Context) (list []staging.Directory, err error) {
+func (t *sourceTree) Listing(ctx context.Context) (list []staging.Directory, err error) {
 	err = t.read(ctx, func() (err error) {
 		list, err = t.opened.Listing(ctx)
 		return err
@@ -38,12 +38,12 @@ func (t *tree) Listing(ctx context.Context) (list []staging.Directory, err error
 	return list, err
 }
 
-func (t *tree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+func (t *sourceTree) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
 	return t.read(ctx, func() error { return t.opened.Fetch(ctx, ids, send) })
 }
 
 // read calls use once the tree is opened.
-func (t *tree) read(ctx context.Context, use func() error) error {
+func (t *sourceTree) read(ctx context.Context, use func() error) error {
 	b, o, err := t.repo.object(ctx, t.id, t.held.Object)
 	if err != nil {
 		return err
