@@ -114,6 +114,10 @@ func (p *Process) Withhold(_ context.Context, d ports.DataRestore) error {
 			if a == nil {
 				continue
 			}
+			if slices.Contains(d.StopsLater, name) && a.Scale > 0 {
+				record.Services[name] = fmt.Sprint(a.Scale)
+				continue
+			}
 			a.Waits = d.Label
 			if a.Scale > 0 {
 				a.endsAt = w.Clock.Now().Add(tasksEnd)
@@ -121,11 +125,14 @@ func (p *Process) Withhold(_ context.Context, d ports.DataRestore) error {
 			a.quiesce()
 			record.Services[name] = a.Recorded
 		}
-		if record.WithheldAt.IsZero() {
-			record.WithheldAt = w.Clock.Now()
-		}
 		if w.records == nil {
 			w.records = map[string]state.RestoreRecord{}
+		}
+		if w.records[d.RestoreID] = record; len(d.StopsLater) > 0 {
+			return nil
+		}
+		if record.WithheldAt.IsZero() {
+			record.WithheldAt = w.Clock.Now()
 		}
 		w.records[d.RestoreID] = record
 		for _, id := range d.InPlaceOf {
