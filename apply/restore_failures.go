@@ -44,12 +44,13 @@ func (r *runner) stageFailed(ctx context.Context, s plan.Step, failure error, pa
 // applications with it, so that it is waited for only once.
 func (r *runner) restoreFailed(ctx context.Context, s plan.Step, failure error) error {
 	isForApplication := s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0
-	if !isForApplication || !isA[*RunError](failure) || r.look(ctx) != nil {
+	isNewerSpec := s.BringsObjects() && r.plan.Recovery != nil
+	if !isForApplication && !isNewerSpec || !isA[*RunError](failure) || r.look(ctx) != nil {
 		return failure
 	}
 	parts := restore.Parts(s)
 	for _, o := range r.plan.Steps {
-		if o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
+		if !isNewerSpec && o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
 			parts = append(parts, restore.Parts(o)...)
 		}
 	}

@@ -132,7 +132,7 @@ func (r *runner) run(ctx context.Context) error {
 		if r.isLate(s) {
 			continue
 		}
-		followsRecovery := r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData()
+		followsRecovery := r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() && !s.BringsObjects()
 		if followsRecovery || (s.OfRecovery() && s.Kind == plan.AwaitServices) { // the applications have their data
 			if err := r.tryLate(ctx); err != nil {
 				return err

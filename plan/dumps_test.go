@@ -104,3 +104,36 @@ func TestARecoveryFeedsOnlyAServerWithoutData(t *testing.T) {
 		}
 	}
 }
+
+func TestARefillFeedsOnlyAServerThatIsDown(t *testing.T) {
+	const fed = "quiesce m1, join w1, remove-node w1, restore-volume m1, resume m1, await-services m1"
+	for name, c := range map[string]struct {
+		runsOn, want  string
+		isInterrupted bool
+	}{
+		"down":           {want: fed},
+		"interrupted":    {want: fed, isInterrupted: true},
+		"runs elsewhere": {runsOn: "m2", want: "join w1, remove-node w1, await-services m1"},
+	} {
+		p := protected(t, replacedWorker(func(st *state.State) {
+			b := withFound(st, time.Hour)
+			holdOrders(st, &b)
+			keep(st, b)
+			db, app := dbService(), runningOn("shop_app", "m1")
+			db.Name, db.Stack, app.Stack = "shop_db", "shop", "shop"
+			if c.runsOn != "" {
+				db.Tasks[0].NodeID, db.Tasks[0].Running = idOf(c.runsOn), true
+			}
+			if st.Swarm.Applications = []state.Application{app, db}; c.isInterrupted {
+				st.Swarm.Restores = []state.RestoreRecord{{ID: epochA, Backup: b.ID, Repository: "local", Sources: []string{"database.orders"}}}
+			}
+		}), ordersBlock)
+		if stepsOf(p) != c.want {
+			t.Fatalf("%s: %s\n%s", name, stepsOf(p), inLines(p))
+		}
+		wait := p.Steps[len(p.Steps)-1].Await
+		if isFed := c.want == fed; slices.Equal(wait.Services, []string{"shop_app", "shop_db"}) != isFed || len(wait.Lacks) == 0 != isFed {
+			t.Errorf("%s: waits for %+v", name, wait)
+		}
+	}
+}

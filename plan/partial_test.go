@@ -35,13 +35,8 @@ func TestNoSwarmIsRecoveredFromAPartialBackup(t *testing.T) {
 		keep(st, partial, whole)
 		for _, restore := range []string{"", "latest"} {
 			p := restoring(t, cfg, st, restore, "")
-			if p.Recovery == nil || p.Recovery.Backup != whole.ID || !warns(p, diag.OlderHoldsData, "-restore="+partial.ID+" -only=application.shop") {
+			if p.Recovery == nil || p.Recovery.Backup != whole.ID {
 				t.Errorf("%s, -restore=%s: %s; %s", kind, restore, p.Summary, unmetText(p))
-			}
-		}
-		for typed, isNamed := range map[string]bool{"30m": true, "2h": false} {
-			if p := restoring(t, cfg, st, typed, ""); p.Recovery == nil || warns(p, diag.OlderHoldsData, "backup pin "+partial.ID) != isNamed {
-				t.Errorf("%s, -restore=%s: %s; %+v", kind, typed, p.Summary, p.Hazards)
 			}
 		}
 		if p := restoring(t, cfg, st, partial.ID, ""); len(p.Steps) > 0 || !says(p, diag.BackupPartial, "application.shop only") {
@@ -141,15 +136,16 @@ func TestARestoreNamesTheNewerDataThatItPassesOver(t *testing.T) {
 	}
 }
 
-func TestANewClusterNamesTheNewerDataOfAWipedHost(t *testing.T) {
+func TestANewClusterTakesTheNewerDataOfAWipedHost(t *testing.T) {
 	var quick state.Backup
 	p := protected(t, edited(alone("force", "", lose).with(ruled(3, allRungs+"  assume_dead = [\"m2\", \"m3\"]\n", "")), func(st *state.State) {
 		wipedHost(st, "w1")
 		st.Host("m1").SwarmDir.Store = &state.Store{Applications: []state.Application{dbService()}}
 		quick = ofShop(withFound(st, time.Minute, "volume.pg w1"), state.KindQuick)
+		quick.Data[0].Application = "shop"
 		keep(st, quick, withFound(st, time.Hour, "volume.pg w1"))
 	}), "")
-	if !warns(p, diag.OlderHoldsData, "-restore="+quick.ID+" -only=volume.pg") {
+	if !slices.Equal(restoredFrom(p), []string{quick.ID}) || !warns(p, diag.NewerBackupUsed, quick.ID) {
 		t.Errorf("%s; %+v", stepsOf(p), p.Hazards)
 	}
 }

@@ -58,6 +58,7 @@ func (p *recovering) restoreAsked() {
 	if p.restores.RefusesPartial(goal, c.Backup, nil) {
 		return
 	}
+	c = p.restores.WithNewer(c)
 	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)
 	if target == nil {
 		return

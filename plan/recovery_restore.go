@@ -15,7 +15,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
-	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -55,6 +54,7 @@ func (p *recovering) rungRestore() {
 			Reason: words.Sentence("No declared manager has the swarm's state (" + p.gone() + "), and " + words.Clause(why) + p.movedByHand(time.Time{})), Remedy: diag.Remedy(diag.NothingToRecover)})
 		return
 	}
+	c = p.restores.WithNewer(c)
 	if target := p.restorable(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
 		p.restoreSteps(c, target)
 	}
@@ -102,6 +102,7 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		p.unmet(lack)
 	}
 	if len(lacks) > 0 {
+		p.plan.Opens = nil // there is no swarm to compare a newer backup with
 		return nil
 	}
 	return target
@@ -295,7 +296,6 @@ func (p *recovering) restoreSteps(c *lineage.Candidate, target *cluster.Node) {
 	p.takeOver(target, p.backupMembers(b))
 	p.restoreHazards(b, target)
 	p.data.LackingData(c, target)
-	p.restores.NewerPartialHazards(b, restore.AllApplications)
 	p.running(b.Opening.Content(), replaced)
 	p.restores.AfterRestore(c, target, p.completeNodes(b, b.Opening.Content()))
 }

@@ -46,7 +46,7 @@ func (p *planner) summary(needs []*cluster.Need) string {
 	if m := p.plan.Move; m != nil && m.Ahead != "" {
 		parts = append(parts, "then the copy ahead to "+words.Some(m.To))
 	}
-	if text := p.restores.ObjectsSummary(); text != "" {
+	if text := p.restores.ObjectsSummary(); text != "" && p.plan.Recovery == nil {
 		parts = append(parts, text)
 	}
 	if text := p.leftSteps(needs); text != "" {
@@ -195,7 +195,7 @@ func (p *planner) recoverySummary() string {
 	var parts []string
 	steps := 0
 	for _, s := range p.plan.Steps {
-		if s.OfRecovery() || s.RestoresData() {
+		if s.OfRecovery() || s.RestoresData() || s.BringsObjects() {
 			steps++
 		}
 		word := verb(s) + " " + words.List(append([]string{s.Node}, s.With...))

@@ -119,6 +119,7 @@ const (
 	FilesReplaced         = "RQ181"
 	FileMountedAlone      = "RQ182"
 	OlderHoldsData        = "RQ186"
+	NewerBackupUsed       = "RQ153"
 	ReadElsewhere         = "RQ187"
 	DataLeftBehind        = "RQ188"
 	RecoveryLeft          = "RQ180"
@@ -383,6 +384,7 @@ var codes = []Code{
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},
 	{DataLeftBehind, Hazard, "A service may start without its data", "A local volume stays on its node. If the swarm starts the service on another node, the service begins there with an empty volume.", "Tie the service to the node that has its data: docker service update --constraint-add node.hostname==NODE SERVICE. If a stack deploys it, write the constraint into the stack's file too."},
+	{NewerBackupUsed, Notice, "An application comes from a newer backup", "An hourly or a quick backup holds this application, and is newer than the last backup of all applications. Its data, images, containers and specs come from there.", "To take everything from one backup, name it: -restore=ID"},
 	{OlderHoldsData, Notice, "Check which backup is used", "You asked for the latest backup. But the newest one lacks a part, has a copy that may be damaged, or is from another branch of the swarm. The message says which backup is used, and what is not restored.", "Check that this is the backup that you want. To use another backup, name its ID in -restore."},
 	{ServiceReplaced, Destructive, "A service goes back to an earlier version", "The service exists, but differs from the backup. It is updated to the version in the backup, and its tasks restart. The current version is lost, except for what docker service rollback can bring back.", "Approve it, or leave it out with -exclude=service.NAME."},
 	{NotAsItWas, Hazard, "Something can't be restored exactly", "Something that the restored object needs has changed since the backup: a node, a port, a driver, a secret, a network, an image or the Docker version. The message has the details.", "If you need it as it was, correct it before or after the restore. Nothing else waits for that."},

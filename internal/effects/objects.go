@@ -114,6 +114,19 @@ func (w *World) Compared(ctx context.Context, repository, id, swarmID string, se
 	return held, live, err
 }
 
+// ComparedBackups is Compared for a swarm that is still to be restored from another backup.
+func (w *World) ComparedBackups(ctx context.Context, repository, id, swarmRepository, swarmBackup string) (held, restored []state.Spec, err error) {
+	objects, err := w.objectsOf(ctx, repository, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	swarm, err := w.objectsOf(ctx, swarmRepository, swarmBackup)
+	if err != nil {
+		return nil, nil, err
+	}
+	return objects.Specs(), swarm.Specs(), nil
+}
+
 // atATime is how many objects a manager is told of while the host's guard stands.
 const atATime = 100
 

@@ -211,6 +211,7 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return c.createService(ctx, spec, held.Swap[was.ID], held.RegistryAuth[was.ID])
 	case sameService(held, was, now, &now.Services[at]):
 		return nil
+	case w.Replaces == state.AnySpec:
 	case w.Version != now.Services[at].Version.Index && (w.Replaces == "" || now.ServiceSpec(&now.Services[at]).Digest() != w.Replaces):
 		return taken("service", spec.Name)
 	}

@@ -77,6 +77,9 @@ func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quie
 		s.specs[at] = specs
 	}
 	s.openings[at], b.Opening = o, o
+	if o.Store == nil {
+		st.Parts = nil // they were compared with this backup, and the next plan may choose another
+	}
 	return true
 }
 
@@ -130,9 +133,13 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		s.world = effects.New(s.effects())
 	}
 	var err error
-	parts.Held, parts.Live, err = s.world.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
-		return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
-	})
+	if r := p.Recovery; r != nil && r.Rung == plan.RungRestore {
+		parts.Held, parts.Live, err = s.world.ComparedBackups(ctx, at.repository, at.id, r.Repository, r.Backup)
+	} else {
+		parts.Held, parts.Live, err = s.world.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
+			return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
+		})
+	}
 	if ctx.Err() != nil {
 		return false
 	}

@@ -36,6 +36,10 @@ type RestoreRecord struct {
 	WithheldAt time.Time `json:"withheld_at,omitzero"`
 	// Ending tells that nothing more is brought, and that the services are let run again.
 	Ending bool `json:"ending,omitempty"`
+	// Newer are the IDs of the backups from which single applications come in place of Backup, by application.
+	Newer map[string]string `json:"newer,omitempty"`
+	// NewerSpecs reports that specs come from those backups too.
+	NewerSpecs bool `json:"newer_specs,omitempty"`
 	// Rollback is set where specs are restored too, before the services run again.
 	Rollback *RollbackRecord `json:"rollback,omitempty"`
 }

@@ -84,6 +84,9 @@ func (s Spec) Digest() string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
+// AnySpec stands in place of a digest where an update replaces whatever spec a service has.
+const AnySpec = "any"
+
 // StackLabel is the label that docker stack deploy gives to everything of a stack.
 const StackLabel = "com.docker.stack.namespace"
 

@@ -54,7 +54,10 @@ func (s Screen) shortPlan(p *plan.Plan) {
 	s.Steps(p)
 	s.forecast(p)
 	// requeen init names the pause once.
-	isNote := func(h plan.Hazard) bool { return !approvalNeeded(p, h) && h.Code != diag.ContainersPaused }
+	isNote := func(h plan.Hazard) bool {
+		isInSteps := h.Code == diag.NewerBackupUsed && lists.Count(p.Steps, isSourceStep) > fewSteps
+		return !approvalNeeded(p, h) && h.Code != diag.ContainersPaused && !isInSteps
+	}
 	if notes := lists.Filter(p.Hazards, isNote); len(notes) > 0 {
 		s.shortHazards("Hazards:", p, notes)
 		s.printf("\n")

@@ -52,6 +52,23 @@ func TestServerRecoveryFitsFiftyLines(t *testing.T) {
 	}
 }
 
+func TestServerRecoveryWithAnHourlyBackupFitsFiftyLines(t *testing.T) {
+	const hourly = "20261228T082800Z-aaaaaa"
+	p, newer := serverRecovery(t), map[string]string{"app01": hourly, "app17": hourly}
+	for _, step := range p.Steps {
+		if step.Kind == plan.Resume {
+			step.DataRestore.Newer = newer
+		} else if step.Origin != nil && newer[step.Origin.Application] != "" {
+			step.DataRestore.Backup = hourly
+		}
+	}
+	p.Hazards = append(p.Hazards, plan.Hazard{Code: "RQ153", Text: "app01 and app17 come from backup " + hourly + "."})
+	text := planText(view.Screen{Width: 80}, p)
+	if strings.Count(text, "\n") > 50 || !strings.Contains(strings.Join(strings.Fields(text), " "), hourly+" (3 min old, for app01 and app17)") {
+		t.Errorf("the plan is too long, or does not name the hourly backup:\n%s", text)
+	}
+}
+
 // A group hides nothing that sets one of its sources apart.
 func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	p := serverRecovery(t)

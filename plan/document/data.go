@@ -171,6 +171,8 @@ type DataRestore struct {
 	// InPlaceOf are former restores, by their IDs, that end with this one: it brings what
 	// they were to bring, or that is not wanted any more. Of its quiesce and resume steps.
 	InPlaceOf []string `json:"in_place_of,omitempty"`
+	// Newer are the IDs of the backups from which single applications come in place of Backup, by application. Of the same steps.
+	Newer map[string]string `json:"newer,omitempty"`
 }
 
 // Origin is where a restored source is from.

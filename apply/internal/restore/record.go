@@ -1,6 +1,8 @@
 package restore
 
 import (
+	"slices"
+
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -13,6 +15,9 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 		d := s.DataRestore
 		if d == nil || d.ID != id {
 			continue
+		}
+		if len(d.Newer) > 0 {
+			r.Newer, r.NewerSpecs = d.Newer, slices.ContainsFunc(p.Steps, plan.Step.BringsObjects)
 		}
 		if s.Kind == plan.RestoreContainers {
 			sources := lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })

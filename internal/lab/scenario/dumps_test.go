@@ -57,6 +57,7 @@ func TestDumps(t *testing.T) {
 	s.applies(0, "-restore=latest", "-only=stack.data")
 	s.holds(acknowledged)
 
+	s.refillsTheWorker(acknowledged)
 	s.emptiesHosts()
 	s.applies(0)
 	s.holds(acknowledged)
@@ -125,4 +126,14 @@ func (s databases) takesACorrectedCommand(acknowledged map[string]int) {
 	s.edit(wrong, correct)
 	s.prints(s.does("apply", "-auto-approve", "-approve=RQ135"), "data_postgres has taken the dump")
 	s.holds(map[string]int{"postgres": acknowledged["postgres"]})
+}
+
+// refillsTheWorker replaces the databases' host in the living swarm.
+func (s databases) refillsTheWorker(acknowledged map[string]int) {
+	s.t.Helper()
+	must(s.t, s.lab.Break(s.ctx, s.worker, lab.Destroy, lab.BreakOptions{}))
+	must(s.t, s.lab.Heal(s.ctx, s.worker))
+	s.succeeds(s.manager, "docker node ls | grep -w Down")
+	s.prints(s.applies(0), "data_postgres has taken the dump")
+	s.holds(acknowledged)
 }

@@ -23,7 +23,7 @@ backup "hourly" {
   max_age     = "2h"
   incremental = true
   swarm { consistency = "live" }
-  applications { include = ["application.web"] }
+  applications { include = ["application.web", "application.wiki"] }
 }
 `
 
@@ -76,10 +76,11 @@ func (s timedServer) backsUpOneApplication(whole, before string) {
 func (s timedServer) backsUpHourly() {
 	repository := strings.Fields(s.does("backup", "list").stdout)[1]
 	s.edit("\nbackup \"state\"", strings.Replace(hourlyBlock, "REPOSITORY", repository, 1)+"\nbackup \"state\"")
-	s.on("m1", twoApplications+"write web page hourly")
+	s.on("m1", twoApplications+`write web page hourly; create wiki localhost/box:1; write wiki page hourly
+echo hourly | docker secret create key -; docker service update -q --no-resolve-image --secret-add key web`)
 	s.does("backup", "run", "hourly")
 	s.prints(s.run("status"), "No problems found", "ago: web")
-	s.edit(`["application.web"]`, `["application.web", "application.shop"]`)
+	s.edit(`"application.wiki"]`, `"application.wiki", "application.shop"]`)
 	s.prints(s.run("status"), "RQ178", "includes application.shop")
 	s.edit(`, "application.shop"`, "")
 }
@@ -91,12 +92,12 @@ func (s timedServer) triesARecovery() {
 	must(s.t, err)
 	s.edit(s.address("m1")+`"`, trial.Address+`"`)
 	route := "ip route add unreachable " + s.address("m1")
-	s.prints(s.does("plan"), "is not in the configuration", "-cut-over", route, "-restore="+hourly+" -only=application.web")
+	s.prints(s.does("plan"), "is not in the configuration", "-cut-over", route, hourly, "old, for web and wiki")
 	recovery := []string{"apply", "-auto-approve", "-approve=RQ121,RQ120,RQ122,RQ124,RQ125"}
 	s.refuses([]string{"RQ410", "-cut-over", route}, recovery...)
 	s.on(trial.Name, route)
 	s.does(recovery...)
-	s.hasPage(trial.Name, "blog", "old")
+	s.runsTheHourlyRelease(trial.Name)
 
 	s.edit(trial.Address+`"`, s.address("m1")+`"`)
 	s.prints(s.does("plan"), "RQ179")
@@ -107,4 +108,14 @@ func (s timedServer) triesARecovery() {
 		s.t.Errorf("after the trial:\n%s", r.both())
 	}
 	s.prints(s.does("plan", "-restore=latest", "-only=volume.web"), s.backups()[0].ID)
+}
+
+// runsTheHourlyRelease checks that web and wiki have the data, image and specs of the hourly backup.
+func (s timedServer) runsTheHourlyRelease(node string) {
+	s.t.Helper()
+	s.hasPage(node, "blog", "old")
+	const read = "echo $(docker exec $(docker ps -qf name=web.1) cat /release /run/secrets/key /files/page; docker exec $(docker ps -qf name=wiki.1) cat /files/page)"
+	if got := s.on(node, read); got != "new hourly hourly hourly" {
+		s.t.Errorf("release, secret and pages are %q", got)
+	}
 }

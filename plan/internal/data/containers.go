@@ -109,13 +109,13 @@ func (p *Planner) awaitsData(r *Restore, c Container) bool {
 			return false
 		}
 		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
-		isBack := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.isBack(o.ID, held.ID()) })
+		isBack := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool { return p.IsBack(o.ID, held.ID()) })
 		return !isBack && c.uses(held, place)
 	})
 }
 
-// isBack reports whether a restore has put a source in its place.
-func (p *Planner) isBack(restore, source string) bool {
+// IsBack reports whether a restore has put a source in its place.
+func (p *Planner) IsBack(restore, source string) bool {
 	was := p.cluster.Remembered(restore, source)
 	return was != nil && was.Phase == state.RestoreDone
 }
@@ -160,7 +160,7 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 	for _, n := range p.cluster.Nodes {
 		isInTheWay := func(list []state.DataMount) bool {
 			return slices.ContainsFunc(r.List, func(d Restored) bool {
-				return !p.isBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
+				return !p.IsBack(r.ID, d.Held.ID()) && !d.IsDump() && (d.Node == n || d.Held.Shared) && mounts(list, &d.Place)
 			})
 		}
 		if n.Host.Storage == nil { // its engine does not answer before the swarm is back

@@ -33,9 +33,14 @@ func (p *Planner) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
 	return c
 }
 
+// IsOlder reports whether a source comes from an older backup than the restore's own.
+func (r Restore) IsOlder(held state.BackupData) bool {
+	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
+}
+
 // earlierHazard names the data of a restore that are older than its backup.
 func (p *Planner) earlierHazard(r Restore) {
-	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return d.Held.Earlier == "" })
+	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) })
 	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier + d.Held.PassedOver }) {
 		var ids []string
 		for _, d := range group {
@@ -54,8 +59,8 @@ func (p *Planner) earlierHazard(r Restore) {
 
 // waitedForNode reports whether a service had no task at the backup's time because its data or image were away.
 func (r Restore) waitedForNode(a *state.Application) bool {
-	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.Earlier != "" && Uses(a, &d.Place) }) ||
-		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return l.Held.Earlier != "" && l.Held.Image.Reference == a.Image })
+	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsOlder(d.Held) && Uses(a, &d.Place) }) ||
+		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsOlder(l.Held) && l.Held.Image.Reference == a.Image })
 	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
 }
 

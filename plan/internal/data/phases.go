@@ -52,6 +52,8 @@ func (p *Planner) Stop(r Restore) {
 // Swap plans that images and files take their places. It returns the restore with the dumps and containers that are
 // left for Define: a recovery brings those of small applications before large data.
 func (p *Planner) Swap(r Restore) Restore {
+	objects := cmp.Or(r.Objects, &Objects{})
+	p.define(r, objects.First)
 	for _, load := range r.Images {
 		p.LoadImageStep(r, load)
 	}
@@ -59,11 +61,12 @@ func (p *Planner) Swap(r Restore) Restore {
 		p.fillArriving(r)
 		return r
 	}
-	if r.Objects == nil {
-		p.AdaptStep(r, nil)
+	if r.Objects == nil || len(r.Newer) > 0 {
+		later := slices.Concat(objects.Servers.Adapted, objects.Rest.Adapted)
+		p.AdaptStep(r.withServices(func(a state.Application) bool { return !slices.Contains(later, a.Name) }), nil)
 	}
 	first, dumps, containers := r.files(), r.dumps(), r.Containers
-	if r.Purpose == Recovery {
+	if r.Purpose == Recovery && len(objects.Servers.Steps) == 0 {
 		first, dumps = startOrder(slices.Concat(first, dumps), r.To.Services)
 	}
 	p.mountSteps(r, nil, first)
@@ -96,7 +99,7 @@ func (p *Planner) fillArriving(r Restore) {
 	}
 }
 
-// Define plans the dumps with their servers, the containers with their networks, and the specs of a rollback.
+// Define plans the dumps with their servers, the containers with their networks, and the other specs.
 func (p *Planner) Define(r Restore) {
 	objects := cmp.Or(r.Objects, &Objects{})
 	p.define(r, objects.Servers)
@@ -117,11 +120,19 @@ func (p *Planner) define(r Restore, list Definitions) {
 		}
 	}
 	if len(list.Adapted) > 0 {
-		to := *r.To
-		to.Services = lists.Filter(to.Services, func(a state.Application) bool { return slices.Contains(list.Adapted, a.Name) })
-		r.To = &to
-		p.AdaptStep(r, lists.Set(list.Adapted))
+		p.AdaptStep(r.withServices(func(a state.Application) bool { return slices.Contains(list.Adapted, a.Name) }), lists.Set(list.Adapted))
 	}
+}
+
+// withServices returns the restore with some services of its target. Constraints that those lose count for the whole target.
+func (r Restore) withServices(keep func(state.Application) bool) Restore {
+	if r.To.dropped == nil {
+		r.To.dropped = map[string][]string{}
+	}
+	to := *r.To
+	to.Services = lists.Filter(to.Services, keep)
+	r.To = &to
+	return r
 }
 
 // Start plans that the stopped services and containers run again. Single objects come back only then, so that a

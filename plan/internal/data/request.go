@@ -26,6 +26,7 @@ type Restore struct {
 	Purpose Purpose
 	Why     string
 	From    *lineage.Candidate
+	Newer   map[string]string // the backups whose parts From has borrowed, by application
 	To      *Target
 	Through *cluster.Node // the manager by which the swarm is changed
 
@@ -44,6 +45,7 @@ type Restore struct {
 
 // Objects are the steps that define services and the objects that those refer to.
 type Objects struct {
+	First       Definitions // before any source, for services that are withheld
 	Servers     Definitions // needed by the dumps
 	Networks    Definitions // needed by the containers
 	Rest        Definitions
@@ -94,5 +96,13 @@ func (r Restore) work() document.DataRestore {
 
 // record returns the payload of the steps that open and close the swarm's record.
 func (r Restore) record() document.DataRestore {
-	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf}
+	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, Newer: r.Newer}
+}
+
+// NoteNewer records that an application comes from another backup than From.
+func (r *Restore) NoteNewer(application, backup string) {
+	if r.Newer == nil {
+		r.Newer = map[string]string{}
+	}
+	r.Newer[application] = backup
 }

@@ -92,7 +92,7 @@ func (p *Planner) restoreDataAsked() {
 		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: strings.Join(lacks, " "), Remedy: "Fix that, or leave the container out: -exclude=container.NAME"})
 	case len(r.List)+len(r.Images)+len(r.Containers) > 0:
 		p.data.RestoreSteps(r)
-		p.NewerPartialHazards(c.Backup, goodCopies(r.List, false))
+		p.newerPartialHazards(c.Backup, goodCopies(r.List, false))
 	case slices.ContainsFunc(c.Backup.Containers, func(c state.BackupContainer) bool { return p.in.request().Names(c.ID()) }):
 		p.AllThere = "the containers are as in backup " + c.Backup.ID
 	default:

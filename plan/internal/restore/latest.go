@@ -177,12 +177,16 @@ func (p *Planner) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
 	}
+	return p.completed(p.usableCopy(c))
+}
+
+func (p *Planner) usableCopy(c *lineage.Candidate) *lineage.Candidate {
 	for _, r := range p.cluster.PlacesFirst() {
 		if b := p.CopyIn(r, c.Backup); b != nil && p.CopyFault(r, b) == "" {
-			return p.completed(&lineage.Candidate{Backup: b, Repository: r.Name})
+			return &lineage.Candidate{Backup: b, Repository: r.Name}
 		}
 	}
-	return p.completed(c)
+	return c
 }
 
 // CopyIn is what a repository holds of the same backup, nil where it does not.

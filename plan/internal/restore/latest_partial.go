@@ -30,8 +30,6 @@ func (p *Planner) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []sta
 // partsIn returns what to name in -only to take from a backup what a plan takes from an older one.
 type partsIn func(*state.Backup) []string
 
-func AllApplications(b *state.Backup) []string { return b.Only }
-
 // goodCopies finds the restored sources in a backup. asApplications names their applications instead, for a plan that
 // also restores services: newer data may need a newer release.
 func goodCopies(list []data.Restored, asApplications bool) partsIn {
@@ -49,9 +47,9 @@ func goodCopies(list []data.Restored, asApplications bool) partsIn {
 	}
 }
 
-// NewerPartialHazards names the backups of some applications that latest, or a time, has passed over although their
+// newerPartialHazards names the backups of some applications that latest, or a time, has passed over although their
 // data are newer. They are not mixed in: those data may belong to a later release than the restored services.
-func (p *Planner) NewerPartialHazards(restored *state.Backup, parts partsIn) {
+func (p *Planner) newerPartialHazards(restored *state.Backup, parts partsIn) {
 	var named []string
 	isUnnamed := func(part string) bool { return !slices.Contains(named, part) }
 	for p.meansLatest() {

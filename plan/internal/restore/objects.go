@@ -172,7 +172,7 @@ func (p *Planner) restorePartsAsked() {
 		b.nothingToDo()
 	default:
 		b.steps(r)
-		p.NewerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
+		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }
 

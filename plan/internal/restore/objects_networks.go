@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -129,7 +130,7 @@ func (b *objectsBack) freeSubnet(but []string) string {
 		used = append(used, o.subnets...)
 	}
 	pools, bits := []string{"10.0.0.0/8"}, 24
-	if s := b.cluster.Observed.Swarm.Settings; s != nil && len(s.DefaultAddrPool) > 0 {
+	if s := cmp.Or(b.cluster.Observed.Swarm, &state.Swarm{}).Settings; s != nil && len(s.DefaultAddrPool) > 0 {
 		pools, bits = s.DefaultAddrPool, int(s.DefaultAddrPoolMaskLength)
 	}
 	for _, text := range pools {

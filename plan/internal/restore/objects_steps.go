@@ -329,7 +329,7 @@ func (b *objectsBack) create(kind string, list []objectMade) data.Definition {
 		objects = append(objects, object)
 	}
 	reason := fmt.Sprintf("Creates %s from backup %s: %s", words.Plural(len(list), "the missing "+kind, "the missing "+kind+"s"), b.parts.Backup, words.Few(named, 12))
-	if len(along) > 0 {
+	if len(along) > 0 && len(b.newer) == 0 { // nobody names objects in a recovery
 		reason += ". You did not name these, but services need them: " + words.Few(along, 8)
 	}
 	reason += map[string]string{

@@ -27,7 +27,7 @@ func (p *Planner) Continue() {
 		remedy := "Run requeen apply to bring the nodes back, then plan again."
 		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.wantsPart(source) }) {
 			remedy = "This plan brings the nodes back first. After that, leave the data out again, or they are restored: requeen apply" + data.Flags("exclude", p.in.Exclude)
-		} else if r.Backup != "" && len(r.Sources) > 0 {
+		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
 			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + data.Flags("only", r.Sources)
 		}
 		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
@@ -75,7 +75,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	case r.Rollback != nil && !r.Ending && !r.Declined && len(wanted) > 0:
 		p.unmet(*data.UnfinishedRollback(goal, r, partFlags(nil, p.in.Exclude)...))
 		return
-	case r.Ending || p.cluster.IsOver(r):
+	case r.Ending || p.cluster.IsOver(r) && !r.NewerSpecs:
 		end("All its data are in place. Scales the services that waited for them back up")
 		return
 	case r.Declined:
@@ -86,6 +86,9 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	c, why := p.backupByID(r.Backup)
+	if c != nil {
+		c, why = p.withRecordedNewer(c, r)
+	}
 	without := " To start them with the current data instead: " + KeepPlaces(wanted)
 	if c == nil {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+why, "Fix that, then plan again."+without)
@@ -101,9 +104,16 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	next := data.Restore{ID: r.ID, From: c, List: list, Replace: r.Replace, Through: through, Withheld: r.Waiting, Why: "Continues data restore " + r.ID + ", which was interrupted", Purpose: data.Continuation}
 	next.To = p.data.LiveTarget(c.Backup)
-	if r.ID == p.cluster.Observed.Swarm.Epoch { // of a recovery
-		p.data.ChooseImages(c, next.To, r.Waiting, nil)
+	if r.NewerSpecs && len(r.Again) == 0 { // else somebody has deployed since
+		if why := p.defineNewer(&next); why != "" {
+			stuck(diag.LeftoverStuck, "A recovery was interrupted, and can't take specs from a newer backup. "+why, "Fix that, then plan again."+without)
+			return
+		}
 	}
+	if r.ID == p.cluster.Observed.Swarm.Epoch { // of a recovery
+		p.chooseRecoveredImages(next, r.Waiting)
+	}
+	p.noteNewer(&next)
 	next.Images = p.data.ImageLoads(c.Backup, next.To, func(id string) bool { return slices.Contains(wanted, id) }, false)
 	next.Wait.Lacks, u = p.data.ChooseContainers(&next, func(c data.Container) bool { return slices.Contains(wanted, c.Held.ID()) })
 	if u != nil {

@@ -60,6 +60,7 @@ type Planner struct {
 	swarm   Swarm
 	data    data.Planner
 	refill  refill
+	newer   []newer // of the recovery, newest first
 
 	selector lineage.Selector
 	choice   lineage.Choice // the last answer to "latest"

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -28,6 +29,8 @@ func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *d
 // AfterForce brings the applications back after a new cluster was made of a survivor, where a block
 // protects them. Hosts that are new or were wiped get their data from the newest backup.
 func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *data.Target) {
+	p.chooseNewer(c, to.Services, func(newer) string { return "" }) // the survivor has the current specs
+	c = p.composed(c, p.newer, to.Services)
 	var lost, lacks []string
 	for _, held := range c.Backup.Data {
 		d, _ := p.cluster.PlaceOf(c.Backup, held)
@@ -38,7 +41,7 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		case n != nil && n.Host.Looked == state.Present:
 			if u := p.data.UnmountedShares(c.Backup, func(id string) bool { return id == held.ID() }, p.cluster.Nodes); u != nil { // the other data do not wait for that
 				lacks = append(lacks, fmt.Sprintf("%s Mount the share there, then start its services again. If its data are lost, restore them then: requeen plan -restore=%s -only=%s",
-					u.Reason, c.Backup.ID, words.Argument(held.ID())))
+					u.Reason, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 			} else if n.Fresh() || !held.Shared && held.Machine != state.MachineMark(n.Host.MachineID) {
 				lost = append(lost, held.ID())
 			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
@@ -46,7 +49,7 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			}
 		case !held.Shared && (n == nil || n.IsManager()) && mayMove(survivor.Host.SwarmDir.Store, held):
 			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service starts without it. To restore it on another node, remove the block of %[2]s, "+
-				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, c.Backup.ID, words.Argument(held.ID())))
+				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
@@ -61,7 +64,6 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		}
 	} else {
 		r.List = list
-		p.NewerPartialHazards(c.Backup, goodCopies(list, false))
 	}
 	p.applicationSteps(r, lacks)
 }
@@ -114,9 +116,13 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	b := r.From.Backup
 	r.ID, r.Purpose = p.plan.Recovery.ID, data.Recovery
 	if p.plan.Recovery.Rung == document.RungRestore {
+		if why := p.defineNewer(&r); why != "" { // each application was checked alone
+			lacks = append(lacks, "Not all services get their newer specs. "+why)
+		}
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
-		p.data.ChooseImages(r.From, r.To, lists.Map(ran, func(a state.Application) string { return a.Name }), nil)
+		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
+	p.noteNewer(&r)
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
 	}

@@ -20,7 +20,7 @@ import (
 type refill struct {
 	// before has the files and images, which the hosts get before they join. No task can start without them then.
 	before data.Restore
-	// after has the containers, which may need the swarm. The hosts are not empty by then, so the swarm records this
+	// after has the dumps and containers, which need the swarm. The hosts are not empty by then, so the swarm records this
 	// restore before they join, and a new plan continues it like any other.
 	after data.Restore
 	unmet *cluster.Unmet // why the data can't come
@@ -49,7 +49,7 @@ func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 	if len(hosts) == 0 && !p.namesLostNode(to) {
 		return
 	}
-	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() {
+	if f.unmet = p.chooseRefill(p.withBestCopies(newest), to); f.unmet != nil || !f.before.Brings() && !f.after.Brings() {
 		return
 	}
 	for _, n := range wanted {
@@ -174,12 +174,18 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 		}
 	}
 	for _, r := range lists.Filter(p.cluster.PendingRestores(), p.awaitsRefill) {
-		after.InPlaceOf = append(after.InPlaceOf, r.ID)
+		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.data.ChooseContainers(&after, func(c data.Container) bool {
 		return slices.Contains(to.Arriving, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
 	})
-	after.List, after.Wait.Lacks = nil, append(f.after.Wait.Lacks, lost...) // the containers' files come before the join
+	after.List = p.lostDumps(to.Arriving, c) // the containers' files come before the join
+	after.Wait.Lacks = append(f.after.Wait.Lacks, lost...)
+	for _, d := range after.List { // so that a continuation finds the dump
+		if d.Held.Earlier != "" {
+			after.NoteNewer(p.cluster.ApplicationOf(d.Held.Dump.Service), d.Held.Earlier)
+		}
+	}
 	f.before, f.after = before, after
 	return nil
 }
@@ -202,7 +208,6 @@ func (p *Planner) needsImage(to *data.Target, n *cluster.Node, b *state.Backup, 
 // and whose service has started elsewhere since.
 func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state.BackupData) bool {
 	if held.Dump != nil {
-		p.lostDump(hosts, b, held)
 		return false
 	}
 	d, placed := p.cluster.PlaceOf(b, held)
@@ -213,7 +218,7 @@ func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
-			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", b.ID, words.Argument(held.ID()))}
+			Remedy: fmt.Sprintf("To restore them there: requeen plan -restore=%s -only=%s", cmp.Or(held.Earlier, b.ID), words.Argument(held.ID()))}
 		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
@@ -261,26 +266,45 @@ func serves(r data.Restore, a *state.Application) bool {
 		data.Adaptation(a, r.To, nil) != ""
 }
 
-// lostDump notes a dump of which a replaced host had the only files. It can't be fed before that host has joined.
-func (p *Planner) lostDump(hosts []*cluster.Node, b *state.Backup, held state.BackupData) {
-	if !slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) || p.data.IsRedundant(b, held, p.wantsPart) {
-		return
+// lostDumps returns the dumps of which the hosts had the only files. It notes those that are not fed, because their
+// servers may have other data by now.
+func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate) (list []data.Restored) {
+	for _, held := range c.Backup.Data {
+		wasThere := held.Dump != nil && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
+		if !wasThere || !p.wantsPart(held.ID()) || p.data.IsRedundant(c.Backup, held, p.wantsPart) {
+			continue
+		}
+		from, server := p.data.Holder(c, held.Earlier), p.cluster.Application(held.Dump.Service)
+		isEmpty := server != nil && p.lacksTask(*server) && (p.cluster.DumpedFiles(held) == state.Absent || p.cluster.IsPending(held.ID()))
+		if own, u := p.data.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.Unreadable(from) == "" {
+			list = append(list, own...)
+			continue
+		}
+		h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
+			Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", from.Backup.ID, held.ID())}
+		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
-	h := document.Hazard{Code: diag.DataLeftBehind, Text: fmt.Sprintf("%s ran on %s, whose host is lost. Its dump is not restored by this plan.", held.Dump.Service, held.Node),
-		Remedy: fmt.Sprintf("Once the service runs: requeen plan -restore=%s -only=%s", b.ID, held.ID())}
-	p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
+	return list
 }
 
-// awaitsRefill reports whether an interrupted restore brings containers alone, and the host of one has still to join.
-// The refill of that host takes the restore's place.
+// awaitsRefill reports whether an interrupted restore brings only containers and lost dumps, and the host of one has
+// still to join. The refill of that host takes the restore's place.
 func (p *Planner) awaitsRefill(r *cluster.PendingRestore) bool {
 	c, _ := p.backupByID(r.Backup)
-	if c == nil || !p.Refills() || len(r.Stopped) > 0 || slices.ContainsFunc(r.Sources, func(id string) bool { return c.Backup.Container(id) == nil }) {
+	if c != nil {
+		c, _ = p.withRecordedNewer(c, r)
+	}
+	if c == nil || !p.Refills() || len(r.Stopped) > 0 {
 		return false
 	}
-	hosts := p.refillHosts()
-	return slices.ContainsFunc(r.Sources, func(id string) bool {
-		held := c.Backup.Container(id)
-		return slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
-	})
+	hosts, awaits := p.refillHosts(), false
+	for _, id := range r.Sources {
+		held, d := c.Backup.Container(id), c.Backup.Source(id)
+		isLostDump := d != nil && d.Dump != nil && !r.Replace && slices.Contains(hosts, p.cluster.Successor(d.Node, d.NodeID))
+		if held == nil && !isLostDump {
+			return false
+		}
+		awaits = awaits || isLostDump || slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
+	}
+	return awaits
 }

@@ -156,15 +156,18 @@ func (b *objectsBack) isOfApplications(held state.BackupData, users []*state.App
 		return b.wantsApplication(held.Application) || slices.ContainsFunc(held.OtherApplications, b.wantsApplication)
 	}
 	place, _ := b.cluster.PlaceOf(b.from.Backup, held)
-	return slices.ContainsFunc(users, func(a *state.Application) bool {
-		switch {
-		case held.Image != nil:
-			return held.Image.Reference == a.Image
-		case held.Dump != nil:
-			return held.Dump.Service == a.Name
-		}
-		return place.Kind != "" && data.UsesAsData(a, place)
-	})
+	return slices.ContainsFunc(users, func(a *state.Application) bool { return usesSource(a, held, place) })
+}
+
+// usesSource reports whether a service runs an image, serves a dump, or mounts a place.
+func usesSource(a *state.Application, held state.BackupData, place *cluster.Source) bool {
+	switch {
+	case held.Image != nil:
+		return held.Image.Reference == a.Image
+	case held.Dump != nil:
+		return held.Dump.Service == a.Name
+	}
+	return place.Kind != "" && data.UsesAsData(a, place)
 }
 
 // expandApplications adds the applications' sources and containers to -only. Their objects are named already.

@@ -1,0 +1,112 @@
+package plan_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// twoBackups is a swarm with a nightly backup of shop and blog, and a newer one of shop.
+type twoBackups struct {
+	night, hourly state.Backup
+	parts         state.Parts // of the newer one
+}
+
+func newTwoBackups(st *state.State) *twoBackups {
+	b := &twoBackups{night: withFound(st, 5*time.Hour, "volume.shop m1", "volume.blog m1"), hourly: ofShop(withFound(st, time.Hour, "volume.shop m1"), state.KindRegular)}
+	b.night.Data[0].Application, b.night.Data[1].Application, b.hourly.Data[0].Application = "shop", "blog", "shop"
+	b.night.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{{Name: "blog"}, {Name: "shop_web", Stack: "shop"}}}}
+	web := heldObject("service", "v1", "shop_web", "image=shop:1", "mode=replicated")
+	b.parts = state.Parts{Repository: "local", Backup: b.hourly.ID, Held: []state.Spec{web}, Live: []state.Spec{web}}
+	return b
+}
+
+// deploy gives shop a new image, a secret and a second service.
+func (b *twoBackups) deploy() {
+	web := heldObject("service", "v1", "shop_web", "image=shop:2", "mode=replicated")
+	web.Needs = []string{"secret.shop_key"}
+	b.parts.Held = []state.Spec{heldObject("secret", "s1", "shop_key"), web, heldObject("service", "v2", "shop_mail", "mode=replicated")}
+}
+
+// origins lists the sources and objects of a plan, each with its backup.
+func (b *twoBackups) origins(p *plan.Plan) string {
+	var list []string
+	for _, s := range p.Steps {
+		switch {
+		case s.RestoresSource():
+			list = append(list, s.DataRestore.Name+" "+s.DataRestore.Backup)
+		case s.BringsObjects():
+			list = append(list, s.Objects.Objects[0].Name+" "+s.Objects.Backup)
+		case s.Adapt != nil && len(s.Adapt.Stopped) > 0:
+			list = append(list, "stop "+s.Adapt.Stopped[0])
+		}
+	}
+	return strings.NewReplacer(b.night.ID, "night", b.hourly.ID, "hourly").Replace(strings.Join(list, ", "))
+}
+
+func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
+	const mixed, nightly = "blog night, shop hourly", "shop night, blog night"
+	for name, c := range map[string]struct {
+		restore, want, passedOver string
+		edit                      func(*twoBackups)
+	}{
+		"hourly":         {want: mixed},
+		"quick":          {want: mixed, edit: func(b *twoBackups) { b.hourly.Kind = state.KindQuick }},
+		"latest":         {restore: "latest", want: mixed},
+		"a later time":   {restore: "30m", want: mixed},
+		"a time between": {restore: "2h", want: nightly},
+		"by its ID":      {restore: heldData(5 * time.Hour).ID, want: nightly},
+		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Reason: state.UndoReason("x")} }},
+		"incomplete":     {want: nightly, passedOver: "no good copy of volume.shop", edit: func(b *twoBackups) { b.hourly.Data[0].Missing = true }},
+		"damaged":        {want: nightly, passedOver: "can't be opened", edit: func(b *twoBackups) { b.parts.Problem = &state.Problem{Text: "damaged"} }},
+		"shared": {want: mixed, edit: func(b *twoBackups) {
+			b.hourly.Data[0].Application, b.hourly.Data[0].OtherApplications = "blog", []string{"shop"}
+		}},
+		"deployed": {want: "shop_key hourly, shop_web hourly, " + mixed + ", shop_mail hourly", edit: (*twoBackups).deploy},
+		"removed":  {want: "stop shop_web, " + mixed, edit: func(b *twoBackups) { b.parts.Held = nil }},
+		"another mode": {want: nightly, passedOver: "mode of a service", edit: func(b *twoBackups) {
+			b.parts.Held = []state.Spec{heldObject("service", "v3", "shop_web", "image=shop:1", "mode=global")}
+		}},
+	} {
+		cfg, st := emptyManagers()
+		b := newTwoBackups(st)
+		if c.edit != nil {
+			c.edit(b)
+		}
+		keep(st, b.hourly, b.night)
+		st.Parts = []state.Parts{b.parts}
+		p := restoring(t, cfg, st, c.restore, "")
+		isNamed := warns(p, diag.NewerBackupUsed, "shop comes from backup "+b.hourly.ID) == (c.want != nightly)
+		isExplained := warns(p, diag.OlderHoldsData, c.passedOver) == (c.passedOver != "")
+		if have := b.origins(p); have != c.want || !isNamed || !isExplained {
+			t.Errorf("%s: have %s, want %s\n%s", name, have, c.want, inLines(p))
+		}
+	}
+}
+
+func TestAnInterruptedRecoveryKeepsItsChoiceOfBackups(t *testing.T) {
+	for want, isNewer := range map[string]bool{"shop night": false, "shop_key hourly, shop_web hourly, shop hourly, shop_mail hourly": true} {
+		var b *twoBackups
+		in := given(t, holding("newer", "", "applications {}\n", func(st *state.State) {
+			b = newTwoBackups(st)
+			b.deploy()
+			keep(st, b.hourly, b.night)
+			r := state.RestoreRecord{ID: epochA, Backup: b.night.ID, Repository: "local", Sources: []string{"volume.shop"}, NewerSpecs: isNewer}
+			if isNewer {
+				r.Newer = map[string]string{"shop": b.hourly.ID}
+			}
+			st.Swarm.Restores, st.Parts = []state.RestoreRecord{r}, []state.Parts{b.parts}
+		}))
+		p, err := plan.Build(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if have := b.origins(p); have != want {
+			t.Errorf("have %s, want %s\n%s", have, want, inLines(p))
+		}
+	}
+}
