@@ -95,7 +95,7 @@ func TestARollbackRunsOnce(t *testing.T) {
 // old, also after an attempt to give the run up, and the next apply finishes it.
 func TestRollbackCutAnywhere(t *testing.T) {
 	for name, do := range map[string]func() error{"killed": func() error { panic(kill{}) }, "failed": func() error { return errors.New("it broke") }} {
-		for at := 1; ; at++ {
+		for at, hadFinished := 1, false; ; at++ {
 			w, p := withRollback()
 			q := request(p, t.TempDir())
 			q.Approval.Typed = true
@@ -114,7 +114,8 @@ func TestRollbackCutAnywhere(t *testing.T) {
 			if killed || err != nil {
 				_, _, err = resume(t, w, q)
 			}
-			if hadFinished := strings.HasPrefix(point.where, "journal finished"); hadFinished && err != nil && strings.Contains(err.Error(), "carried out already") {
+			hadFinished = hadFinished || strings.HasPrefix(point.where, "journal finished") // the holders are removed after that
+			if hadFinished && err != nil && strings.Contains(err.Error(), "carried out already") {
 				err = nil // a rollback runs once
 			}
 			if err != nil || rolledBack(w) != 5 || runningNow(w) != "2 1 0 false" || len(w.Violations()) > 0 {

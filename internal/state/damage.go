@@ -8,8 +8,8 @@ import (
 // Damage names the sources of a backup that one repository can't return in full. The rest of the backup is as good as
 // before, and a restore still reads all that it can.
 type Damage struct {
-	At    time.Time `json:"at"` // when it was found, UTC
-	Cause string    `json:"cause,omitempty"`
+	At    time.Time `json:"at"`              // when it was found, UTC
+	Cause string    `json:"cause,omitempty"` // what the check reported
 	// Sources are IDs. There is none after a check that found everything whole again.
 	Sources []string `json:"sources,omitempty"`
 }
