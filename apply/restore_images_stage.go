@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -33,12 +34,23 @@ func (r *runner) stageImages(ctx context.Context) error {
 			return ErrInterrupted
 		}
 		if err := r.task(s).stage(ctx, stager); err != nil {
-			if err := r.stageFailed(ctx, s, err); err != nil {
+			if err := r.stageFailed(ctx, s, err, r.stagedParts(s)...); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// stagedParts returns a step's image with the services that are to run it. Their current specs may name another one.
+func (r *runner) stagedParts(s plan.Step) []string {
+	parts := restore.Parts(s)
+	for _, image := range r.plan.Images {
+		if s.Kind == plan.LoadImage && state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
+			parts = append(parts, restore.ServicePrefix+image.Service)
+		}
+	}
+	return parts
 }
 
 // stage does the part of a step that can fail and changes no application.
@@ -85,7 +97,7 @@ func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error
 		}
 		err := notStaged("The image of service "+image.Service+" can't be pulled",
 			fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull), failed[0])
-		if err := r.stageFailed(ctx, r.plan.Steps[0], err, "service."+image.Service); err != nil {
+		if err := r.stageFailed(ctx, r.plan.Steps[0], err, restore.ServicePrefix+image.Service); err != nil {
 			return err
 		}
 	}

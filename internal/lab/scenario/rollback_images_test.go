@@ -9,10 +9,11 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// registryFunctions push releases and make services.
+// registryFunctions push releases and make services. A release shares no layer with a stored image: containerd's store
+// can't save a pulled image whose layer was loaded before.
 const registryFunctions = `set -e
 echo $password | docker login -u shop --password-stdin $registry >/dev/null 2>&1
-push() { docker run --name built localhost/box:1 sh -c "echo $2 >/release"; docker commit built $registry/$1; docker rm built; docker push -q $registry/$1; }
+push() { docker run --name built localhost/box:1 sh -c "echo $2 >/release"; docker export built | docker import - $registry/$1; docker rm built; docker push -q $registry/$1; }
 create() { docker service create -q --with-registry-auth --stop-signal KILL --name "$@"; }
 write() { echo $1 >/var/lib/docker/volumes/site/_data/version; }
 `
