@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -64,7 +65,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.refuses([]string{"can't be pulled"}, "apply", "-restore=latest", "-only=application.site,application.app1", "-skip-backup", "-auto-approve", rollbackApproval)
 	s.on("m1", "docker exec app1 true && docker exec "+site+" grep 2 /data/version")
 	s.on("r1", "docker start registry")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.site"), "RQ194", "site:latest@sha256:", "before anything is stopped")
+	s.prints(s.applies(0, "-restore=latest", "-only=application.site"), "site:latest@sha256:", "before anything is stopped")
 	s.serves("1")
 	s.applies(0, "-restore=latest", "-only=service.proxy")
 	s.ranOnly("proxy", "1")
@@ -73,7 +74,8 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.replacesHost(true)
 	s.on("m1", fmt.Sprintf("docker network create --subnet %s other; docker network create --subnet %s another", first, bridge))
 	s.on("m1", "docker network create --subnet 172.30.0.0/16 -o com.docker.network.bridge.name=docker_gwbridge docker_gwbridge")
-	s.prints(s.applies(1), "is not in the backup, on its nodes or in a registry", "Service gone does not run")
+	s.prints(s.does("plan"), "RQ194", "is not in the backup, on its nodes or in a registry")
+	s.prints(s.applies(1), "Service gone does not run")
 	s.serves("1")
 	s.ranOnly("proxy", "1")
 	if now := subnet("second"); now != second {
@@ -85,7 +87,8 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.releases("3")
 	s.does("backup", "run", "state")
 	s.releases("4")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.site", "-skip-backup"), "site:requeen-", "before anything is stopped")
+	s.prints(s.applies(0, "-restore=latest", "-only=application.site", "-skip-backup"), "before anything is stopped")
+	s.on("m1", "docker service ls | grep site:requeen-")
 	s.serves("3")
 	s.replacesHost(false)
 	s.applies(0)
@@ -95,9 +98,10 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	// The tag moves between the plan and its run.
 	s.releases("5")
 	s.does("backup", "run", "state")
-	s.does("plan", "-restore=latest", "-only=application.site", "-skip-backup", "-out", "late.plan")
+	planned := s.does("plan", "-restore=latest", "-only=application.site", "-skip-backup", "-out", "late.plan")
+	digest := regexp.MustCompile(`Digest: (\S+)`).FindStringSubmatch(planned.stdout)
 	s.script("r1", "push site 6")
-	s.refuses([]string{"its task on m1 has the image"}, "apply", rollbackApproval, "late.plan")
+	s.refuses([]string{"its task on m1 has the image"}, "apply", "-digest", digest[1], "late.plan")
 }
 
 func (s movedTag) script(node, text string) {
