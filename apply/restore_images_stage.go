@@ -12,7 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // stageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
@@ -77,7 +76,7 @@ func notStaged(summary, remedy string, err error) error {
 
 // pullImages pulls the images of the services that work now. The swarm pulls those of the others.
 func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error {
-	for _, image := range lists.Filter(r.plan.Images, func(image document.ServiceImage) bool {
+	for _, image := range lists.Filter(r.plan.Images, func(image plan.ServiceImage) bool {
 		return image.Required && !r.failures().HasService(image.Service)
 	}) {
 		if r.stopAsked() {
@@ -117,7 +116,7 @@ func (r *runner) newestBackupIn(repository string) (id string) {
 // wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
 func (t *task) wrongImages(ctx context.Context) map[string]string {
 	stager, canList := t.Applications.(ports.ImageStager)
-	known := lists.Filter(t.plan.Images, func(image document.ServiceImage) bool { return len(image.IDs) > 0 })
+	known := lists.Filter(t.plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
 	if !canList || len(known) == 0 {
 		return nil
 	}
@@ -139,7 +138,7 @@ func (t *task) wrongImages(ctx context.Context) map[string]string {
 }
 
 // isWrongImage reports whether the image id of a node is known not to be the one that a service ran.
-func (t *task) isWrongImage(image document.ServiceImage, id, node string, storage *state.Storage) bool {
+func (t *task) isWrongImage(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
 	isIt := func(reference string) bool {
 		found := storage.Resolve(reference)
 		return found != nil && found.ID == id

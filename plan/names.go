@@ -51,6 +51,7 @@ type (
 	ContainerAt        = document.ContainerAt
 	VolumeAt           = document.VolumeAt
 	ServiceForecast    = document.ServiceForecast
+	ServiceImage       = document.ServiceImage
 	LaterSchedule      = document.LaterSchedule
 	DataCommand        = document.DataCommand
 	DataRestore        = document.DataRestore
