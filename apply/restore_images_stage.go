@@ -129,7 +129,8 @@ func (t *task) wrongImages(ctx context.Context) map[string]string {
 		for _, image := range known {
 			for _, id := range storage.RunningImages(image.Service) {
 				if t.isWrongImage(image, id, node, &storage) {
-					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s", node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
+					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s. Its tag has moved, so roll its application back to that backup with a new plan",
+						node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
 				}
 			}
 		}
