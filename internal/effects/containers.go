@@ -94,14 +94,16 @@ func (w *World) onContainers(ctx context.Context, s ports.Shape, f func(context.
 
 // StopContainers stops containers outside the swarm.
 func (w *World) StopContainers(ctx context.Context, s ports.Shape, names []string) error {
-	return w.onStopped(ctx, s, func(ctx context.Context, c stoppedContainers) error { return c.stop(ctx, names) })
+	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		return stoppedContainers{w, s.Node, c}.stop(ctx, names)
+	})
 }
 
 // StartContainers starts containers outside the swarm.
 func (w *World) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
-	return problems, w.onStopped(ctx, s, func(ctx context.Context, c stoppedContainers) error {
-		failures, err := c.start(ctx, names)
+	return problems, w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		failures, err := stoppedContainers{w, s.Node, c}.start(ctx, names)
 		for name, failure := range failures {
 			if problems[name] = diag.Hide(failure.Error()); engineSilent(failure) {
 				err = failure
@@ -148,10 +150,10 @@ func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([
 		return nil, err
 	}
 	made := make([]ports.ContainerMade, len(list))
-	return made, w.onStopped(ctx, r.Shape, func(ctx context.Context, c stoppedContainers) error {
+	return made, w.onContainers(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
 		var starting []engine.Recreation
 		for _, i := range ownersFirst(list) {
-			aside, err := c.engine.Recreate(ctx, list[i])
+			aside, err := c.Recreate(ctx, list[i])
 			if engineSilent(err) || ctx.Err() != nil {
 				return cmp.Or(err, ctx.Err())
 			}
@@ -161,7 +163,7 @@ func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([
 				starting = append(starting, list[i])
 			}
 		}
-		return c.keep(ctx, starting)
+		return stoppedContainers{w, r.Node, c}.keep(ctx, starting)
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
@@ -18,26 +17,18 @@ import (
 // stoppedContainers stops and starts the containers of a node. Panels prune stopped containers, so the host keeps the
 // definition of each until it has started again.
 type stoppedContainers struct {
-	host      *host.Host
-	machineID string
-	engine    *engine.Client
-}
-
-// onStopped is onContainers for work that stops or starts them.
-func (w *World) onStopped(ctx context.Context, s ports.Shape, f func(context.Context, stoppedContainers) error) error {
-	h, err := w.host(s.Node)
-	if err != nil {
-		return err
-	}
-	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		return f(ctx, stoppedContainers{h, s.Host.MachineID, c})
-	})
+	w      *World
+	node   string
+	engine *engine.Client
 }
 
 // startTries bounds how often containers are made again that are pruned while they wait for others to start.
 const startTries = 3
 
 func (s stoppedContainers) stop(ctx context.Context, names []string) error {
+	if len(names) == 0 {
+		return nil
+	}
 	definitions, err := s.engine.Definitions(ctx, names)
 	if err != nil {
 		return err
@@ -59,11 +50,19 @@ func (s stoppedContainers) keep(ctx context.Context, list []engine.Recreation) e
 			return err
 		}
 	}
-	return s.host.KeepStopped(ctx, s.machineID, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
+	h, err := s.w.host(s.node)
+	if err != nil {
+		return err
+	}
+	return h.KeepStopped(ctx, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
 }
 
 // start starts containers, and first makes those again that are gone. It returns the errors by their names.
 func (s stoppedContainers) start(ctx context.Context, names []string) (map[string]error, error) {
+	h, err := s.w.host(s.node)
+	if err != nil {
+		return nil, err
+	}
 	failures, pending := map[string]error{}, names
 	for try := range startTries {
 		states, err := s.engine.ContainerStates(ctx, names)
@@ -77,7 +76,7 @@ func (s stoppedContainers) start(ctx context.Context, names []string) (map[strin
 		if len(pending) == 0 {
 			break
 		}
-		if err := s.recreate(ctx, gone, failures); err != nil {
+		if err := s.recreate(ctx, h, gone, failures); err != nil {
 			return nil, err
 		}
 		unstarted, err := s.engine.StartContainers(ctx, pending)
@@ -87,13 +86,13 @@ func (s stoppedContainers) start(ctx context.Context, names []string) (map[strin
 		maps.Copy(failures, unstarted)
 	}
 	started := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return failures[name] != nil })
-	_ = s.host.ForgetStopped(ctx, s.machineID, started) // the next stop replaces a definition that stays
+	_ = h.ForgetStopped(ctx, started) // the next stop replaces a definition that stays
 	return failures, nil
 }
 
 // recreate makes containers from their kept definitions, and updates their failures.
-func (s stoppedContainers) recreate(ctx context.Context, names []string, failures map[string]error) error {
-	lines, err := s.host.Stopped(ctx, s.machineID, names)
+func (s stoppedContainers) recreate(ctx context.Context, h *host.Host, names []string, failures map[string]error) error {
+	lines, err := h.Stopped(ctx, names)
 	if err != nil {
 		return err
 	}

@@ -120,7 +120,9 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 			return err
 		}
 		return errors.Join(eachAtOnce(nodes, nodesAtOnce, func(node string) error {
-			return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error { return c.StopContainers(ctx, some.Containers[node]) })
+			return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error {
+				return stoppedContainers{s.w, node, c}.stop(ctx, some.Containers[node])
+			})
 		})...)
 	}})
 	for until := time.Now().Add(stopPatience); err == nil; err = pause(ctx, sidePoll) {
@@ -199,8 +201,8 @@ func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
 func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
-		_, failure := c.StartContainers(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })))
-		return errors.Join(err, failure)
+		_, failure := stoppedContainers{s.w, list[0].Node, c}.start(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })))
+		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true)) // one that is made again may lack its policy
 	})
 }
 

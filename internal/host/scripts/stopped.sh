@@ -1,9 +1,8 @@
-# Keeps the definitions of stopped containers, for root alone. Arguments: MACHINE DIR ACTION NAME…. A definition is
+# Keeps the definitions of stopped containers, for root alone. Arguments: DIR ACTION NAME…. A definition is
 # one line. keep reads one for each name, print writes those that are there, and forget removes them.
-guard_machine "$1"
-dir=$2/stopped
-action=$3
-shift 3
+dir=$1/stopped
+action=$2
+shift 2
 for name; do
 	case $action in
 	keep) # a full disk holds up no restore, and leaves no older definition
