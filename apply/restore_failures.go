@@ -93,7 +93,7 @@ func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure err
 
 // concernsAll reports whether a failure is the whole run's. A move has all applications on one side.
 func (r *runner) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
-	mustEnd := r.task(s).ends(ctx, failure) || r.stopAsked() || codeOf(failure, "") == diag.RunTokenRefused
+	mustEnd := r.task(s).ends(ctx, failure) || r.stopAsked() || slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, codeOf(failure, ""))
 	var run *RunError
 	isOfJournal := errors.As(failure, &run) && run.ofJournal
 	cannotContinue := r.seen.Swarm == nil || r.plan.Move != nil || isOfJournal
