@@ -62,6 +62,17 @@ func (r *runner) needsAbsentNode(s plan.Step) bool {
 	return isPending && r.task(s).touchesHost() && r.unreached(s.Node)
 }
 
+// imagesFor returns the images that finished steps were to load on a node.
+func (r *runner) imagesFor(node string) (sources []string) {
+	for _, s := range r.plan.Steps {
+		isForNode := s.Node == node || slices.Contains(s.With, node)
+		if s.Kind == plan.LoadImage && isForNode && r.journal.Done(s.ID) {
+			sources = append(sources, sourceOf(s))
+		}
+	}
+	return sources
+}
+
 // giveUpApplication takes the failed parts out of the run, with all that depends on them. It returns the failure where
 // that would help no other application.
 func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
@@ -83,6 +94,10 @@ func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure err
 	g.Stopped, g.Untouched = r.fateOf(ctx, g.Restore, own)
 	if g.Stopped && !slices.ContainsFunc(restore.Record(r.plan, g.Restore).Sources, own.Has) {
 		return failure // the swarm keeps no record without a source
+	}
+	if r.needsAbsentNode(s) {
+		g.Cause, g.Remedy = s.Node+" can't be reached.", ""
+		g.Parts = lists.AppendNew(g.Parts, r.imagesFor(s.Node)...) // their steps may have passed it over
 	}
 	if err := r.task(s).record(journal.Record{Type: journal.Failed, Text: g.Cause, GivenUp: &g}); err != nil {
 		return err
@@ -159,7 +174,7 @@ func (r *runner) applicationsNotBack() error {
 	row, _ := diag.Lookup(diag.ApplicationsNotBack)
 	var remedies []string
 	for _, g := range r.failures() {
-		if !strings.HasPrefix(g.Remedy, "Fix what the message names") {
+		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
 			remedies = appendNew(remedies, words.Sentence(g.Remedy))
 		}
 	}
