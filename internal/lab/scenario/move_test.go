@@ -80,13 +80,14 @@ func TestMoveOfASwarm(t *testing.T) {
 
 // TestMoveWithinASwarm replaces the manager of a living swarm under load, and then moves the applications to a worker.
 func TestMoveWithinASwarm(t *testing.T) {
-	s := newMove(t, "movenode", 1)
+	s := newMove(t, "within", 1)
 	s.initialisesForMove()
 	next := s.declaresSuccessor()
 	client := s.writesNumbers("m1", next, "w1")
 	s.prints(s.does("apply", "-auto-approve"), "has copies of 3 sources")
 
 	s.killedAt("await-services", cutOver...)
+	client.servedBy(next)
 	s.prints(s.does("abandon", "-auto-approve"), "run on m1 again")
 	client.forgets(next)
 	client.servedBy("m1")
