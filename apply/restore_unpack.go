@@ -88,19 +88,16 @@ func (t *task) mayBeNested(s plan.Step) bool {
 
 func (t *task) mayLieInAnother(s plan.Step) bool {
 	held := t.heldSource(s.DataRestore.Backup, sourceOf(s))
-	path, isAnywhere := s.DataRestore.Path, held.Mounted // the options of a missing volume are not known here
-	if storage := t.host(s.Node).Storage; held.Mounted && s.DataRestore.Replace && storage != nil {
-		if v := storage.Volume(s.DataRestore.Volume); v != nil {
-			path, isAnywhere = v.Device, false
-		}
-	}
 	return slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
 			return false
 		}
 		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
-		return isAnywhere || state.Within(path, o.DataRestore.Path) || targetLiesIn
+		// A volume with options may lie anywhere. In living data that are replaced, its stage is at worst set aside.
+		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && t.plan.Recovery == nil
+		mayFill := held.Mounted && !replacesBoth
+		return mayFill || state.Within(s.DataRestore.Path, o.DataRestore.Path) || targetLiesIn
 	})
 }
 

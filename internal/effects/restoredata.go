@@ -273,11 +273,13 @@ func (w *World) inPlace(ctx context.Context, d ports.DataRestore, held state.Bac
 	if d.Kind != state.DataVolume {
 		return use(dataPlace{path: d.Path})
 	}
-	var v state.Volume
-	err := w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) (err error) {
-		v, err = volumeOf(ctx, c, d, held)
-		return err
-	})
+	v, err := w.volume(ctx, d.Node, d.Volume)
+	if err != nil || v.Looked != state.Present || v.Directory() == "" { // to make or mount one needs the host's guard
+		err = w.guardedEngine(ctx, d.Node, guardOf(d), func(ctx context.Context, c *engine.Client) (err error) {
+			v, err = volumeOf(ctx, c, d, held)
+			return err
+		})
+	}
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func (w *World) StageData(ctx context.Context, d ports.DataRestore, progress fun
 // canStage reports whether a place can be reached before the run's first step. A step may have to start its engine,
 // and a plugin may mount a volume on one node at a time.
 func (w *World) canStage(ctx context.Context, d ports.DataRestore) bool {
-	if d.Dump != nil || d.Host.MachineID == "" || d.Host.Storage == nil {
+	if d.Dump != nil || d.Host.MachineID == "" || d.Host.Engine.Answered != state.Present {
 		return false
 	}
 	if d.Kind != state.DataVolume {

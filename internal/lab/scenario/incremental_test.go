@@ -80,7 +80,14 @@ func (s *shop) rollsBackTheDifference() {
 	rotten := s.on(s.manager, "set -e; cd "+shopUploads+`; rm file-*0; name=$(ls file-*1 | head -n 1); touch -r $name added
 		printf rot | dd of=$name conv=notrunc status=none; touch -r added $name; echo $name`)
 	s.on(s.manager, "docker service update -dq --no-resolve-image --label-add release=bad shop_media")
+	since := s.on(s.manager, "date +%s")
 	s.prints(s.applies(0, "-restore=latest", "-only=application.shop"), "To undo the rollback")
+	stopped := s.on(s.manager, "docker events --since "+since+" --until $(date +%s) --filter event=kill --filter label=com.docker.stack.namespace=shop --format '{{.TimeNano}}' | head -n 1")
+	for node, files := range map[string]string{s.manager: shopUploads + "/file-*0", s.worker: "$(find /var/lib/docker/volumes/shop_pgdata/_data -name PG_VERSION)"} {
+		if fetched := s.on(node, "stat -c %.9W "+files+" | tr -d . | sort | tail -n 1"); fetched < since || fetched >= stopped {
+			s.t.Errorf("the rollback began at %s and stopped the shop at %s, and %s were fetched at %s", since, stopped, files, fetched)
+		}
+	}
 	s.answers()
 	s.on(s.manager, "! docker service inspect -f '{{.Spec.Labels}}' shop_media | grep release")
 	if now := s.on(s.manager, uploads); now != before {
