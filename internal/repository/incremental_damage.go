@@ -88,6 +88,11 @@ func (r *Repository) noteUnreadable(ctx context.Context, name string, found erro
 	if !errors.Is(found, restic.ErrDamaged) || r.restic(name, "").Damage(ctx) != nil {
 		return found
 	}
+	if s := r.opts.Salvage; s != nil { // a read-only repository takes no mark
+		if _, wasTraced := s.traced.LoadOrStore(r.url+"/"+name, true); wasTraced {
+			return found
+		}
+	}
 	return r.markDamage(ctx, name, "", found)
 }
 

@@ -22,6 +22,7 @@ type Salvage struct {
 	opened    memo[*Repository] // these outlive the reader that has needed them first
 	salvagers memo[*restic.Salvager]
 	notified  sync.Map
+	traced    sync.Map // the restic repositories whose damage was traced to their backups
 }
 
 // WithSalvage returns the repository for a reader that gets past damage. It needs no Close of its own.
