@@ -127,7 +127,7 @@ func (s *Session) runSchedules(ctx context.Context, p *plan.Plan) error {
 func unscheduled(recovery *plan.Plan, missing []string, cause, earlier error) diag.Diagnostic {
 	back, lack := "The swarm is back", "a schedule could not be renewed"
 	var failure *apply.RunError
-	servicesFail := errors.As(earlier, &failure) && failure.Diag.Code == diag.ServicesDown
+	servicesFail := errors.As(earlier, &failure) && slices.Contains([]string{diag.ServicesDown, diag.ApplicationsNotBack}, failure.Diag.Code)
 	if !servicesFail && slices.ContainsFunc(recovery.Steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices }) {
 		back = "The applications are back"
 	}

@@ -56,8 +56,10 @@ func TestAMissingScheduleIsSaidPlainly(t *testing.T) {
 	if d.Summary != `The applications are back, but no scheduled backup runs for "apps"` || !strings.HasSuffix(d.Remedy, ": requeen apply") {
 		t.Errorf("%+v", d)
 	}
-	down := &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown}}
-	if d := unscheduled(recoveryWithBackup(), nil, &apply.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || inTheWay(d) {
-		t.Errorf("%+v", d)
+	for _, code := range []string{diag.ServicesDown, diag.ApplicationsNotBack} {
+		down := &apply.RunError{Diag: diag.Diagnostic{Code: code}}
+		if d := unscheduled(recoveryWithBackup(), nil, &apply.HeldError{}, down); !strings.HasPrefix(d.Summary, "The swarm is back") || inTheWay(d) {
+			t.Errorf("%+v", d)
+		}
 	}
 }
