@@ -137,3 +137,47 @@ func TestARefillFeedsOnlyAServerThatIsDown(t *testing.T) {
 		}
 	}
 }
+
+func TestTheNewerOfADumpAndItsServersFilesWins(t *testing.T) {
+	for name, c := range map[string]struct {
+		method                  string
+		isDumpNewer, isRecovery bool
+	}{
+		"a recovery with a newer dump": {state.ByBaseBackup, true, true},
+		"a recovery with newer files":  {state.ByBaseBackup, false, true},
+		"a refill with a newer dump":   {state.ByBaseBackup, true, false},
+		"a refill with newer files":    {"", false, false},
+	} {
+		p := protected(t, replacedWorker(func(st *state.State) {
+			night, hourly := withFound(st, 5*time.Hour, "volume.shop_1 w1"), ofShop(withFound(st, time.Hour, "volume.shop_1 w1"), state.KindRegular)
+			night.Data[0].Application = "shop"
+			if c.method != "" {
+				night.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: c.method}}
+			}
+			hourly.Data[0] = night.Data[0]
+			if holdOrders(st, &night); c.isDumpNewer {
+				hourly.Data = nil
+				holdOrders(st, &hourly)
+			}
+			db := dbService()
+			db.Name, db.Stack, db.Mounts[0].Source = "shop_db", "shop", "shop_1"
+			if st.Swarm.Applications = []state.Application{db}; c.isRecovery {
+				night.Opening = &state.Opening{Store: &state.Store{Applications: st.Swarm.Applications}}
+				specs := []state.Spec{heldObject("service", "v1", "shop_db", "mode=replicated")}
+				st.Parts = []state.Parts{{Repository: "local", Backup: hourly.ID, Held: specs, Live: specs}}
+				lost(st)
+				for _, name := range []string{"m1", "m2", "m3"} {
+					wiped(st, name)
+				}
+			}
+			keep(st, hourly, night)
+		}), ordersBlock)
+		want := []string{heldData(time.Hour).ID}
+		if c.isDumpNewer {
+			want = slices.Insert(want, 0, heldData(5*time.Hour).ID)
+		}
+		if have := restoredFrom(p); !slices.Equal(have, want) {
+			t.Errorf("%s: restores from %v, want %v\n%s", name, have, want, inLines(p))
+		}
+	}
+}

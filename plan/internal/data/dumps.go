@@ -59,7 +59,21 @@ func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted fun
 	if held.Dump == nil || slices.Contains(p.in.Only, held.ID()) || p.cluster.IsPending(held.ID()) {
 		return isOnlyTheHosts(b, held) && !slices.Contains(p.in.Only, held.ID())
 	}
-	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return !d.Missing && wanted(d.ID()) && isCopied(held.Dump, d.Databases) })
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		hasDatabase := !d.Missing && isCopied(held.Dump, d.Databases)
+		return hasDatabase && wanted(d.ID()) && !p.supersedes(b, held, d)
+	})
+}
+
+// supersedes reports whether b has borrowed a good dump from a newer backup that does not hold the server's files.
+func (p *Planner) supersedes(b *state.Backup, dump, files state.BackupData) bool {
+	return IsNewer(b, dump, files) && !dump.IsDoubtful() &&
+		slices.ContainsFunc(p.cluster.Manifests(), func(o state.Backup) bool { return o.ID == dump.Earlier && o.CopyOf(files) == nil })
+}
+
+// IsNewer reports whether one source of b comes from a newer backup than another.
+func IsNewer(b *state.Backup, held, other state.BackupData) bool {
+	return holderOf(b, held).TakenAt.After(holderOf(b, other).TakenAt)
 }
 
 // isCopied reports whether one of the consistent copies holds all that a dump does.

@@ -179,7 +179,7 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 	lost, _ := p.data.ChooseContainers(&after, func(c data.Container) bool {
 		return slices.Contains(to.Arriving, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
 	})
-	after.List = p.lostDumps(to.Arriving, c) // the containers' files come before the join
+	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
 	after.Wait.Lacks = append(f.after.Wait.Lacks, lost...)
 	for _, d := range after.List { // so that a continuation finds the dump
 		if d.Held.Earlier != "" {
@@ -267,8 +267,8 @@ func serves(r data.Restore, a *state.Application) bool {
 }
 
 // lostDumps returns the dumps of which the hosts had the only files. It notes those that are not fed, because their
-// servers may have other data by now.
-func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate) (list []data.Restored) {
+// servers may have other data by now, or get newer files.
+func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
 		wasThere := held.Dump != nil && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
 		if !wasThere || !p.wantsPart(held.ID()) || p.data.IsRedundant(c.Backup, held, p.wantsPart) {
@@ -276,6 +276,7 @@ func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate) (list [
 		}
 		from, server := p.data.Holder(c, held.Earlier), p.cluster.Application(held.Dump.Service)
 		isEmpty := server != nil && p.lacksTask(*server) && (p.cluster.DumpedFiles(held) == state.Absent || p.cluster.IsPending(held.ID()))
+		isEmpty = isEmpty && !slices.ContainsFunc(files, func(d data.Restored) bool { return data.Uses(server, &d.Place) && data.IsNewer(c.Backup, d.Held, held) })
 		if own, u := p.data.Restorable(c, func(id string) bool { return id == held.ID() }); isEmpty && u == nil && p.Unreadable(from) == "" {
 			list = append(list, own...)
 			continue
