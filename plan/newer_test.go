@@ -110,3 +110,16 @@ func TestAnInterruptedRecoveryKeepsItsChoiceOfBackups(t *testing.T) {
 		}
 	}
 }
+
+func TestARecoveryFailsForANewVolumeThatWasNotRead(t *testing.T) {
+	cfg, st := emptyManagers()
+	b := newTwoBackups(st)
+	unread := b.hourly.Data[0]
+	unread.Name, unread.Missing, unread.Object = "added", true, ""
+	b.hourly.Data, st.Parts = append(b.hourly.Data, unread), []state.Parts{b.parts}
+	keep(st, b.hourly, b.night)
+	p := restoring(t, cfg, st, "", "")
+	if !warns(p, diag.DataNotHeld, "volume.added is not restored: it could not be read when backup "+b.hourly.ID) {
+		t.Error(allWords(p))
+	}
+}

@@ -143,6 +143,11 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 		for _, d := range taken.Data {
 			b.Data = append(b.Data, borrow(&b, n.Backup, d))
 		}
+		for _, d := range n.Backup.Data { // a new source that could not be read is reported as lacking
+			if isUnlisted := b.Source(d.ID()) == nil && b.CopyOf(d) == nil; d.Missing && isUnlisted && isTaken(d.Application) {
+				b.Data = append(b.Data, borrow(&b, n.Backup, d))
+			}
+		}
 		b.Excluded = slices.Concat(b.Excluded, lists.Filter(n.Backup.Excluded, func(e state.ExcludedPath) bool {
 			isListed := slices.ContainsFunc(b.Excluded, func(o state.ExcludedPath) bool { return o.Path == e.Path && o.Node == e.Node })
 			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath()) })

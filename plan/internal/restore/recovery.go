@@ -138,14 +138,14 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 
 // lackingFound says which found data the backup was made without, and that no surviving host has.
 func (p *Planner) lackingFound(r data.Restore) (texts []string) {
-	b := r.From.Backup
-	for _, held := range b.Data {
+	for _, held := range r.From.Backup.Data {
 		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
 			continue
 		}
 		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
+		b := p.data.Holder(r.From, held.Earlier).Backup
 		text := fmt.Sprintf("%s is not restored: it could not be read when backup %s was made.", held.ID(), b.ID)
 		if other := p.data.Holding(held.ID(), b, b.Backup); other != nil {
 			text += fmt.Sprintf(" Backup %s (%s old) has it: requeen plan -restore=%[1]s -only=%[3]s", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.CopyOf(held).ID())
