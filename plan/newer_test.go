@@ -123,3 +123,21 @@ func TestARecoveryFailsForANewVolumeThatWasNotRead(t *testing.T) {
 		t.Error(allWords(p))
 	}
 }
+
+func TestAContinuedRecoveryStopsNoServiceThatWasDeployedSince(t *testing.T) {
+	var b *twoBackups
+	p, err := plan.Build(given(t, holding("newer", "", "applications {}\n", func(st *state.State) {
+		b = newTwoBackups(st)
+		keep(st, b.hourly, b.night)
+		st.Parts, st.Swarm.Applications = []state.Parts{b.parts}, []state.Application{{Name: "shop_added", Stack: "shop"}}
+		st.Swarm.Restores = []state.RestoreRecord{{ID: epochA, Backup: b.night.ID, Repository: "local", Sources: []string{"volume.blog"},
+			Newer: map[string]string{"shop": b.hourly.ID}, NewerSpecs: true}}
+		st.Host("m1").DataRestores = []state.HostRestore{{ID: epochA + "." + state.SourceKey("volume.shop"), Phase: state.RestoreDone}}
+	})))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if have := b.origins(p); have != "blog night" {
+		t.Errorf("have %s\n%s", have, inLines(p))
+	}
+}

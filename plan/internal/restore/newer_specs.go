@@ -61,6 +61,7 @@ func (p *Planner) defineNewer(r *data.Restore) string {
 		removed := b.removedServices(r.To)
 		if hasBegun { // a service that runs again was updated, and has been adapted since
 			b.updated = lists.Filter(b.updated, func(o objectMade) bool { return slices.Contains(r.Withheld, o.Name) })
+			removed = lists.Filter(removed, func(name string) bool { return slices.Contains(r.Withheld, name) }) // others may be new
 		}
 		b.describeIn(r.To, removed)
 		b.withhold(r)
