@@ -141,3 +141,15 @@ func TestAContinuedRecoveryStopsNoServiceThatWasDeployedSince(t *testing.T) {
 		t.Errorf("have %s\n%s", have, inLines(p))
 	}
 }
+
+func TestARecoveryWarnsOfABackupFromBeforeARollback(t *testing.T) {
+	for age, want := range map[time.Duration]bool{time.Minute: true, 2 * time.Hour: false} {
+		cfg, st := emptyManagers()
+		b, undo := newTwoBackups(st), ofShop(withFound(st, age, "volume.shop m1"), state.KindQuick)
+		undo.Pinned, st.Parts = &state.Pin{Reason: state.UndoReason("x")}, []state.Parts{b.parts}
+		keep(st, undo, b.hourly, b.night)
+		if p := restoring(t, cfg, st, "", ""); warns(p, diag.OlderHoldsData, "A rollback of shop") != want {
+			t.Errorf("a rollback %s ago:\n%s", age, allWords(p))
+		}
+	}
+}

@@ -182,6 +182,11 @@ func (p *Planner) noteNewer(r *data.Restore) {
 	for _, n := range p.newer {
 		for _, name := range n.applications {
 			r.NoteNewer(name, n.Backup.ID)
+			if p.wasRolledBack(name, n.Backup) {
+				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+					Text:   fmt.Sprintf("A rollback of %s began after backup %s was made. That backup may hold the release that was rolled back.", name, n.Backup.ID),
+					Remedy: "If so, roll it back again after this plan: requeen apply -restore=ID -only=" + ApplicationPrefix + name})
+			}
 		}
 		if r.Objects != nil || slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.Earlier == n.Backup.ID }) {
 			sentences = append(sentences, fmt.Sprintf("%s %s from backup %s (%s old).", words.Few(n.applications, mostNamed), words.Plural(len(n.applications), "comes", "come"),
@@ -200,6 +205,14 @@ func (p *Planner) noteNewer(r *data.Restore) {
 	if len(sentences) > 0 {
 		p.hazard(diag.NewerBackupUsed, 0, "", "%s", strings.Join(sentences, " "))
 	}
+}
+
+// wasRolledBack reports whether a rollback of an application began after a backup. No repository records the
+// rollback's target, which may be that very backup.
+func (p *Planner) wasRolledBack(name string, since *state.Backup) bool {
+	return slices.ContainsFunc(p.cluster.Manifests(), func(b state.Backup) bool {
+		return b.IsUndo() && b.TakenAt.After(since.TakenAt) && state.NamedBy(b.Only, ApplicationPrefix+name)
+	})
 }
 
 // mostNamed is how many applications or sources of a newer backup a plan names.
