@@ -46,7 +46,7 @@ func (w *World) restoreReadable(ctx context.Context, repo *repository.Repository
 	if err != nil {
 		return host.DataRestored{}, err
 	}
-	r.Snapshot.Tree.Source = s.Tree(held)
+	r.Snapshot.Tree.Source, r.IsIncomplete = s.Tree(held), len(s.Lost) > 0
 	r.Snapshot = &host.ResticSnapshot{ID: s.ID, Tree: r.Snapshot.Tree, Folder: held.Folder, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
 		return s.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
 			return run(ctx, host.ResticLink{Password: password, Conn: conn})

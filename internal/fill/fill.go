@@ -71,7 +71,8 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 // isLaid reports whether the data lie beside their place, which is still empty.
 func (h Host) isLaid(p Place) bool {
 	_, err := os.Lstat(p.unpacked())
-	return err == nil && h.record(p).describes(p.Meta) && h.record(p).phase() == phaseUnpacked && h.isVacant(p)
+	isUnpacked := h.record(p).describes(p.Meta) && h.record(p).phase() == phaseUnpacked && !h.record(p).needsComparing()
+	return err == nil && isUnpacked && h.isVacant(p)
 }
 
 // isFilled reports whether Fill has put the data in their place.

@@ -49,10 +49,17 @@ func (r record) phase() (last string) {
 	return last
 }
 
+// needsComparing reports whether the unpacked data may differ from the backup's. restore_stage.sh completes them.
+func (r record) needsComparing() bool {
+	_, err := os.Lstat(filepath.Join(string(r), "linked"))
+	return err == nil
+}
+
 // canBegin reports whether the restore is new, or was interrupted before anything was unpacked.
 func (r record) canBegin(meta string) bool {
 	_, err := os.Lstat(string(r))
-	return errors.Is(err, fs.ErrNotExist) || r.describes(meta) && r.phase() == phaseBegun
+	isOnlyBegun := r.describes(meta) && r.phase() == phaseBegun && !r.needsComparing()
+	return errors.Is(err, fs.ErrNotExist) || isOnlyBegun
 }
 
 // create makes the record unless it is there. It gets its name only when it is whole.

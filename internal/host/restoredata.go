@@ -53,6 +53,8 @@ type DataRestore struct {
 	Snapshot *ResticSnapshot
 	// OnlyStage ends the restore once the data lie beside the place, which may be in use. Unused is not asked.
 	OnlyStage bool
+	// IsIncomplete reports that the data lack files of the backup. A later attempt compares them with its own.
+	IsIncomplete bool
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -119,7 +121,7 @@ func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context
 	attempt := hex.EncodeToString(random)
 	fill, compares := digit(r.Fill), h.canBuildTree(ctx, r)
 	before, after := r.meta()
-	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, digit(compares))
+	said, asides, err := h.dataCommand(ctx, r, nil, "begin", attempt, fill, strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), before, after, digit(compares), digit(r.IsIncomplete))
 	if err != nil {
 		return DataRestored{}, err
 	}

@@ -221,6 +221,21 @@ func TestTheWorkOfAFailedResticIsCompleted(t *testing.T) {
 	}
 }
 
+func TestAnIncompleteStageDoesNotPassForWhole(t *testing.T) {
+	s := newStageHost(t)
+	for _, next := range []string{"r1.volume.pg", "r3.volume.pg"} { // the same restore, and another one
+		s.must(os.RemoveAll(s.r.Place))
+		s.r.IsIncomplete = true
+		s.must(s.stage(nil))
+		laid, _ := filepath.Glob(s.r.Place + ".*.new/mode")
+		staged, _ := filepath.Glob(s.r.Place + ".*/data/mode")
+		s.must(os.Remove(append(laid, staged...)[0]))
+		s.r.ID, s.r.IsIncomplete = next, false
+		s.swaps()
+		s.r.ID = "r2.volume.pg"
+	}
+}
+
 func TestAWriteAfterARefusedSwapIsCaught(t *testing.T) {
 	s := newStageHost(t)
 	unused := s.r.Unused

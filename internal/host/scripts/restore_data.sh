@@ -191,7 +191,7 @@ guards() {
 	guard_token "$cluster" "$token"
 }
 
-begin() { # ATTEMPT FILL BYTES FILES META META COMPARES
+begin() { # ATTEMPT FILL BYTES FILES META META COMPARES INCOMPLETE
 	guards
 	about="$5
 place=$place
@@ -240,6 +240,7 @@ volume=$volume}"
 			sync "$fresh/meta" "$fresh/status" "$fresh" && mv -T "$fresh" "$rec" &&
 			sync "$dir/restores" "$dir"; } || refuse 104 "$rec can't be written"
 	fi
+	[ "$8" != 1 ] || { : >>"$rec/linked" && sync "$rec"; } || refuse 104 "$rec can't be written"
 	[ -d "$parent" ] || (umask 022 && mkdir -p "$parent") || refuse 104 "$parent can't be made"
 	[ -n "$fetched" ] || mkdir -m 700 "$part" "$part/data" || refuse 104 "$part can't be made"
 }
@@ -424,7 +425,7 @@ look) look ;;
 drop) rm -rf "$aside.part.$8" ;; # of an attempt whose archive was not whole
 forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
-begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" ;;
+begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" "${15}" ;;
 build) build_tree "$8" "$9" "${10}" "${11}" ;;
 lay) guard_begun && { [ -f "$rec/linked" ] || lay "$8"; } ;; # a tree with links is built again before the swap
 unpack) unpack "$8" "$9" "${10}" "${11}" "${12}" ;;
