@@ -22,8 +22,12 @@ type Finding struct {
 	Unrecorded error
 }
 
+// traceLimit is the size up to which a trace reads all packs. Tests lower it.
+var traceLimit int64 = smallRestic
+
 // markDamage records found if it is damage, as far as the storage allows, and returns it. password may be "".
-func (r *Repository) markDamage(ctx context.Context, name, password string, found error) error {
+// In a large restic repository only the packs that found and the further errors name are read.
+func (r *Repository) markDamage(ctx context.Context, name, password string, found error, further ...error) error {
 	repo := r.restic(name, password)
 	if !errors.Is(repo.NoteDamage(ctx, found), restic.ErrDamaged) {
 		return found
@@ -36,7 +40,7 @@ func (r *Repository) markDamage(ctx context.Context, name, password string, foun
 		repo.Password = r.anyPassword(ctx, holders)
 	}
 	f := Finding{Repository: r.name, Node: holders[0].node(), Cause: strings.TrimPrefix(found.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{}}
-	trace, _ := repo.NewTrace(ctx, fmt.Sprint(found, " ", repo.Damage(ctx)), smallRestic)
+	trace, _ := repo.NewTrace(ctx, fmt.Sprint(found, " ", repo.Damage(ctx), " ", further), traceLimit)
 	for _, h := range holders {
 		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSources(ctx, trace, h)}
 		if ctx.Err() != nil {

@@ -82,3 +82,22 @@ func TestVerifyNamesTheDamagedSources(t *testing.T) {
 		})
 	}
 }
+
+func TestVerifyMarksEveryUnreadableSourceOfALargeRepository(t *testing.T) {
+	traceLimit = 0
+	defer func() { traceLimit = smallRestic }()
+	r, root := newRepository(t)
+	volumes, _ := backUpVolumes(t, r, root)
+	packs, err := filepath.Glob(filepath.Join(root, "prod.restic/*/data/*/*"))
+	succeeds(t, err)
+	for _, pack := range packs {
+		if info, err := os.Stat(pack); err == nil && info.Size() >= volumes[1].Bytes {
+			flipByte(t, pack)
+		}
+	}
+	succeeds(t, r.restic(filepath.Base(filepath.Join(packs[0], "../../..")), "").Set(ctx, restic.Damaged, "another pack"))
+	_, err = r.VerifySnapshots(ctx, testID, true, false)
+	if b, _ := r.Get(ctx, testID); len(b.DamagedSources()) != len(volumes) {
+		t.Errorf("the marked sources are %q after: %v", b.DamagedSources(), err)
+	}
+}

@@ -78,7 +78,7 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 		if err == nil && check.Damage != "" { // other backups may have lost data
 			_ = r.markDamage(ctx, o.Snapshot.Repository, password, r.restic(o.Snapshot.Repository, "").Damage(ctx))
 		}
-		if err = r.markDamage(ctx, o.Snapshot.Repository, password, err); err != nil {
+		if err != nil {
 			faults = append(faults, r.resticFailed("checking "+o.Snapshot.Repository+" for backup "+id, r.withDamagedSources(ctx, r.restic(o.Snapshot.Repository, password), o, held, err)))
 		}
 		if len(held) == 1 {
@@ -91,17 +91,19 @@ func (r *Repository) VerifySnapshots(ctx context.Context, id string, opens, all 
 	return checks, errors.Join(faults...)
 }
 
-// withDamagedSources adds to the damage of a node's snapshot which of its sources can't be read.
+// withDamagedSources marks the damage of a node's snapshot, and adds to it which of its sources can't be read.
 func (r *Repository) withDamagedSources(ctx context.Context, repo restic.Repository, o state.StoredObject, held []state.BackupData, found error) error {
 	if !errors.Is(found, restic.ErrDamaged) || repo.Password == "" || !isOfNode(o) {
-		return found
+		return r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found)
 	}
 	var names []string
+	var causes []error
 	for _, d := range held {
-		if repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, nil) != nil {
-			names = append(names, d.ID())
+		if err := repo.ReadAll(ctx, o.Snapshot.ID, d.Folder, nil); err != nil {
+			names, causes = append(names, d.ID()), append(causes, err)
 		}
 	}
+	found = r.markDamage(ctx, o.Snapshot.Repository, repo.Password, found, causes...)
 	if ctx.Err() != nil || len(names) == 0 {
 		return found
 	}
