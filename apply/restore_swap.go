@@ -113,22 +113,27 @@ const keptWords = "kept as it is"
 
 func waitRestored(_ context.Context, t *task) (string, error) {
 	r, d := t.restored, t.step.DataRestore
+	aside := asideWords(r, d.Dump != nil)
 	switch {
 	case r.Kept:
 		return fmt.Sprintf(keptWords+", for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
-		return "it was restored before" + asideWords(r), nil
+		return "it was restored before" + aside, nil
 	case len(t.journal.Complaints[t.step.ID]) > 0 && d.Dump == nil:
-		return "the readable files are in " + r.Place + asideWords(r), nil
+		return "the readable files are in " + r.Place + aside, nil
 	case d.Dump != nil:
-		return d.Dump.Service + " has taken the dump" + asideWords(r), nil
+		return d.Dump.Service + " has taken the dump" + aside, nil
 	}
-	return fmt.Sprintf("%d files are in %s%s", r.Files, r.Place, asideWords(r)), nil
+	return fmt.Sprintf("%d files are in %s%s", r.Files, r.Place, aside), nil
 }
 
-func asideWords(r DataRestored) string {
-	if len(r.Asides) == 0 {
+// asideWords names the data that were set aside. Files that equal the backup's may be missing there.
+func asideWords(r DataRestored, isWhole bool) string {
+	switch {
+	case len(r.Asides) == 0:
 		return ""
+	case !isWhole:
+		return "; the former files that differed are in " + strings.Join(r.Asides, ", ")
 	}
 	return "; what was there is in " + strings.Join(r.Asides, ", ")
 }

@@ -80,7 +80,7 @@ func TestRestoreDataInTurn(t *testing.T) {
 	for _, wrong := range restoreEnds(w) {
 		t.Error(wrong)
 	}
-	if told := texts(p, apply.StepDone); !strings.Contains(told, "what was there is in now") {
+	if told := texts(p, apply.StepDone); !strings.Contains(told, "the former files that differed are in now") {
 		t.Errorf("told:\n%s", told)
 	}
 	calls := w.Restores()
