@@ -63,6 +63,8 @@ func (f *finder) volumes(n *Node) {
 			case m.AnonymousAt != "":
 				if f.hasOwnAnonymous(c, m) {
 					owned(m, c.Service, f.containerUser(c))
+				} else if a := f.services[c.Service]; a != nil && a.MountsVolume(m.Source) { // as after a move that was given up
+					mounted(m, f.containerUser(c))
 				}
 			case !f.isOfOneTask(c, m):
 				mounted(m, f.containerUser(c))
