@@ -184,7 +184,7 @@ func (r *runner) halfBefore(steps []plan.Step) string {
 			continue
 		}
 		came := slices.ContainsFunc(r.seen.Hosts, func(h state.Host) bool {
-			return slices.ContainsFunc(first.DataRestore.InPlaceOf, func(former string) bool {
+			return slices.ContainsFunc(formerRestores(first.DataRestore), func(former string) bool {
 				was := h.Restore(former, sourceOf(s))
 				return was != nil && (was.Phase == state.RestoreDone || was.Phase == state.RestoreSwapping)
 			})
@@ -229,7 +229,7 @@ func (t *task) forgetLeft(ctx context.Context) {
 // some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
 func (r *runner) owedContainers(steps []plan.Step) (ids []string) {
 	first := steps[0].DataRestore
-	hasBegun := !r.plan.Opened(first.ID) || len(first.InPlaceOf) > 0
+	hasBegun := !r.plan.Opened(first.ID) || len(formerRestores(first)) > 0
 	for _, s := range r.plan.Steps[steps[0].ID:] {
 		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == first.ID
 		isIrreversible := isOwn || s.Kind == plan.Join

@@ -142,7 +142,7 @@ func (r *runner) fateOf(ctx context.Context, id string, own restore.Failures) (s
 	if stop.ID == 0 { // a recovery has withheld the services, or none uses the data
 		return isRecorded, !isRecorded && !r.journal.EverActed
 	}
-	hasWaitedBefore := !r.plan.Opened(id) || len(stop.DataRestore.InPlaceOf) > 0
+	hasWaitedBefore := !r.plan.Opened(id) || len(formerRestores(stop.DataRestore)) > 0
 	getsEmptyHost := slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Join })
 	if !r.journal.Intended(stop.ID) {
 		stopped = getsEmptyHost || slices.ContainsFunc(r.seen.Swarm.Restores, own.WaitsFor)
@@ -153,6 +153,11 @@ func (r *runner) fateOf(ctx context.Context, id string, own restore.Failures) (s
 		return true, false
 	}
 	return len(r.unlikeBefore(ctx, steps)) > 0 || r.forgetUnpacked(ctx, steps) != nil, false
+}
+
+// formerRestores returns the IDs of the restores for which a restore's services have waited before.
+func formerRestores(r *plan.DataRestore) []string {
+	return slices.AppendSeq(slices.Clone(r.InPlaceOf), maps.Keys(r.TakesOver))
 }
 
 // omitGivenUp ends the steps of which nothing is left.

@@ -123,3 +123,32 @@ func TestANodeThatIsAwayIsWaitedForOnce(t *testing.T) {
 		t.Errorf("db is %+v, and proxy %+v", w.Apps["db"], w.Apps["proxy"])
 	}
 }
+
+func TestOneOfTwoStoppedApplicationsComesBackAlone(t *testing.T) {
+	w, p := withTwoApplications()
+	for _, place := range []string{"m1 volume.pgdata", "m2 directory.etc"} {
+		w.Places[place] = &applytest.Place{Stranger: "sh", IsLate: true}
+	}
+	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err == nil || !strings.Contains(err.Error(), "proxy stays stopped") {
+		t.Fatal(err)
+	}
+	w.Places["m1 volume.pgdata"] = &applytest.Place{}
+	w.Clock.Advance(5 * time.Minute)
+	w.Containers[edge].Running = false
+	former, next := p.Steps[0].DataRestore.ID, restorePlan(w, true)
+	next.Steps = slices.DeleteFunc(next.Steps, func(s plan.Step) bool { return s.DataRestore.Name == "etc" })
+	for i := range next.Steps {
+		s := &next.Steps[i]
+		s.ID, s.DataRestore.ID, s.DataRestore.Services = i+1, next.PlannedAt.UTC().Format("20060102T150405Z")+"-cccccc", []string{"db"}
+		if s.Kind != plan.RestoreVolume {
+			s.DataRestore.TakesOver = map[string][]string{former: {"volume.pgdata", "container.adminer@m1"}}
+		}
+	}
+	if _, err, _ := start(w.Process(), secondRequest(next, t.TempDir())); err != nil {
+		t.Fatal(err)
+	}
+	got := fmt.Sprintln(w.Apps["db"].Scale, w.Apps["proxy"].Scale, w.Containers[edge].Running, recordNow(w), w.Violations())
+	if want := "2 0 false [directory.etc container.edge@m2 container.job@m2] [proxy] [] []\n"; got != want {
+		t.Errorf("got %swant %s", got, want)
+	}
+}

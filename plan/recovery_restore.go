@@ -94,7 +94,7 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		lacks = append(lacks, *u)
 	}
 	if target != nil {
-		if _, u := p.data.Restorable(c, p.data.ComesAlong(c)); u != nil {
+		if _, u := p.data.WithSwarm(c); u != nil {
 			lacks = append(lacks, *u)
 		}
 	}

@@ -135,6 +135,9 @@ func (p *Process) Withhold(_ context.Context, d ports.DataRestore) error {
 			record.WithheldAt = w.Clock.Now()
 		}
 		w.records[d.RestoreID] = record
+		for id, parts := range d.TakesOver {
+			w.leaveRestore(id, d.Services, parts, nil)
+		}
 		for _, id := range d.InPlaceOf {
 			delete(w.records, id)
 		}
@@ -337,14 +340,7 @@ func (p *Process) Aliases(context.Context, []ports.DataRestore, []string) (map[s
 func (p *Process) ReleaseEarly(_ context.Context, d ports.DataRestore, sources []string) error {
 	w := p.w
 	err := p.through("LeaveRestore", d.Shape, true, func() error {
-		if record, there := w.records[d.RestoreID]; there {
-			record.Services = maps.Clone(record.Services)
-			maps.DeleteFunc(record.Services, func(name, _ string) bool { return slices.Contains(d.Services, name) })
-			isBack := func(source string) bool { return slices.Contains(sources, source) }
-			record.Sources, record.Stopped = slices.DeleteFunc(slices.Clone(record.Sources), isBack), slices.DeleteFunc(slices.Clone(record.Stopped), isBack)
-			record.Rollback = cmp.Or(d.Record.Rollback, record.Rollback)
-			w.records[d.RestoreID] = record
-		}
+		w.leaveRestore(d.RestoreID, d.Services, sources, d.Record.Rollback)
 		return nil
 	})
 	if err != nil {
@@ -383,4 +379,16 @@ func (p *Process) Released(_ context.Context, d ports.DataRestore) (all bool, se
 		return nil
 	})
 	return all, seen, err
+}
+
+// leaveRestore takes services, sources and containers out of a record.
+func (w *World) leaveRestore(id string, services, sources []string, rollback *state.RollbackRecord) {
+	if record, there := w.records[id]; there {
+		record.Services = maps.Clone(record.Services)
+		maps.DeleteFunc(record.Services, func(name, _ string) bool { return slices.Contains(services, name) })
+		isBack := func(source string) bool { return slices.Contains(sources, source) }
+		record.Sources, record.Stopped = slices.DeleteFunc(slices.Clone(record.Sources), isBack), slices.DeleteFunc(slices.Clone(record.Stopped), isBack)
+		record.Rollback = cmp.Or(rollback, record.Rollback)
+		w.records[id] = record
+	}
 }

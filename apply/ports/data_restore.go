@@ -20,6 +20,8 @@ type DataRestore struct {
 	Stopping []string
 	// InPlaceOf are the IDs of former restores that end with this one.
 	InPlaceOf []string
+	// TakesOver are the sources and containers that leave other former restores together with Services, by their IDs.
+	TakesOver map[string][]string
 	Services  []string
 	// StopsLater are those of the services that Withhold only records. Another call scales them to 0, after their clients.
 	StopsLater []string

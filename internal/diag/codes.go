@@ -77,6 +77,7 @@ const (
 	ServicesDown          = "RQ451"
 	SourcesFailed         = "RQ452"
 	ApplicationsNotBack   = "RQ453"
+	DataMayNotFit         = "RQ454"
 	EntryRemoved          = "RQ141"
 	TicksAreEngines       = "RQ142"
 	ImplausibleTerm       = "RQ143"
@@ -296,6 +297,7 @@ var codes = []Code{
 	{OtherArchitecture, Hazard, "An image is for another architecture", "The backup has the image as it ran on the old host. The new host has another kind of processor, on which it does not start.", "Use a host of the old architecture, or build the image again on the new one."},
 	{NodeNotChecked, Notice, "A node's application data were not checked", "requeen can't reach the node, or the configuration does not declare it with a connection. It may have volumes, files and images that no backup holds.", "If the node is declared, give it a connection and make its host reachable. If it is not: requeen node add"},
 	{ApplicationsNotBack, Refusal, "Not all applications are back", "A source, an image or a container of an application could not be restored, and the run continued with the other applications. The application stays stopped, unless it ran before and nothing of it was changed.", "Fix each cause, then type the command in its line"},
+	{DataMayNotFit, Notice, "A volume may not fit on its node", "The node has too little disk space for a volume of an application that is down. The run checks again before it fetches the volume. If the volume does not fit, its application stays stopped, and the others come back.", "Free space on the node, before or after this run. Then: requeen apply"},
 	{ServicesDown, Refusal, "Not all services run", "The swarm and the data are back, and all other steps were done. But some services that ran before have no running task, or run without their data.", "Fix what the message names: the swarm then starts the service by itself. To check again: requeen status"},
 	{SourcesFailed, Refusal, "Some application data are not in the backup", "The backup was made with everything else. The last good copy of what is missing stays.", "Fix what the message names, then: requeen apply -backup. To do without a source, add its name to exclude in the applications block."},
 	{ServicesAtRest, Hazard, "Services are still scaled to 0", "An interrupted run scaled them down to read their data. Each service has its old scale in the label io.requeen.scale.", "To scale them up again: requeen apply"},

@@ -68,6 +68,11 @@ func (w *World) Withhold(ctx context.Context, d ports.DataRestore) error {
 		if err := c.RestoreWithheld(ctx, d.RestoreID, w.o.Now()); err != nil {
 			return err
 		}
+		for former, parts := range d.TakesOver {
+			if _, err := c.LeaveRestore(ctx, former, d.Services, parts, nil); err != nil {
+				return err
+			}
+		}
 		return c.ForgetRestores(ctx, d.InPlaceOf...)
 	})
 }

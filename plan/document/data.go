@@ -171,6 +171,9 @@ type DataRestore struct {
 	// InPlaceOf are former restores, by their IDs, that end with this one: it brings what
 	// they were to bring, or that is not wanted any more. Of its quiesce and resume steps.
 	InPlaceOf []string `json:"in_place_of,omitempty"`
+	// TakesOver are the sources and containers that leave former restores together with the services, by the IDs of those
+	// restores. Their other applications stay stopped. Of the same steps.
+	TakesOver map[string][]string `json:"takes_over,omitempty"`
 	// Newer are the IDs of the backups from which single applications come in place of Backup, by application. Of the same steps.
 	Newer map[string]string `json:"newer,omitempty"`
 }

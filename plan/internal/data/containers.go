@@ -60,7 +60,8 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		c := Container{Held: held, Node: p.cluster.Successor(held.Node, held.NodeID)}
 		isSettled := func() bool { return r.Purpose != Recovery && c.IsThere() && (c.namesake().Running || !held.Running) }
 		isOwed := slices.ContainsFunc(p.cluster.PendingRestores(), func(o *cluster.PendingRestore) bool {
-			return slices.Contains(r.InPlaceOf, o.ID) && slices.Contains(o.Sources, held.ID())
+			isTaken := slices.Contains(r.InPlaceOf, o.ID) || slices.Contains(r.TakesOver[o.ID], held.ID())
+			return isTaken && slices.Contains(o.Sources, held.ID())
 		})
 		isContinued := r.Purpose == Continuation && p.cluster.IsPending(held.ID())
 		isAskedFor := p.in.Names(held.ID()) || r.Purpose == Recovery && p.in.Wants(held.ID())
@@ -176,7 +177,8 @@ func (p *Planner) containersInTheWay(r Restore) map[*cluster.Node][]document.Con
 				return o.GuestOf != "" && (o.GuestOf == owner.ID || o.GuestOf == owner.Name) && isInTheWay(owner.Mounts)
 			})
 			mustStop := isInTheWay(o.Mounts) || losesNetwork || slices.Contains(r.Stopped, state.ContainerID(o.Name, n.Declared.Name))
-			if o.IsStandalone() && (o.Running || o.Restarting) && mustStop {
+			isUp := o.IsStandalone() && (o.Running || o.Restarting)
+			if isUp && mustStop || p.takesOverStopped(r, state.ContainerID(o.Name, n.Declared.Name)) {
 				byNode[n] = append(byNode[n], document.ContainerWork{Name: o.Name, Start: true})
 			}
 		}

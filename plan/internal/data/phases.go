@@ -24,7 +24,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 
 // isRecorded reports whether the swarm keeps a record of a restore. An interrupted dump is half restored, whoever waits for it.
 func (p *Planner) isRecorded(r Restore) bool {
-	return len(r.stoppedServices())+len(r.dumps())+len(r.Containers) > 0 || p.stopsContainers(r)
+	return len(r.stoppedServices())+len(r.dumps())+len(r.Containers)+len(r.TakesOver) > 0 || p.stopsContainers(r)
 }
 
 func (p *Planner) stopsContainers(r Restore) bool {
@@ -68,6 +68,9 @@ func (p *Planner) Swap(r Restore) Restore {
 	first, dumps, containers := r.files(), r.dumps(), r.Containers
 	if r.Purpose == Recovery && len(objects.Servers.Steps) == 0 {
 		first, dumps = startOrder(slices.Concat(first, dumps), r.To.Services)
+	}
+	if r.Purpose == Recovery || r.Purpose == Continuation {
+		p.roomHazards(r, first)
 	}
 	p.mountSteps(r, nil, first)
 	for i, d := range first {

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,22 @@ type dataRefusal struct{ id, code, node, reason, remedy string }
 // Restorable are the volumes and directories of a backup that are wanted, or why some of them can't be
 // restored: then nothing is, since a service must not find half of its data.
 func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+	return p.restorable(c, wanted, true)
+}
+
+// Recoverable is Restorable for applications that are down already. Lack of room refuses nothing: the host rejects
+// that one source, and the run continues with the other applications.
+func (p *Planner) Recoverable(c *lineage.Candidate, wanted func(id string) bool) ([]Restored, *cluster.Unmet) {
+	return p.restorable(c, wanted, false)
+}
+
+// WithSwarm returns the data that are restored with the swarm. A working swarm is not stopped for data that don't fit.
+func (p *Planner) WithSwarm(c *lineage.Candidate) ([]Restored, *cluster.Unmet) {
+	isWorking := p.cluster.Usable() && p.cluster.Identity.Replaces == ""
+	return p.restorable(c, p.ComesAlong(c), isWorking || p.plan.Move != nil)
+}
+
+func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, mustFit bool) ([]Restored, *cluster.Unmet) {
 	var list []Restored
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
@@ -46,6 +63,8 @@ func (p *Planner) Restorable(c *lineage.Candidate, wanted func(id string) bool) 
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
 			refusals = append(refusals, *refusal)
+		} else if lack := d.roomLack(list); mustFit && lack != "" {
+			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.NoRoom, node: d.Place.Node, reason: lack, remedy: "Free space on " + d.Place.Node + "."})
 		} else {
 			list = append(list, d)
 		}
@@ -195,9 +214,6 @@ func (p *Planner) restorableData(b *state.Backup, held state.BackupData, others 
 	if repository := p.repositoryIn(d); repository != "" {
 		return refuse(diag.DataUnfit, cfg.Node, "Get its files with requeen backup files.", "%s holds the repository %s, which a restore would move aside", id, repository)
 	}
-	if free, known := n.Host.SwarmDir.RootRoom(); d.takesRoom() && known && free < d.roomWith(others) {
-		return refuse(diag.NoRoom, cfg.Node, "Free space on "+cfg.Node+".", "%s has %s free, but %s needs %s more than the current data", cfg.Node, words.DecimalSize(free), id, words.DecimalSize(d.roomWith(others)))
-	}
 	d.Place.Quiesce = slices.Clone(cfg.Quiesce)
 	for _, name := range p.usersNow(d) {
 		if !p.in.Wants(PartSwarm) || p.in.Restore == "" { // a restored swarm has its own services
@@ -244,6 +260,29 @@ func (d Restored) roomWith(others []Restored) int64 {
 		}
 	}
 	return sum
+}
+
+// roomLack says why the data don't fit on their node beside the others, or returns "".
+func (d Restored) roomLack(others []Restored) string {
+	free, known := d.Node.Host.SwarmDir.RootRoom()
+	if !d.takesRoom() || !known || free >= d.roomWith(others) {
+		return ""
+	}
+	return fmt.Sprintf("%s has %s free, but %s needs %s more than the current data", d.Place.Node, words.DecimalSize(free), d.Held.ID(), words.DecimalSize(d.roomWith(others)))
+}
+
+// roomHazards names the sources that don't fit when they are restored in this order.
+func (p *Planner) roomHazards(r Restore, ordered []Restored) {
+	var fitting []Restored
+	for _, d := range ordered {
+		lack := d.roomLack(fitting)
+		if lack == "" {
+			fitting = append(fitting, d)
+			continue
+		}
+		names := cmp.Or(words.Some(applicationsOf(d, r.To.Services)), d.Held.Application, "its application")
+		p.hazard(diag.DataMayNotFit, 0, d.Place.Node, "%s. If it does not fit, the run leaves %s stopped, brings the other applications back, and ends as a failure", lack, names)
+	}
 }
 
 // repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.

@@ -40,6 +40,7 @@ type Restore struct {
 	Withheld  []string             // services that wait for the restore, whatever they mount
 	Stopped   []string             // the IDs of containers that are stopped for it, whatever they mount
 	InPlaceOf []string             // the IDs of former restores that end with it
+	TakesOver map[string][]string  // the sources and containers that it takes out of other former restores, by their IDs
 	Wait      document.ServiceWait // awaited besides the services and containers that the restore stops or brings
 }
 
@@ -96,7 +97,7 @@ func (r Restore) work() document.DataRestore {
 
 // record returns the payload of the steps that open and close the swarm's record.
 func (r Restore) record() document.DataRestore {
-	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, Newer: r.Newer}
+	return document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID, Services: r.stoppedServices(), InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Newer: r.Newer}
 }
 
 // NoteNewer records that an application comes from another backup than From.

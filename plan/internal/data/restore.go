@@ -1,7 +1,6 @@
 package data
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -150,39 +149,6 @@ func (p *Planner) restoreID(c *lineage.Candidate, purpose string) string {
 // brings tells whether a restore brings a source.
 func brings(list []Restored, source string) bool {
 	return slices.ContainsFunc(list, func(d Restored) bool { return d.Held.ID() == source })
-}
-
-// Former are the restores that were cut and that end with one which is asked for now, by
-// their IDs, with the services that wait for them: it brings all that they were to bring.
-// It is an unmet goal where one of them was to bring something else too, without which a
-// service would start. What is excluded by name is waited for no more.
-func (p *Planner) Former(goal cluster.Goal, list []Restored) (ids, withheld []string, u *cluster.Unmet) {
-	var services []string
-	for _, d := range list {
-		services = append(services, d.Place.Quiesce...)
-	}
-	for _, r := range p.cluster.PendingRestores() {
-		shares := func(what []string, with func(string) bool) bool { return slices.ContainsFunc(what, with) }
-		waits := func(name string) bool { return slices.Contains(services, name) }
-		if !shares(slices.Concat(r.Waiting, r.Again), waits) && !shares(r.Sources, func(source string) bool { return brings(list, source) }) {
-			continue
-		}
-		if r.Rollback != nil && !r.Ending && !p.in.RollsBack {
-			return nil, nil, UnfinishedRollback(goal, r)
-		}
-		for _, source := range r.Sources {
-			isData := !state.NamedBy([]string{state.DataImage + ".*", state.ContainerPart + ".*", "service.*"}, source)
-			isDispensable := r.Ending || state.NamedBy(p.in.Exclude, source) || !isData
-			if isDispensable || brings(list, source) {
-				continue
-			}
-			return nil, nil, &cluster.Unmet{Code: diag.DataUnfit, About: goal,
-				Reason: fmt.Sprintf("An interrupted restore was also to bring back %s from backup %s. This one would start %s without it.", source, r.Backup, cmp.Or(Who(r), "its services")),
-				Remedy: fmt.Sprintf("Finish that restore first (requeen plan without -restore), or restore %s too (-only=%s), or go on without it (-exclude=%s).", source, source, source)}
-		}
-		ids, withheld = append(ids, r.ID), append(withheld, r.Waiting...)
-	}
-	return ids, withheld, nil
 }
 
 // Who are the services that a restore is about.

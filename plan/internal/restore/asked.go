@@ -82,7 +82,7 @@ func (p *Planner) restoreDataAsked() {
 	r := data.Restore{ID: p.data.NewRestoreID(c), From: c, List: list, To: p.data.LiveTarget(c.Backup), Replace: true, Through: through, Why: "You asked for a data restore"}
 	r.Images = p.data.ImageLoads(c.Backup, r.To, p.wantsPart, true)
 	var lacks []string
-	if r.InPlaceOf, r.Withheld, u = p.data.Former(goal, list); u == nil {
+	if u = p.data.Former(goal, &r); u == nil {
 		lacks, u = p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
 	}
 	switch {

@@ -139,7 +139,7 @@ func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 	}
 	// The swarm records of the last source whether the restore replaces what is there.
 	slices.SortStableFunc(r.List, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
-	if r.InPlaceOf, r.Withheld, u = b.data.Former(b.goal, r.List); u != nil {
+	if u = b.data.Former(b.goal, &r); u != nil {
 		return r, u
 	}
 	for _, a := range b.services() {

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -97,8 +98,15 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	if p.awaitsRefill(r) {
 		return
 	}
-	list, u := p.data.Restorable(c, func(id string) bool { return slices.Contains(wanted, id) })
+	choose, possible := p.data.Restorable, p.restorableAlone(c, r, wanted)
+	if len(r.Again) == 0 && len(possible) > 0 {
+		choose = p.data.Recoverable
+	}
+	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
 	if u != nil {
+		if len(possible) > 0 && len(r.Newer) == 0 {
+			without = " To restore the other data now: requeen apply -restore=" + r.Backup + data.Flags("only", possible) + "." + without
+		}
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
@@ -131,6 +139,14 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)
+}
+
+// restorableAlone returns the sources that a restore still owes, and of which each could be restored on its own.
+func (p *Planner) restorableAlone(c *lineage.Candidate, r *cluster.PendingRestore, wanted []string) []string {
+	return lists.Filter(wanted, func(source string) bool {
+		_, u := p.data.Restorable(c, func(id string) bool { return id == source })
+		return u == nil && c.Backup.Holds(source) && !p.data.IsBack(r.ID, source)
+	})
 }
 
 // restoreOvertaken plans for services that somebody has let run before their data came back.

@@ -19,7 +19,7 @@ import (
 // AfterRestore ends the restore of a swarm with its applications: images, data, and the
 // wait for the services.
 func (p *Planner) AfterRestore(c *lineage.Candidate, target *cluster.Node, to *data.Target) {
-	list, _ := p.data.Restorable(c, p.data.ComesAlong(c)) // restorable has refused the plan otherwise
+	list, _ := p.data.WithSwarm(c) // restorable has refused the plan otherwise
 	for i := range list {
 		list[i].Fills = p.plan.Move != nil && list[i].Held.Shared // the old side may need its share again
 	}
@@ -53,7 +53,7 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 		}
 	}
 	r := data.Restore{From: c, Through: survivor, To: to}
-	list, u := p.data.Restorable(c, func(id string) bool { return slices.Contains(lost, id) })
+	list, u := p.data.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
 	if why := p.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that
 		r.WithoutImages = true
 		if u != nil {

@@ -96,7 +96,7 @@ func (b *rollback) takeOver(r *data.Restore) {
 			name, _ := state.SplitContainerID(id)
 			users = append(users, name)
 		}
-		isTaken, hasOwn := slices.Contains(r.InPlaceOf, pending.ID), slices.ContainsFunc(users, isOwn)
+		isTaken, hasOwn := slices.Contains(r.InPlaceOf, pending.ID) || r.TakesOver[pending.ID] != nil, slices.ContainsFunc(users, isOwn)
 		switch isOnlyOwn := lists.Count(users, isOwn) == len(users); {
 		case !isTaken && !hasOwn:
 		case pending.Rollback != nil && (isOnlyOwn || slices.Equal(pending.Rollback.Parts, partFlags(b.only, b.exclude))):
