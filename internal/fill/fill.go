@@ -37,6 +37,9 @@ type Host struct {
 	Mounts Mounts
 }
 
+// mostSpare bounds the bytes that have to stay free for the engine and the other applications.
+const mostSpare = 160_000_000
+
 // Begin makes the records of those places that are empty and ordinary, and the directories to unpack them into.
 func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 	keepFetched(places)
@@ -55,7 +58,7 @@ func (h Host) Begin(attempt string, places []Place) (begun []Place, err error) {
 			continue
 		}
 		mount := h.Mounts.of(p.Path)
-		if needed[mount]+p.Bytes > changes.Free(nearestDirectory(p.Path)) {
+		if sum := needed[mount] + p.Bytes; sum+min(sum/4, mostSpare) > changes.Free(nearestDirectory(p.Path)) {
 			continue
 		}
 		key := [2]string{mount, cmp.Or(p.Snapshot, p.ID)}

@@ -264,6 +264,10 @@ func TestRestoreDataRefuses(t *testing.T) {
 		"not mounted":     {func(d *dataHost) { d.r.Mounted = MountedVolume{Name: "pg", Witness: d.path("from")} }, ErrGuard, "is not mounted on"},
 		"a mount inside":  {func(d *dataHost) { mounted(d, d.r.Place+"/sub") }, ErrGuard, "is mounted on"},
 		"no room":         {func(d *dataHost) { d.r.Bytes = 1 << 60 }, ErrNoRoom, "are needed"},
+		"no room to spare": {func(d *dataHost) {
+			d.r.Bytes = 2_000_000_000
+			write(d.t, d.path("bin/df"), "#!/bin/sh\necho 2000000001 - -\n", 0o755)
+		}, ErrNoRoom, "2160000000 are needed"},
 		"a file": {func(d *dataHost) {
 			_ = os.RemoveAll(d.r.Place)
 			write(d.t, d.r.Place, "", 0o600)

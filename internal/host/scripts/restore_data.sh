@@ -102,7 +102,7 @@ guard_place() {
 room() { # BYTES FILES
 	at=$parent
 	while ! [ -d "$at" ]; do at=${at%/*} at=${at:-/}; done
-	need_room "$at" "$1" "$2"
+	need_room "$at" $(($1 + ($1 / 4 < 160000000 ? $1 / 4 : 160000000))) "$2" # the engine and the other applications need some, too
 }
 
 # Renames may be cut between the two: then the new directory is there and its place
