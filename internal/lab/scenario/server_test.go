@@ -9,7 +9,8 @@ import (
 )
 
 // TestOrdinaryServer backs up 20 applications twice with what init writes, and recovers them on an empty host. They
-// must then answer with the files and rows of the second night.
+// must then answer with the files and rows of the second night. So they must after a recovery from a damaged
+// repository, a rollback and a move.
 func TestOrdinaryServer(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "server", Suite: "sid", Managers: 1}), manager: lab.ServerNode}
 	server := lab.Server{Bytes: 40_000_000, Rows: 5000}
@@ -33,12 +34,16 @@ func TestOrdinaryServer(t *testing.T) {
 		t.Fatal("the applications' answers don't show the change")
 	}
 
+	isBack := func(after string) {
+		t.Helper()
+		must(t, s.lab.WaitServer(s.ctx, server))
+		if have := checksums(); have != second {
+			t.Fatalf("after the second night the applications answered\n%s\nand after %s they answer\n%s", second, after, have)
+		}
+	}
 	s.replaceManager()
 	s.applies(0)
-	must(t, s.lab.WaitServer(s.ctx, server))
-	if have := checksums(); have != second {
-		t.Errorf("after the second night the applications answered\n%s\nand now they answer\n%s", second, have)
-	}
+	isBack("the recovery")
 
 	// Once more, with a flipped bit in a new upload and without an index.
 	uploads := server.Applications()[0].Sources[0]
@@ -48,8 +53,14 @@ func TestOrdinaryServer(t *testing.T) {
 	s.removeStored("*.restic/*/index/*")
 	s.replaceManager()
 	s.prints(s.applies(1), "volume."+uploads.Volume+" is incomplete", `"last.jpg"`)
-	must(t, s.lab.WaitServer(s.ctx, server))
-	if have := checksums(); have != second {
-		t.Errorf("without the last upload the applications answered\n%s\nand now they answer\n%s", second, have)
-	}
+	isBack("the recovery without the last upload")
+
+	s.does("apply", "-auto-approve", "-backup")
+	must(t, s.lab.ChangeServer(s.ctx, server, 2))
+	s.applies(0, "-restore=latest", "-only=application.*")
+	isBack("the rollback")
+
+	server.MovedTo = s.declaresSuccessor()
+	s.does(cutOver...)
+	isBack("the move")
 }
