@@ -331,7 +331,7 @@ func TestNoApplicationRunsOnHalfOfItsRestore(t *testing.T) {
 func TestNoApplicationRunsOnAnEmptyDirectory(t *testing.T) {
 	s := kindOf("restore").scene(t, journalRoot(t))
 	s.w.Places[settings].Holds = ""
-	u := s.interrupted(t, "UnpackData", wish{restore: "latest"})
+	u := s.interrupted(t, "FillTogether", wish{restore: "latest"})
 	_, err := u.apply(wish{restore: "latest", only: []string{"volume.pgdata"}})
 	if s.w.Places[settings].Holds == "" && s.w.Apps["proxy"].Scale > 0 {
 		t.Errorf("apply ends with %v, and proxy runs on nothing\n    %s", err, s.story())
