@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // twoBackups is a swarm with a nightly backup of shop and blog, and a newer one of shop.
@@ -150,6 +151,21 @@ func TestARecoveryWarnsOfABackupFromBeforeARollback(t *testing.T) {
 		keep(st, undo, b.hourly, b.night)
 		if p := restoring(t, cfg, st, "", ""); warns(p, diag.OlderHoldsData, "A rollback of shop") != want {
 			t.Errorf("a rollback %s ago:\n%s", age, allWords(p))
+		}
+	}
+}
+
+func TestARecoveryKeepsAContainerThatTheNewerBlockExcludes(t *testing.T) {
+	for excluded, want := range map[string]bool{"container.shop": true, "container.other": false} {
+		cfg, st := emptyManagers()
+		b := newTwoBackups(st)
+		block := given(t, holding("newer", "", `applications { exclude = ["`+excluded+`"] }`+"\n", func(*state.State) {})).Config.Backups[0]
+		cfg.Backups, b.hourly.Backup = []schema.Backup{block}, block.Name
+		b.night.Containers, st.Parts = []state.BackupContainer{heldContainer("shop", "m1", nil)}, []state.Parts{b.parts}
+		keep(st, b.hourly, b.night)
+		p := restoring(t, cfg, st, "", "")
+		if strings.Contains(containerSteps(p), "restore-containers[shop]") != want || warns(p, diag.OlderHoldsData, "container.shop@m1") != want {
+			t.Errorf("without %s:\n%s", excluded, allWords(p))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -91,6 +92,16 @@ func (p *Planner) ChooseContainers(r *Restore, wanted func(Container) bool) (lac
 		return lacks, nil
 	}
 	return lacks, p.addNeeds(r)
+}
+
+// CoversContainer reports whether a backup lists a container, or would if the container had still existed.
+func (p *Planner) CoversContainer(b *state.Backup, c state.BackupContainer) bool {
+	for _, block := range p.cluster.Declared.Backups {
+		if block.Name == b.Backup && block.Applications != nil && applications.TakesContainer(block.Applications, c.Name, c.Node) {
+			return true
+		}
+	}
+	return b.Container(c.ID()) != nil
 }
 
 // AwayNodes returns the names of the declared nodes that can't be reached, of those on which some containers of a backup belong.

@@ -152,7 +152,7 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 			isListed := slices.ContainsFunc(b.Excluded, func(o state.ExcludedPath) bool { return o.Path == e.Path && o.Node == e.Node })
 			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath()) })
 		}))
-		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !isTaken(c.Application) })
+		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !isTaken(c.Application) || !p.data.CoversContainer(n.Backup, c) })
 		for _, c := range n.Backup.Containers {
 			if c.Earlier = n.Backup.ID; isTaken(c.Application) {
 				b.Containers = append(b.Containers, c)
@@ -197,6 +197,11 @@ func (p *Planner) noteNewer(r *data.Restore) {
 		isOfNewer := slices.ContainsFunc(p.ownersOf(r.From.Backup, d.Held, r.To.Services), func(name string) bool { return r.Newer[name] != "" })
 		if isOfNewer && (d.Held.Earlier == "" || r.IsOlder(d.Held)) {
 			older = append(older, d.Held.ID())
+		}
+	}
+	for _, c := range r.From.Backup.Containers {
+		if id := r.Newer[c.Application]; id != "" && c.Earlier != id && p.wantsPart(c.ID()) {
+			older = append(older, c.ID())
 		}
 	}
 	if len(older) > 0 {
