@@ -64,6 +64,8 @@ func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
 		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Reason: state.UndoReason("x")} }},
 		"incomplete":     {want: nightly, passedOver: "no good copy of volume.shop", edit: func(b *twoBackups) { b.hourly.Data[0].Missing = true }},
 		"damaged":        {want: nightly, passedOver: "can't be opened", edit: func(b *twoBackups) { b.parts.Problem = &state.Problem{Text: "damaged"} }},
+		"unverified":     {want: nightly, passedOver: "never verified", edit: func(b *twoBackups) { b.hourly.Verified = "" }},
+		"suspect":        {want: nightly, passedOver: "suspect: it has shrunk", edit: func(b *twoBackups) { b.hourly.Suspect = []string{"it has shrunk"} }},
 		"shared": {want: mixed, edit: func(b *twoBackups) {
 			b.hourly.Data[0].Application, b.hourly.Data[0].OtherApplications = "blog", []string{"shop"}
 		}},

@@ -44,18 +44,19 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 // chooseNewer finds the newest good partial backup of each application. obstacle says why an application can't come
 // from a backup, or returns "".
 func (p *Planner) chooseNewer(base *lineage.Candidate, services []state.Application, obstacle func(newer) string) {
+	if !p.meansLatest() {
+		return
+	}
 	var searched, chosen []string
 	failures := map[string]int{}
-	for p.meansLatest() {
-		c := p.selector.In(base.Backup.Epoch, base.Backup.ParentEpoch).WithPartial().Likeliest(func(b *state.Backup) bool {
-			isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.timed.admits(b)
-			return b.IsPartial() && isNewer && !slices.Contains(searched, b.ID)
-		})
-		if c == nil {
-			return
+	for _, c := range p.selector.WithPartial().Select().Newer { // all backups, also the unusable ones
+		b := c.Backup
+		isNewer := b.Epoch == base.Backup.Epoch && b.TakenAt.After(base.Backup.TakenAt) && p.timed.admits(b)
+		if !b.IsPartial() || !isNewer || slices.Contains(searched, b.ID) {
+			continue
 		}
-		searched = append(searched, c.Backup.ID)
-		n := newer{Candidate: p.usableCopy(c)}
+		searched = append(searched, b.ID)
+		n := newer{Candidate: p.usableCopy(&c)}
 		for _, name := range p.applicationsIn(n.Backup, services) {
 			if slices.Contains(chosen, name) {
 				continue
@@ -107,6 +108,9 @@ func (p *Planner) applicationsIn(b *state.Backup, services []state.Application) 
 
 // flawOf says why b is a worse backup of an application than base, or returns "".
 func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Application) string {
+	if fault := lineage.Fault(b, p.in.Now); fault != "" {
+		return "That backup is passed over: " + words.Sentence(fault)
+	}
 	isOwn := func(in *state.Backup, d state.BackupData) bool {
 		return p.wantsPart(d.ID()) && slices.Contains(p.ownersOf(in, d, services), name)
 	}
