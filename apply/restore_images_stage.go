@@ -94,8 +94,11 @@ func (r *runner) pullImages(ctx context.Context, stager ports.ImageStager) error
 		if len(failed) == 0 {
 			continue
 		}
-		err := notStaged("The image of service "+image.Service+" can't be pulled",
-			fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull), failed[0])
+		remedy := fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
+		if r.plan.Rollback != nil && image.Pin != "" {
+			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." + state.SourceName(image.Reference, "")
+		}
+		err := notStaged("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
 		if err := r.stageFailed(ctx, r.plan.Steps[0], err, restore.ServicePrefix+image.Service); err != nil {
 			return err
 		}

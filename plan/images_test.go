@@ -72,3 +72,16 @@ func TestTheImageThatRan(t *testing.T) {
 	}
 	agree(t, filepath.Join("testdata", "images.txt"), []byte(plans.String()))
 }
+
+func TestARollbackOnContainerdRequiresTheOldImage(t *testing.T) {
+	for tagged, want := range map[string]string{"sha256:new": "shop:1@sha256:old", "sha256:old": ""} {
+		p := badRelease(t, "application.shop", "", func(in *plan.Input) {
+			b := &in.State.Repositories[0].Backups[0]
+			b.Data, b.TaskImages = b.Data[:2], []state.TaskImage{{Service: "shop_web", Reference: "shop:1", ID: "sha256:old", Digest: "sha256:old"}}
+			in.State.Host("w1").Storage.Images[0].ID = tagged
+		})
+		if image := p.ImageOf("shop_web"); image.Pin != want || image.Required != (want != "") {
+			t.Errorf("with %s under the tag: %+v", tagged, image)
+		}
+	}
+}

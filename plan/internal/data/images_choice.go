@@ -133,11 +133,13 @@ func (c *imageChoice) fromRegistry() {
 		isConfirmed = tag.Has == state.Present && !c.isOther(tag.Digest)
 		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return slices.ContainsFunc(runningImages(n, c.Service), c.isOther) })
 		mayBeBuilt := ran.Digest == ran.ID // containerd's store has a digest for every image
+		isOnNodes := c.holders(c.Reference, ran.ID) == len(c.nodes)
+		acceptsTag := isOnNodes || !c.in.RollsBack // in a rollback, another image under the tag is the bad release
 		switch digest := c.Reference + "@" + ran.Digest; {
 		case isConfirmed && !runsOther:
 			wanted = digest
-		case tag.Has != state.Present && !runsOther && c.holders(c.Reference, ran.ID) == len(c.nodes):
-		case tag.Has != state.Present && mayBeBuilt:
+		case tag.Has != state.Present && !runsOther && isOnNodes:
+		case tag.Has != state.Present && mayBeBuilt && acceptsTag:
 			c.IDs = nil
 		default:
 			wanted, c.Pin = digest, digest
