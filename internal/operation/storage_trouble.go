@@ -58,9 +58,14 @@ func damageDetail(f repository.Finding) string {
 	cost := "No backup has lost data"
 	if len(sources) > 0 {
 		cost = fmt.Sprintf("That affects %s in %s", words.Few(sources, 3), words.Count(len(f.Backups), "backup", "backups"))
+	} else if f.IsPartial {
+		cost = "No loss was found so far"
 	}
 	if f.Unrecorded != nil {
 		cost += ". The repository did not take the marks"
+	}
+	if f.IsPartial {
+		cost += ". Only a part of the data was read. To check all of a backup: requeen backup verify ID -read-all"
 	}
 	return words.Sentence(words.Capital(f.Cause)) + " " + cost
 }

@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -20,4 +21,13 @@ func TestNotifyDamage(t *testing.T) {
 	n.made = nil
 	n.run(diag.Diagnostic{Severity: diag.Error, Summary: "The disk is full"})
 	n.expect("shop is not backed up: The disk is full\nLast good backup: none", false)
+}
+
+func TestAPartialTraceDoesNotRuleOutLoss(t *testing.T) {
+	for _, isPartial := range []bool{true, false} {
+		text := damageDetail(repository.Finding{Cause: "a pack has changed", IsPartial: isPartial})
+		if strings.Contains(text, "No backup has lost data") == isPartial || strings.Contains(text, "-read-all") != isPartial {
+			t.Errorf("partial %v: %s", isPartial, text)
+		}
+	}
 }

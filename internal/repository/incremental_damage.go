@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -18,6 +20,8 @@ type Finding struct {
 	Repository, Node, Cause string
 	// Backups has the marks of the backups that have lost data, by their IDs.
 	Backups map[string]state.Damage
+	// IsPartial reports that not all packs were read, so more may be lost.
+	IsPartial bool
 	// Unrecorded is why marks could not be written, or nil.
 	Unrecorded error
 }
@@ -41,6 +45,7 @@ func (r *Repository) markDamage(ctx context.Context, name, password string, foun
 	}
 	f := Finding{Repository: r.name, Node: holders[0].node(), Cause: strings.TrimPrefix(found.Error(), restic.ErrDamaged.Error()+": "), Backups: map[string]state.Damage{}}
 	trace, _ := repo.NewTrace(ctx, fmt.Sprint(found, " ", repo.Damage(ctx), " ", further), traceLimit)
+	f.IsPartial = trace != nil && trace.IsPartial
 	for _, h := range holders {
 		d := state.Damage{At: r.clock.Now().UTC(), Cause: f.Cause, Sources: damagedSources(ctx, trace, h)}
 		if ctx.Err() != nil {
@@ -133,5 +138,19 @@ var errUnmarked = errors.New("the repository did not take the marks")
 
 // IsMarked reports whether an error is damage whose sources are marked. It costs their backups nothing else.
 func IsMarked(err error) bool {
-	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errUnmarked)
+	return errors.Is(err, restic.ErrDamaged) && !errors.Is(err, errUnmarked) && !hasArchiveDamage(err)
+}
+
+// hasArchiveDamage reports whether an error, or one that is joined in it, is damage outside a restic repository.
+func hasArchiveDamage(err error) bool {
+	if !errors.Is(err, restic.ErrDamaged) {
+		return errors.Is(err, repoerr.ErrDigest)
+	}
+	switch e := err.(type) {
+	case *repoerr.Error: // its Kind is ErrDigest for restic's damage too
+		return hasArchiveDamage(e.Cause)
+	case interface{ Unwrap() []error }:
+		return slices.ContainsFunc(e.Unwrap(), hasArchiveDamage)
+	}
+	return hasArchiveDamage(errors.Unwrap(err))
 }

@@ -3,6 +3,7 @@ package repository
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
@@ -151,5 +153,14 @@ func TestPageRestoresASnapshot(t *testing.T) {
 	out, err := cmd.CombinedOutput()
 	if got, _ := os.ReadFile(filepath.Join(target, "data.tar")); err != nil || string(got) != "all\x00rows\xf5" {
 		t.Errorf("the page's commands restore %q: %v\n%s", got, err, out)
+	}
+}
+
+func TestMarksDoNotCoverADamagedArchive(t *testing.T) {
+	pack, archive := &repoerr.Error{Kind: repoerr.ErrDigest, Cause: restic.ErrDamaged}, &repoerr.Error{Kind: repoerr.ErrDigest}
+	for other, want := range map[error]bool{pack: true, repoerr.ErrUnavailable: true, archive: false} {
+		if IsMarked(fmt.Errorf("checking: %w", errors.Join(pack, other))) != want {
+			t.Errorf("with %#v, want %v", other, want)
+		}
 	}
 }

@@ -13,8 +13,9 @@ import (
 // Trace finds the folders of snapshots that need a lost blob. It reads each tree once.
 type Trace struct {
 	composer
-	readable map[string]bool // blobs
-	isWhole  map[string]bool // by tree
+	IsPartial bool            // only the named packs were read
+	readable  map[string]bool // blobs
+	isWhole   map[string]bool // by tree
 }
 
 // shortID matches the ID of a pack or a blob in a message, and captures as much as restic prints of one.
@@ -40,13 +41,14 @@ func (r Repository) NewTrace(ctx context.Context, finding string, readLimit int6
 	for _, pack := range packs {
 		readLimit -= pack.Size
 	}
+	t.IsPartial = readLimit < 0
 	named := map[string]bool{}
 	for _, found := range shortID.FindAllStringSubmatch(finding, -1) {
 		named[found[1]] = true
 	}
 	for _, pack := range packs {
 		hasNamedBlob := slices.ContainsFunc(blobs[pack.Name], func(b indexBlob) bool { return IsID(b.ID) && named[b.ID[:8]] })
-		if err := t.addPack(ctx, pack, blobs[pack.Name], readLimit >= 0 || named[pack.Name[:8]] || hasNamedBlob); err != nil {
+		if err := t.addPack(ctx, pack, blobs[pack.Name], !t.IsPartial || named[pack.Name[:8]] || hasNamedBlob); err != nil {
 			return nil, err
 		}
 	}
