@@ -18,9 +18,10 @@ func TestDataAsides(t *testing.T) {
 		superseded bool
 		says       string
 	}{
-		"restored":          {nil, true, "-without-copy"},
-		"unfinished":        {func(_ *status.Input, a *state.SetAside) { a.Unfinished = true }, false, "has not finished"},
-		"another cluster's": {func(_ *status.Input, a *state.SetAside) { a.Cluster = "other" }, false, `cluster "other"`},
+		"restored":             {nil, true, "-without-copy"},
+		"only the differences": {nil, true, "may not be a full copy"},
+		"unfinished":           {func(_ *status.Input, a *state.SetAside) { a.Unfinished = true }, false, "has not finished"},
+		"another cluster's":    {func(_ *status.Input, a *state.SetAside) { a.Cluster = "other" }, false, `cluster "other"`},
 		"services wait": {func(in *status.Input, _ *state.SetAside) {
 			in.State.Swarm.Services = []state.ServiceScale{{Name: "db", Waits: id + " b local replace volume.pgdata"}}
 		}, false, "still wait"},
