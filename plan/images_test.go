@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -82,6 +83,19 @@ func TestARollbackOnContainerdRequiresTheOldImage(t *testing.T) {
 		})
 		if image := p.ImageOf("shop_web"); image.Pin != want || image.Required != (want != "") {
 			t.Errorf("with %s under the tag: %+v", tagged, image)
+		}
+	}
+}
+
+func TestThePlanNamesAContainerWhoseImageIsGone(t *testing.T) {
+	for _, has := range []state.Presence{state.Absent, state.Unknown} {
+		p := badRelease(t, "application.shop", "", func(in *plan.Input) {
+			b := &in.State.Repositories[0].Backups[0]
+			b.Containers = []state.BackupContainer{heldContainer("shop", "w1", nil)}
+			in.State.Registries = map[string]state.RegistryAnswer{plan.ContainerWork{Backup: b.ID, Source: "container.shop@w1"}.ImageKey(): {Has: has}}
+		})
+		if warns(p, diag.ServiceWontRun, "Container shop can't be made") != (has == state.Absent) {
+			t.Errorf("the image is %v:\n%s", has, allWords(p))
 		}
 	}
 }

@@ -38,6 +38,35 @@ func (w *World) AskRegistries(ctx context.Context, images []ports.RegistryImage)
 	return answers
 }
 
+// ContainersWithoutImages returns the containers whose images their nodes and registries are known to lack.
+// A failure leaves the question to the restore.
+func (w *World) ContainersWithoutImages(ctx context.Context, restores []ports.ContainerRestore) []ports.ContainerWork {
+	type question struct {
+		node       string
+		work       ports.ContainerWork
+		recreation engine.Recreation
+		isGone     bool
+	}
+	var questions []question
+	var indexes []int
+	for _, r := range restores {
+		list, _ := w.recreations(ctx, r)
+		for i := range list {
+			indexes, questions = append(indexes, len(questions)), append(questions, question{node: r.Node, work: r.List[i], recreation: list[i]})
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
+	defer cancel()
+	eachAtOnce(indexes, questionsAtOnce, func(i int) error {
+		_ = w.onEngineFor(ctx, questions[i].node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
+			questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
+			return err
+		})
+		return nil
+	})
+	return lists.Map(lists.Filter(questions, func(q question) bool { return q.isGone }), func(q question) ports.ContainerWork { return q.work })
+}
+
 // PullImage pulls an image unless the node has it.
 func (w *World) PullImage(ctx context.Context, image ports.RegistryImage) error {
 	login := w.loginOf(ctx, image)

@@ -148,24 +148,59 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	return made.ID, err
 }
 
-// imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
-func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
-	tag, isTagTaken := state.LocalTag(r.Image), false
+// localImage returns the engine's reference to the very image that the container ran, or "".
+func (c *Client) localImage(ctx context.Context, r Recreation, id string) (reference string, isTagTaken bool, err error) {
 	// Images that differ only in settings have the same layers, so those decide only where the engine lacks the ID.
 	exact, _ := c.api.ImageInspect(ctx, id)
-	for _, reference := range []string{r.Image, tag, id} {
+	for _, reference := range []string{r.Image, state.LocalTag(r.Image), id} {
 		found, err := c.api.ImageInspect(ctx, reference)
 		if errdefs.IsNotFound(err) {
 			continue
 		}
 		hasSameLayers := len(r.ImageLayers) == 0 || slices.Equal(found.RootFS.Layers, r.ImageLayers)
 		if isSame := hasSameLayers && (exact.ID == "" || found.ID == exact.ID); err != nil || isSame {
-			return reference, err
+			return reference, isTagTaken, err
 		}
 		isTagTaken = true
 	}
-	err := errors.New("no registry is known to have it")
-	at := slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, state.ImageRepository(tag)+"@") })
+	return "", isTagTaken, nil
+}
+
+// digestIndex returns which of ImageDigests is in the image's own repository, or -1.
+func (r Recreation) digestIndex() int {
+	prefix := state.ImageRepository(state.LocalTag(r.Image)) + "@"
+	return slices.IndexFunc(r.ImageDigests, func(d string) bool { return strings.HasPrefix(d, prefix) })
+}
+
+// IsImageGone reports whether both the engine and the registry are known to lack the image that a container ran.
+func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
+	asked, err := r.creation(r.Volumes)
+	if err != nil {
+		return false, err
+	}
+	local, err := call(ctx, c, "inspect image", func(ctx context.Context) (string, error) {
+		reference, _, err := c.localImage(ctx, r, asked.imageID)
+		return reference, err
+	})
+	if err != nil || local != "" {
+		return false, err
+	}
+	at := r.digestIndex()
+	if at < 0 || state.IsLocalImage(r.Image) {
+		return true, nil
+	}
+	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], "")
+	return answer.Has == state.Absent, err
+}
+
+// imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
+func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
+	local, isTagTaken, err := c.localImage(ctx, r, id)
+	if err != nil || local != "" {
+		return local, err
+	}
+	tag, at := state.LocalTag(r.Image), r.digestIndex()
+	err = errors.New("no registry is known to have it")
 	if at >= 0 {
 		err = c.pull(ctx, r.ImageDigests[at], "")
 	}

@@ -52,3 +52,21 @@ func TestOnlyTheRegistrySaysThatAnImageIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestWhetherTheImageOfAContainerIsGone(t *testing.T) {
+	c := newReplay(t, "1.51", map[string]answer{
+		"GET /images/app:1/json":                 {body: `{"Id":"sha256:new","RootFS":{"Layers":["b"]}}`},
+		"GET /images/sha256:old/json":            {status: 404, body: `{"message":"No such image"}`},
+		"GET /distribution/app@sha256:kept/json": {body: `{}`},
+		"GET /distribution/app@sha256:gone/json": {status: 404, body: `{"message":"manifest unknown"}`},
+	}).client()
+	for _, one := range []struct {
+		layer, digest string
+		want          bool
+	}{{"b", "", false}, {"a", "", true}, {"a", "app@sha256:kept", false}, {"a", "app@sha256:gone", true}} {
+		d := Definition{Container: []byte(`{"Id":"1","Image":"sha256:old","Config":{},"HostConfig":{},"NetworkSettings":{}}`), ImageLayers: []string{one.layer}, ImageDigests: []string{one.digest}}
+		if have, err := c.IsImageGone(t.Context(), Recreation{Definition: d, Image: "app:1"}); have != one.want || err != nil {
+			t.Errorf("%+v: %v, %v", one, have, err)
+		}
+	}
+}

@@ -30,3 +30,6 @@ type ServiceImage struct {
 func (p *Plan) ImageOf(service string) ServiceImage {
 	return lists.Find(p.Images, func(image ServiceImage) bool { return image.Service == service })
 }
+
+// ImageKey returns the key under which the registries' answers have the one on a container's image.
+func (c ContainerWork) ImageKey() string { return c.Backup + " " + c.Source }

@@ -246,6 +246,7 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 			Backup: cmp.Or(c.Held.Earlier, r.From.Backup.ID), Volumes: p.renamedVolumes(r.From.Backup, c), LoadsImage: r.loadsImageOf(c)})
 		if !c.IsThere() {
 			made = append(made, c.Held.Name)
+			p.goneImageHazard(r.From.Backup, c, work[len(work)-1])
 		}
 		if !c.IsThere() && c.namesake() != nil {
 			replaced = append(replaced, c.Held.Name)

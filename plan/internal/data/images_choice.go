@@ -213,3 +213,15 @@ func (p *Planner) GoneImages(goal cluster.Goal) *cluster.Unmet {
 	}
 	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
 }
+
+// goneImageHazard warns of a container whose image nobody has.
+func (p *Planner) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
+	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
+	})
+	if !isStored && p.cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
+			Text:   fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
+			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" + Flags("exclude", []string{work.Source})})
+	}
+}
