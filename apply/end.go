@@ -242,6 +242,9 @@ func (r *runner) awayMeanwhile() error {
 
 func (r *runner) endInterrupted(backs string) error {
 	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
+	if restoresData(r.plan) { // requeen apply alone would find nothing to do
+		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
+	}
 	if r.journal.EverActed {
 		e.Done = "the current step has finished, and no manager is stopped"
 		e.Next = "to continue: requeen apply"

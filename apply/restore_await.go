@@ -266,11 +266,19 @@ func (r *runner) restoreComplaints() (texts []string) {
 	for _, s := range r.plan.Steps {
 		for _, c := range r.journal.Complaints[s.ID] {
 			if s.Kind == plan.AwaitServices || s.RestoresData() && c.Service == "" {
-				texts = appendNew(texts, words.Sentence(words.Capital(c.Text)))
+				texts = appendNew(texts, sentenceOrCommand(words.Capital(c.Text)))
 			}
 		}
 	}
 	return texts
+}
+
+// sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.
+func sentenceOrCommand(text string) string {
+	if strings.LastIndex(text, ": requeen ") > strings.LastIndex(text, ". ") {
+		return text
+	}
+	return words.Sentence(text)
 }
 
 // servicesNotBack is the error of a restore after which not everything runs, or not all data are back.

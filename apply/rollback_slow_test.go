@@ -77,6 +77,25 @@ func runningNow(w *applytest.World) string {
 	return fmt.Sprint(w.Apps["db"].Scale, w.Apps["proxy"].Scale, w.Apps["worker"].Scale, w.Containers[cache].Running)
 }
 
+func TestARollbackThatEndsInItsStageHasNothingToUndo(t *testing.T) {
+	w, p := withRollback()
+	q, interrupt := request(p, t.TempDir()), make(chan struct{}, 1)
+	q.Interrupt, w.Hook = interrupt, func(c applytest.Call) error {
+		if c.Port == "StageData" && c.Stage == applytest.Before {
+			interrupt <- struct{}{}
+		}
+		return nil
+	}
+	result, err, _ := start(w.Process(), q)
+	if !strings.Contains(fmt.Sprint(err), "repeat the whole command") || result.IsRolledBack {
+		t.Errorf("rolled back: %v; %v", result.IsRolledBack, err)
+	}
+	w.Hook, w.Apps["db"].Crashes = nil, true
+	if result, err, _ = start(w.Process(), q); err == nil || !result.IsRolledBack {
+		t.Errorf("with a service that crashes, rolled back: %v; %v", result.IsRolledBack, err)
+	}
+}
+
 // A saved plan that is applied again after its undo would bring the specs back without the data.
 func TestARollbackRunsOnce(t *testing.T) {
 	w, p := withRollback()

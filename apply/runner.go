@@ -77,6 +77,7 @@ func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
 	}
 	result, err := r.end(ctx, r.inTheWay(r.run(ctx)))
 	result.LacksData = r.foundDataLacking() || len(r.failures()) > 0
+	result.IsRolledBack = r.plan.Rollback != nil && (err == nil || r.isHalfRolledBack())
 	return result, err
 }
 
@@ -392,6 +393,8 @@ type Result struct {
 	Journal string   // its directory
 	// LacksData reports that the wait for the services has found data that are not back.
 	LacksData bool
+	// IsRolledBack reports that a rollback has changed something, so that there is something to undo.
+	IsRolledBack bool
 }
 
 var (

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 // salvagedSource is the readable part of a source. The run keeps it, since to find it all of the source is read.
@@ -84,12 +85,21 @@ func (w *World) salvage(ctx context.Context, repo *repository.Repository, d port
 		s.refusal = diag.Diagnostic{Severity: diag.Error, Code: diag.BackupDamaged, Summary: "A database in " + held.ID() + " is damaged",
 			Detail: s.LossText(held) + " A database is not restored with a file missing.", Remedy: s.LastWholeCopy(ctx, held)}
 	case len(s.Lost) > 0:
-		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held)
+		s.loss = s.LossText(held) + " " + s.OlderVersions(ctx, held, putBackCommand)
 	}
 	if ctx.Err() == nil {
 		w.salvaged.Store(salvageKey(d), s)
 	}
 	return s, ctx.Err()
+}
+
+// putBackCommand returns the command that puts files of a backup into their source.
+func putBackCommand(backup string, d state.BackupData, paths []string) string {
+	command := "requeen apply -restore=" + backup + " -only=" + words.Argument(d.ID())
+	for _, name := range paths {
+		command += " -files=" + words.Argument(name)
+	}
+	return command
 }
 
 // permit returns nil if the readable part may be unpacked.

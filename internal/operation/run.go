@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -48,7 +47,9 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 		s.inventoried = nil
 	}
 	result, err := apply.Start(ctx, s.ports(p), request)
-	s.rollback = cmp.Or(p.Rollback, s.rollback)
+	if result.IsRolledBack {
+		s.rollback = p.Rollback
+	}
 	if !errors.Is(err, apply.ErrInterrupted) {
 		s.showVerdict(ctx, p, result)
 	}

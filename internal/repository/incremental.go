@@ -339,7 +339,7 @@ func (r *Repository) resticFailed(doing string, err error) error {
 		return r.refuse(repoerr.ErrUnavailable, doing+" needs restic on this machine", "requeen reads and checks incremental backups with it",
 			"name the program in RQ_RESTIC, or install it: sudo apt install restic", nil)
 	case errors.Is(err, restic.ErrDamaged):
-		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this node may share the damage. The next one begins a new restic repository", "use another copy, and find out what changed the repository", err)
+		return r.refuse(repoerr.ErrDigest, doing+" failed", "Other backups of this node may share the damage. The next one begins a new restic repository", "find out what changed the repository. A restore still brings back every file that can be read, also without an index", err)
 	}
 	return repoerr.Failed(r.url, doing+" failed", "Earlier backups stay as they are", "fix what the message names, then run it again", err)
 }

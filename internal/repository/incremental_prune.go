@@ -166,7 +166,7 @@ func (p *pruning) prune(ctx context.Context, name string) error {
 		err = p.pruneNamed(ctx, name, c)
 	}
 	if errors.Is(err, restic.ErrDamaged) {
-		p.notef("%s: %v. The next backup begins a new one, and it goes with the last of its backups. Check the newest of them: requeen backup verify -repository %s %s",
+		p.notef("%s: %v. New backups go into a new restic repository. The damaged one is deleted with its last backup. To check its newest backup: requeen backup verify -repository %s %s",
 			name, err, p.name, n.holders[0].backup.ID)
 		return nil
 	}

@@ -56,7 +56,7 @@ func TestVerifyFindsDamageAndTheNextBackupHeals(t *testing.T) {
 		t.Error("the next backup stays in the damaged restic repository")
 	}
 	n.restores(3, rowsOf(1))
-	if notes, err := n.PruneSnapshots(ctx, false); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "begins a new one") {
+	if notes, err := n.PruneSnapshots(ctx, false); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "New backups go into a new") {
 		t.Errorf("%q, %v", notes, err)
 	}
 }

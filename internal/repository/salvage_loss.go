@@ -61,7 +61,7 @@ func (s *Salvaged) LossError(ctx context.Context, d state.BackupData) error {
 	if s.IsAllLost() {
 		return s.repo.refuse(repoerr.ErrDigest, d.ID()+" can't be read", s.LossText(d), s.LastWholeCopy(ctx, d), nil)
 	}
-	return &PartialError{s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d), s.OlderVersions(ctx, d), nil), s}
+	return &PartialError{s.repo.refuse(repoerr.ErrDigest, "a part of "+d.ID()+" can't be read", s.LossText(d), s.OlderVersions(ctx, d, getCommand), nil), s}
 }
 
 // olderHolders returns the earlier backups with a good copy of a source, the newest first.
@@ -92,7 +92,7 @@ func (s *Salvaged) namedPaths() []string {
 }
 
 // OlderVersions returns sentences with the commands for the newest readable versions of the files that LossText names.
-func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData) string {
+func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData, command func(backup string, d state.BackupData, paths []string) string) string {
 	var offers []string
 	left := s.namedPaths()
 	for _, b := range s.repo.olderHolders(ctx, s.backup, d.ID()) {
@@ -100,8 +100,7 @@ func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData) string
 		if older == nil || len(older.Found) == 0 {
 			continue
 		}
-		offers = append(offers, fmt.Sprintf("To get the version of %s: requeen backup files -out older %s %s %s",
-			words.Time(b.TakenAt), b.ID, words.Argument(d.ID()), strings.Join(lists.Map(older.Found, words.Argument), " ")))
+		offers = append(offers, "For the version of "+words.Time(b.TakenAt)+": "+command(b.ID, d, older.Found))
 		if left = slices.DeleteFunc(left, func(p string) bool { return slices.Contains(older.Found, p) }); len(left) == 0 {
 			break
 		}
@@ -109,7 +108,12 @@ func (s *Salvaged) OlderVersions(ctx context.Context, d state.BackupData) string
 	if len(offers) == 0 {
 		return "No readable older version was found"
 	}
-	return strings.Join(offers, ". ")
+	return strings.Join(offers, "\n")
+}
+
+// getCommand returns the command that writes files of a backup to this machine.
+func getCommand(backup string, d state.BackupData, paths []string) string {
+	return "requeen backup files -out older " + backup + " " + strings.Join(lists.Map(append([]string{d.ID()}, paths...), words.Argument), " ")
 }
 
 // LastWholeCopy returns a sentence with the command that restores the newest earlier copy of which all is readable.

@@ -77,11 +77,14 @@ func TestDamagedBackup(t *testing.T) {
 	holds("500", "second")
 
 	s.replaceManager()
-	s.prints(s.applies(1), "is damaged", `"7.jpg"`, offer, "requeen apply -restore="+older+" -only=volume.ledger_files")
+	putBack := "-restore=" + older + " -only=volume.crm_files -files=7.jpg "
+	s.prints(s.applies(1), "is damaged", `"7.jpg"`, putBack, "requeen apply -restore="+older+" -only=volume.ledger_files")
 	holds("500", "none")
 	s.on("m1", "! docker ps | grep ledger.1")
 	s.applies(0, "-restore="+older, "-only=volume.ledger_files")
 	holds("500", "first")
+	s.applies(0, strings.Fields(putBack)...)
+	holds("501", "first")
 	s.succeeds("m1", "docker ps | grep ledger.1")
 
 	s.edit("\nbackup ", fmt.Sprintf("\nrepository \"second\" {\n url = %q\n identity = %q\n recipients = %s\n}\nbackup ", "file://"+second, s.identity(), s.recipientsOf(newest)))

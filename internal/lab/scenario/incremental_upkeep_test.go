@@ -63,7 +63,7 @@ func TestIncrementalUpkeep(t *testing.T) {
 
 	must(t, os.Truncate(nas[0], 350_000))
 	s.refuses([]string{"has other bytes than were stored"}, "backup", "verify", "-repository", "nas", "latest")
-	s.prints(night("third"), "begins a new one")
+	s.prints(night("third"), "New backups go into a new")
 	s.does("backup", "verify", "-repository", "nas", "latest")
 
 	s.edit("] # far", fmt.Sprintf("]\n  identity = %q", s.identity()))
