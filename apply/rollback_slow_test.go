@@ -79,7 +79,11 @@ func runningNow(w *applytest.World) string {
 
 func TestARollbackThatEndsInItsStageHasNothingToUndo(t *testing.T) {
 	w, p := withRollback()
+	await := p.Steps[len(p.Steps)-1]
+	await.ID, await.Kind, await.Await = await.ID+1, plan.AwaitServices, &plan.ServiceWait{Services: []string{"db"}}
+	p.Steps = append(p.Steps, await)
 	q, interrupt := request(p, t.TempDir()), make(chan struct{}, 1)
+	q.Approval.Typed = true
 	q.Interrupt, w.Hook = interrupt, func(c applytest.Call) error {
 		if c.Port == "StageData" && c.Stage == applytest.Before {
 			interrupt <- struct{}{}

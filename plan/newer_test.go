@@ -61,6 +61,7 @@ func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
 		"a later time":   {restore: "30m", want: mixed},
 		"a time between": {restore: "2h", want: nightly},
 		"by its ID":      {restore: heldData(5 * time.Hour).ID, want: nightly},
+		"no room":        {want: mixed, edit: func(b *twoBackups) { b.hourly.Data[0].Bytes = 1 << 50 }},
 		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Reason: state.UndoReason("x")} }},
 		"incomplete":     {want: nightly, passedOver: "no good copy of volume.shop", edit: func(b *twoBackups) { b.hourly.Data[0].Missing = true }},
 		"damaged":        {want: nightly, passedOver: "can't be opened", edit: func(b *twoBackups) { b.parts.Problem = &state.Problem{Text: "damaged"} }},

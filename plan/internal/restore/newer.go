@@ -32,7 +32,7 @@ func (p *Planner) WithNewer(base *lineage.Candidate) *lineage.Candidate {
 	services := cmp.Or(base.Backup.Opening.Content(), &state.Store{}).Applications
 	p.chooseNewer(base, services, func(n newer) string {
 		c := p.composed(base, []newer{n}, services)
-		if _, u := p.data.Restorable(c, func(id string) bool { return c.Backup.Source(id).Earlier == n.Backup.ID && p.data.ComesAlong(c)(id) }); u != nil {
+		if _, u := p.data.Recoverable(c, func(id string) bool { return c.Backup.Source(id).Earlier == n.Backup.ID && p.data.ComesAlong(c)(id) }); u != nil {
 			return u.Reason
 		}
 		_, why := p.newerSpecs(n, c)
