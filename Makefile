@@ -6,10 +6,11 @@ LDFLAGS := -s -w -funcalign=16 $(if $(VERSION),-X main.version=$(VERSION))
 # Left out are gRPC's pages for debugging, for which the linker keeps every method of the
 # program: a quarter of its size. go install works without the tag, too.
 TAGS    := grpcnotrace
-# What talks to clouds, checks certificates, or was generated from a protocol is built without
-# inlined functions, which saves 1.4 MB.
+# What talks to clouds, checks certificates, was generated from a protocol, or mostly waits is built without
+# inlined functions, which keeps the program under its bound.
 GCFLAGS := $(patsubst %,-gcflags=%=-l,github.com/aws/... github.com/Azure/... github.com/AzureAD/... \
-  github.com/zmap/... github.com/moby/swarmkit/v2/api go.etcd.io/etcd/api/...)
+  github.com/zmap/... github.com/moby/swarmkit/v2/api go.etcd.io/etcd/api/... github.com/nicholas-fedor/... \
+  $(addprefix github.com/requeen/requeen/,apply/... internal/cli internal/effects internal/engine internal/lab internal/operation internal/view))
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
 # The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
