@@ -18,6 +18,7 @@ var keyFigures = []keyFigure{
 	{sectionStandstill, "200000 files on ext4: longest standstill in a later night", "pause of an application that writes, with 200,000 files"},
 	{sectionIncremental, "2 GB: bytes stored in the second night", "storage that a backup of 2 GB adds, 1 % changed"},
 	{sectionIncremental, "2 GB: memory of the first night", "memory for the first backup of 2 GB"},
+	{sectionRollback, "applications down, 10 GB in 100000 files and a database", "downtime in a rollback of 10 GB and a database, 1 % changed"},
 	{sectionMove, "applications down, 10 GB in 100000 files and a database", "downtime in a move of 10 GB and a database to another server"},
 	{sectionRecovery, "two of three managers lost, the survivor followed", "recovery from the loss of two of three managers, the leader among them"},
 }

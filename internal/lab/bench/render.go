@@ -34,7 +34,8 @@ var about = map[string]struct{ title, method string }{
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
 		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says, but\nwithout `docker-state.json`: with that file Docker often rejects the tasks.\n" +
-		"requeen shares the two cores with the host."},
+		"requeen shares the two cores with the host, and the data pass through it and ssh. It spends about 3 s on the plan and the swarm, and 18 s on\n" +
+		"the images and data, side by side. The services then take 6 s to answer."},
 	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
 		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
@@ -60,7 +61,9 @@ var about = map[string]struct{ title, method string }{
 		"That restic reads its repositories straight from the disk, and keeps nothing of the present. The rewritten files and rows must be back afterwards.\n\n" +
 		"Fetched is all that the host receives during the run. Room is the peak growth of the disk, sampled every 100 ms, without that of\n" +
 		"the repository. The files that differ include the database's, but not its log."},
-	sectionRollbackSmall: {"Rollback of a small application", "The same with a tenth of the data. The restart is `docker service update --force` of both services at once."},
+	sectionRollbackSmall: {"Rollback of a small application", "The same with a tenth of the data. The restart is `docker service update --force` of both services at once.\n\n" +
+		"Swarm waits 2 s before it signals a task. A rollback stops the database after its clients, so it spends about 3 s of its downtime on that\n" +
+		"second stop. The swap takes 0.7 s here, and 3.4 s with 100,000 files."},
 	sectionApplications: {"Three managers from full archives", `The sample application (` + "`" + `requeen lab app` + "`" + `) runs on three managers, which lose every disk and boot with their
 old names and addresses. The clock runs from the first command until the page counts all rows and files.
 requeen runs ` + "`" + `plan` + "`" + ` and ` + "`" + `apply` + "`" + `, decrypts and checks; the new cluster's first backup is not waited for. The script

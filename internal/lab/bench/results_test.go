@@ -217,6 +217,7 @@ func TestReadmeFigures(t *testing.T) {
 	const swarm = "one manager, 2000 services and 500 secrets"
 	for row, want := range map[string]float64{
 		"three managers and 2 GB back from full archives": measured(sectionApplications, "three managers lost, with full archives"),
+		"downtime in a rollback of 10 GB, 1 % changed":    measured(sectionRollback, "applications down, 10 GB in 100000 files and a database"),
 		"engine down in a stopped backup":                 measured(sectionDowntime, swarm),
 		"memory to back up 2000 services":                 (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
 		"the program":                                     measured(sectionSize, "size of the program") / 1e6,
