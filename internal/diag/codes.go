@@ -111,6 +111,9 @@ const (
 	OtherSwarmStores      = "RQ179"
 	ScheduleForeign       = "RQ175"
 	ImageReplaced         = "RQ176"
+	PanelDiffers          = "RQ157"
+	DependencyStays       = "RQ159"
+	DatabaseStartsFirst   = "RQ166"
 	LeftAsItIs            = "RQ177"
 	ImageGone             = "RQ297"
 	NotStaged             = "RQ459"
@@ -391,6 +394,9 @@ var codes = []Code{
 	{ServiceReplaced, Destructive, "A service goes back to an earlier version", "The service exists, but differs from the backup. It is updated to the version in the backup, and its tasks restart. The current version is lost, except for what docker service rollback can bring back.", "Approve it, or leave it out with -exclude=service.NAME."},
 	{NotAsItWas, Hazard, "Something can't be restored exactly", "Something that the restored object needs has changed since the backup: a node, a port, a driver, a secret, a network, an image or the Docker version. The message has the details.", "If you need it as it was, correct it before or after the restore. Nothing else waits for that."},
 	{ImageReplaced, Destructive, "A tag goes back to an earlier image", "The tag was built or pulled again since the backup. The rollback gives it to the image of that time. The current image stays under another tag.", "Approve it, or keep the current image with -exclude=image.NAME."},
+	{PanelDiffers, Hazard, "Something is left to do in the panel", "CapRover, Dokploy and Portainer keep their own record of each application, which requeen does not edit. A deployment from that record can undo a rollback, and a deleted application is not in it.", "Do what the message says before you save or deploy the application in the panel. For more: requeen help panels"},
+	{DependencyStays, Hazard, "An application goes back without one that it uses", "A variable or an argument of the application names a service or container of another one, on a common network. That one has data which stay as they are, or it is gone.", "If the two must match, as after a migration, add the -only flag that the message names."},
+	{DatabaseStartsFirst, Notice, "A deployment can ruin a database", "The update order of its service is start-first. During each deployment two servers then write to the same files.", "Set the order to stop-first in the panel or stack file, or: docker service update --update-order stop-first NAME"},
 	{LeftAsItIs, Hazard, "A part of an application stays as it is", "The plan does not take all of the application back, or makes no backup of it first. The message says what stays.", "Check that the parts work together. To take all of an application back: -only=application.NAME"},
 	{ImageGone, Refusal, "Nobody has the image of a service", "The backup does not hold the image, the nodes that would run the service lack it, and so does its registry. requeen does not stop a service that could not start again.", "Push the image to its registry again. For later backups to hold every image: applications { images = \"all\" }"},
 	{NotStaged, Refusal, "An image or a network could not be prepared", "A restore loads and pulls images and makes networks before it stops an application. That has failed, so the application was not touched.", "Fix what the message names, then run the same command again."},

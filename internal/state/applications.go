@@ -39,6 +39,8 @@ type Application struct {
 	MayShrink string `json:"may_shrink,omitempty"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others.
 	Finished bool `json:"finished,omitempty"`
+	// StartsFirst reports that an update starts the new task before it stops the old one.
+	StartsFirst bool `json:"starts_first,omitempty"`
 	// CreatedAt is when the service was made, by a manager's clock.
 	CreatedAt time.Time `json:"-"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.

@@ -74,6 +74,8 @@ type Parts struct {
 	Problem    *Problem // why they could not be read; nil where they were
 	// Damaged tells that the backup was read and does not open. Else it may be whole.
 	Damaged bool
+	// HeldUses and LiveUses are the applications that each application depends on, in the backup and now.
+	HeldUses, LiveUses map[string][]string
 }
 
 // PartsOf finds what was read of a backup; nil where that was not tried.

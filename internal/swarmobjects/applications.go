@@ -55,6 +55,7 @@ func application(s *swarm.Service) state.Application {
 	case m.Replicated != nil && m.Replicated.Replicas != nil:
 		a.Replicas = *m.Replicated.Replicas
 	}
+	a.StartsFirst = s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.Order == swarm.UpdateOrderStartFirst
 	if p := s.Spec.TaskTemplate.Placement; p != nil {
 		a.Constraints = slices.Clone(p.Constraints)
 	}
