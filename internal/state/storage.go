@@ -84,6 +84,10 @@ type LocalImage struct {
 	Tags    []string `json:"tags,omitempty"`    // such as app:1
 	Digests []string `json:"digests,omitempty"` // such as app@sha256:…
 	Bytes   int64    `json:"bytes,omitempty"`   // its size
+	// Incomplete reports that the engine can't save it: containerd's store has a layer only in unpacked form.
+	Incomplete bool `json:"incomplete,omitempty"`
+	// InRegistry reports that a registry has confirmed that it serves an incomplete image.
+	InRegistry bool `json:"in_registry,omitempty"`
 }
 
 // The kinds of a LocalPath.
