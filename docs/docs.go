@@ -18,6 +18,7 @@ var Guides = []Guide{
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
 	{"restore-data", "Restore a volume, a directory or a database", restoreData},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
+	{"panels", "Use requeen with CapRover, Dokploy or Portainer", panels},
 	{"one-file", "Find a file in the backups, and put it back", oneFile},
 	{"move", "Move to another server", move},
 	{"import", "Restore a backup that was made without requeen", imported},
@@ -48,6 +49,8 @@ var (
 	restoreData string
 	//go:embed how-to/roll-back.md
 	rollBack string
+	//go:embed how-to/panels.md
+	panels string
 	//go:embed how-to/one-file.md
 	oneFile string
 	//go:embed how-to/move.md

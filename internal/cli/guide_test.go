@@ -77,6 +77,7 @@ first
 .BR requeen\-bring\-back (1),
 .BR requeen\-restore\-data (1),
 .BR requeen\-roll\-back (1),
+.BR requeen\-panels (1),
 .BR requeen\-one\-file (1),
 .BR requeen\-move (1),
 .BR requeen\-import (1),

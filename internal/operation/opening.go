@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
@@ -139,6 +140,9 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		parts.Held, parts.Live, err = s.world.Compared(ctx, at.repository, at.id, p.SwarmID, func(held, live []state.Spec) map[string]string {
 			return plan.SecretsToCompare(w.Only, w.Exclude, &state.Parts{Held: held, Live: live})
 		})
+		if err == nil {
+			s.findDependencies(ctx, st, b, &parts)
+		}
 	}
 	if ctx.Err() != nil {
 		return false
@@ -154,6 +158,19 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 	}
 	st.Parts = append(st.Parts, parts)
 	return true
+}
+
+// findDependencies adds the applications' dependencies to parts. A restore can do without them, so a failure is a warning.
+func (s *Session) findDependencies(ctx context.Context, st *state.State, b *state.Backup, parts *state.Parts) {
+	var heldErr, liveErr error
+	parts.HeldUses, heldErr = s.world.HeldDependencies(ctx, parts.Repository, b)
+	if manager := cluster.Join(s.cfg, st).Through(); manager != nil {
+		parts.LiveUses, liveErr = s.world.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
+	}
+	if err := errors.Join(heldErr, liveErr); err != nil && ctx.Err() == nil {
+		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The plan may not name all that the applications depend on",
+			Detail: words.Sentence(err.Error()), Remedy: "check yourself whether a database has to go back with them"}})
+	}
 }
 
 // restoreDiffTime bounds how long a plan waits for what its restore changes.

@@ -53,6 +53,9 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if !errors.Is(err, apply.ErrInterrupted) {
 		s.showVerdict(ctx, p, result)
 	}
+	if err == nil || result.IsRolledBack {
+		s.showPanelTasks(p)
+	}
 	s.hooks(p, result, began, err)
 	return result, err
 }

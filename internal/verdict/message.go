@@ -40,6 +40,12 @@ func (n News) Message() (title string, lines []string) {
 		}
 		lines = append(lines, text+": requeen status")
 	}
+	for _, w := range n.Warnings {
+		if title == "" {
+			title, w.Text = splitSentence(w.Text)
+		}
+		lines = append(lines, w.Text, w.Remedy)
+	}
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended[:min(len(ended), mostFlaws)] {
 		if first, _ := splitSentence(text); len(first) <= longestLine {

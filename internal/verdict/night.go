@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Night is the end of a backup block's run, as messages and the heartbeat see it.
@@ -13,6 +14,8 @@ type Night struct {
 	Cluster, Block string
 	Report         Report
 	Flaws          []Flaw // the block's alarms, and those of the run itself
+	// Warnings are sent once. They are no alarm, and their end is no news.
+	Warnings []state.Problem
 	// Unjudged reports that the run has made no backup. It does not know then whether earlier flaws have ended.
 	Unjudged bool
 	Now      time.Time
@@ -40,6 +43,8 @@ type History struct {
 	Troubles map[string]Trouble `json:"troubles,omitempty"`
 	// Trouble is set by releases that have no Troubles, after a run with any.
 	Trouble string `json:"trouble,omitempty"`
+	// Warned are the texts of the warnings that were sent.
+	Warned []string `json:"warned,omitempty"`
 	// Applications and LastGood are for a run that can't read the repository.
 	Applications []string  `json:"applications,omitempty"`
 	LastGood     time.Time `json:"last_good,omitzero"`
@@ -123,7 +128,10 @@ func (n Night) News(before History) News {
 	if before.Trouble != "" && len(n.Flaws) == 0 {
 		out.Ended = append(out.Ended, Trouble{Text: "the trouble of the last run", Applications: out.After.Applications})
 	}
-	if out.IsDue = out.IsDue || len(out.Ended) > 0; out.IsDue {
+	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
+	out.Warnings = out.Warnings[:min(len(out.Warnings), mostFlaws)] // the next night has the rest
+	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
+	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
 		out.markReported()
 	}
 	return out
@@ -143,7 +151,7 @@ func (n News) markReported() {
 // flaws again, or their end.
 func (n News) Undelivered(before History) History {
 	h := n.After
-	h.Troubles, h.Trouble = maps.Clone(h.Troubles), before.Trouble
+	h.Troubles, h.Trouble, h.Warned = maps.Clone(h.Troubles), before.Trouble, before.Warned
 	for key, t := range h.Troubles {
 		t.ReportedAt = time.Time{}
 		h.Troubles[key] = t

@@ -5,6 +5,7 @@ set -eu
 mkdir -p /captain/generated/proxy /captain/data/registry /captain/data/letsencrypt/archive /captain/data/letsencrypt/live
 cd /captain
 echo 'the panel' >data/letsencrypt/archive/cert1.pem
+echo '{"appDefinitions": {"shop": {}}}' >data/config-captain.json
 ln -s ../archive/cert1.pem data/letsencrypt/live/index.html
 cat >generated/registry.yml <<'END'
 version: 0.1
@@ -57,4 +58,4 @@ until docker push -q $image; do
 done
 docker rmi localhost/app:1
 service srv-captain--shop self --network name=captain-overlay-network,alias=media --secret shop_password --mount src=captain--uploads,dst=/uploads \
-	$image sh -c 'mkdir -p /media; ls /uploads | grep -q . || mktemp -p /uploads; echo 3 >/media/index.html; httpd -p 80 -h /media; exec httpd -f -p 8080 -h /www'
+	--env "DATABASE_URL=postgres://shop:$PASSWORD@srv-captain--db/shop" $image sh -c 'mkdir -p /media; ls /uploads | grep -q . || mktemp -p /uploads; echo 3 >/media/index.html; httpd -p 80 -h /media; exec httpd -f -p 8080 -h /www'

@@ -6,6 +6,8 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -75,7 +77,8 @@ func TestPanelDokploy(t *testing.T) {
 // TestPanelCapRover recovers services that are tied to the IDs of lost nodes, and one whose registry is in the swarm.
 func TestPanelCapRover(t *testing.T) {
 	reported(t, "from 28 to 28", func(t *testing.T) {
-		s := newLayout(t, "caprover", "sid", (*lab.Lab).DeployCapRover, "/shop")
+		s := newLayout(t, "captain", "sid", (*lab.Lab).DeployCapRover, "/shop")
+		s.followsCapRoverAdvice()
 		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services run")
 		s.servesSites("/shop")
 		if target := s.on(s.manager, "readlink /captain/data/letsencrypt/live/index.html"); target != "../archive/cert1.pem" {
@@ -83,4 +86,29 @@ func TestPanelCapRover(t *testing.T) {
 		}
 		s.nothingToDo()
 	})
+}
+
+// followsCapRoverAdvice rolls the shop back, deletes it as the panel does, and types the command that the run prints.
+func (s *shop) followsCapRoverAdvice() {
+	s.t.Helper()
+	const only, image, record = "-only=application.srv-captain--shop", "localhost:996/captain/img-captain-shop", "/captain/data/config-captain.json"
+	s.on(s.manager, "docker service update -d --update-order start-first srv-captain--db")
+	s.prints(s.run("status"), "RQ166", "--update-order stop-first srv-captain--db")
+	s.on(s.manager, "docker service update -d --update-order stop-first srv-captain--db")
+
+	s.on(s.manager, "docker tag "+image+":1 "+image+":2; docker service update -q --no-resolve-image --env-add MODE=new --image "+image+":2 srv-captain--shop")
+	planned := s.run("plan", "-restore=latest", only)
+	s.prints(planned, "shop at version 1 (then set back env.MODE)", "srv-captain--shop uses srv-captain--db", "add -only=application.srv-captain--db")
+	if strings.Contains(planned.both()+s.does("observe").both(), s.lab.PanelPassword()) {
+		s.t.Error("the plan or the observation has the value of a variable")
+	}
+	s.prints(s.applies(0, "-restore=latest", only), "Left to do (RQ157): CapRover keeps its own record of shop", "shop at version 1")
+
+	s.on(s.manager, "docker service rm srv-captain--shop; echo {} >"+record)
+	restored := s.applies(0, "-restore=latest", only)
+	s.prints(restored, "Left to do (RQ157)", "answers 404", "then save the app in CapRover")
+	flags := regexp.MustCompile(`-restore=\S+ -only=directory./captain -files=data/config-captain.json`).FindString(restored.both())
+	s.applies(0, strings.Fields(flags)...)
+	s.on(s.manager, "grep shop "+record)
+	s.servesSites("/shop")
 }

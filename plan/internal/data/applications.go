@@ -35,6 +35,11 @@ func (p *Planner) ProtectionHazards(needs []*cluster.Need) {
 	}
 	p.homelessHazard()
 	p.projectHazards()
+	if isFirst := len(applications.NewestBackups(p.cluster.Declared.Cluster.Name, p.cluster.Observed.Repositories)) == 0; isFirst {
+		for _, w := range p.cluster.StartFirstWarnings() {
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: w.Code, Text: w.Text, Remedy: w.Remedy})
+		}
+	}
 	if nodes := p.cluster.Inventory().Unchecked; len(nodes) > 0 {
 		p.plan.NotChecked = slices.Clone(nodes)
 		p.hazard(diag.NodeNotChecked, 0, "", "The volumes, files and images of %s were not checked", words.Few(nodes, 8))

@@ -172,6 +172,8 @@ func (p *Planner) restorePartsAsked() {
 		b.nothingToDo()
 	default:
 		b.steps(r)
+		b.warnOfDependencies(r)
+		b.warnOfPanels(r)
 		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
 	}
 }

@@ -69,6 +69,8 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 		return
 	}
 	b.warnOfKept(r)
+	b.warnOfDependencies(r)
+	b.warnOfPanels(r)
 	b.describe(r)
 	b.planSteps(r)
 }

@@ -162,6 +162,7 @@ func (b *rollback) changeNothing(r data.Restore) {
 		return
 	}
 	b.warnOfKept(r)
+	b.warnOfDependencies(r)
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
 	if len(b.common) > 0 {
 		b.AllThere += ", but for " + words.Some(lists.Map(b.common, func(dir commonDirectory) string { return dir.path })) + ", which is not compared"

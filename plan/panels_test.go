@@ -1,0 +1,64 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func TestPanelsAndDependencies(t *testing.T) {
+	type edits []func(*plan.Input)
+	// panel adds a panel's service and directory, and puts blog on its network.
+	panel := func(name, image, network, dir string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			parts, b := &in.State.Parts[0], &in.State.Repositories[0].Backups[0]
+			added := []state.Spec{heldObject("service", name, name, "image="+image, "labels."+state.StackLabel+"="), heldObject("network", network, network)}
+			parts.Held, parts.Live = append(parts.Held, added...), append(parts.Live, added...)
+			parts.Held[0].Needs, parts.Held[0].Fields["image"] = []string{"network." + network}, state.SpecField{Value: "img-captain-blog:2@sha256:aa"}
+			b.Data = append(b.Data, state.BackupData{Kind: state.DataDirectory, Name: dir, Node: "m1", Found: true, Application: name, Files: 1, Object: b.Data[0].Object})
+		}
+	}
+	capRover, dokploy := panel("captain-captain", "caprover/caprover", "captain-overlay-network", "/captain"), panel("dokploy", "dokploy/dokploy", "dokploy-network", "/etc/dokploy")
+	dokployDB, portainer := panel("dokploy-postgres", "postgres", "other", "/pg"), panel("ui", "portainer/portainer-ce:lts", "agents", "/data")
+	deleted := func(prefix string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			in.State.Parts[0].Live = slices.DeleteFunc(in.State.Parts[0].Live, func(s state.Spec) bool { return strings.HasPrefix(s.Name, prefix) })
+			in.State.Swarm.Applications = slices.DeleteFunc(in.State.Swarm.Applications, func(a state.Application) bool { return strings.HasPrefix(a.Name, prefix) })
+		}
+	}
+	uses := func(in *plan.Input) {
+		in.State.Parts[0].HeldUses, in.State.Parts[0].LiveUses = map[string][]string{"shop": {"blog"}}, map[string][]string{"shop": {"blog"}, "crm": {"blog"}}
+	}
+	for name, c := range map[string]struct {
+		only      string
+		edits     edits
+		want, not string
+	}{
+		"no panel":              {"application.blog", nil, "roll it back", "RQ157"},
+		"CapRover, rollback":    {"application.blog", edits{capRover}, "blog at version 2.", "404"},
+		"CapRover, a stack":     {"application.shop", edits{capRover}, "roll it back", "RQ157"},
+		"CapRover, deleted":     {"service.blog", edits{capRover, deleted("blog")}, "-only=directory./captain -files=data/config-captain.json", "Version History"},
+		"Dokploy, routes":       {"application.blog", edits{dokploy, deleted("blog")}, "-only=directory./etc/dokploy -files=traefik/dynamic/blog.yml", "CapRover"},
+		"Dokploy, record":       {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "-only=application.dokploy-postgres", "CapRover"},
+		"Portainer, rollback":   {"application.shop", edits{portainer}, "shop_web with the image shop:1 (then set back replicas)", "limited"},
+		"Portainer, deleted":    {"application.shop", edits{portainer, deleted("shop")}, "-only=application.ui", "editor"},
+		"Portainer, a service":  {"application.blog", edits{portainer}, "roll it back", "RQ157"},
+		"dependency stays":      {"application.shop", edits{uses}, "shop uses blog, whose data are not rolled back: volume.blog. crm also uses blog. To take it along, add -only=application.blog", "RQ157"},
+		"dependency goes along": {"application.shop application.blog", edits{uses}, "roll them back", "RQ159"},
+		"dependency is gone":    {"stack.shop", edits{uses, deleted("blog")}, "shop uses blog, which is gone", "RQ157"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := allWords(badRelease(t, c.only, "", func(in *plan.Input) {
+				for _, edit := range c.edits {
+					edit(in)
+				}
+			}))
+			if !strings.Contains(got, c.want) || strings.Contains(got, c.not) {
+				t.Errorf("want %q and no %q in:\n%s", c.want, c.not, got)
+			}
+		})
+	}
+}
