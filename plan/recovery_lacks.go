@@ -60,7 +60,7 @@ func (p *planner) programLacks(c *lineage.Candidate) (lacks []Unmet) {
 	systems := lists.Set(lists.Map(p.cluster.Nodes, func(n *cluster.Node) string { return n.Host.System }))
 	return append(lacks, Unmet{Code: diag.OtherArchitecture, About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
 		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.", words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
-		Remedy: "Use hosts of the old architecture. Or build the images on the new ones, and leave the stored ones out: requeen apply" + data.Flags("exclude", ids)})
+		Remedy: "Use hosts of the old architecture. Or leave the stored images out, and build those that no registry has on the new hosts: requeen apply" + data.Flags("exclude", ids)})
 }
 
 // olderSystems are the 32-bit systems whose programs a host runs, too.

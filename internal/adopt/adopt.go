@@ -187,7 +187,7 @@ func (m *maker) repository() {
 	m.out.Config.Backups = []schema.Backup{{Name: backupName, Repository: repositoryName, MaxAge: backupMaxAge,
 		From: schema.FromFollower, Consistency: schema.ConsistencyLive,
 		Applications: &schema.Applications{Images: schema.ImagesLocal, Timeout: schema.DefaultDataTimeout}}}
-	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and local images that services and\n"+
+	m.comment("backup "+backupName, "applications {} takes the volumes, bind mounts and images that services and\n"+
 		"containers use, found anew at each run. To leave some out: exclude = [\"volume.NAME\"]")
 	m.incremental(&m.out.Config.Backups[0])
 	m.nights(&m.out.Config.Backups[0])

@@ -110,7 +110,7 @@ func (inv *Inventory) IsLeftOut(s Source, a *schema.Applications) bool {
 	case s.isAccessory && !slices.ContainsFunc(s.Containers, func(name string) bool { return TakesContainer(a, name, s.Node) }):
 		return true
 	case s.Kind == state.DataImage:
-		return a.Images == schema.ImagesNone || a.Images == schema.ImagesLocal && s.Served
+		return s.OnlyInRegistry || a.Images == schema.ImagesNone || a.Images == schema.ImagesLocal && s.Served
 	}
 	return s.directory() != "" && slices.ContainsFunc(inv.excludedPaths(a, s.Node), func(dir string) bool { return state.Within(s.directory(), dir) })
 }

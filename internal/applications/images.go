@@ -1,11 +1,13 @@
 package applications
 
 import (
+	"cmp"
 	"net"
 	"path"
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -18,6 +20,10 @@ func (f *finder) images() {
 		if read[key] == nil {
 			s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: image.ID})
 			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(reference, n, image)
+			if image.Incomplete && f.storedImage(image.ID) == nil {
+				s.OnlyInRegistry = image.InRegistry
+				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, so build it again or fetch the layer: " + s.FetchCommand()
+			}
 			read[key] = s
 		}
 		read[key].usedBy(u)
@@ -32,6 +38,9 @@ func (f *finder) images() {
 		for _, c := range n.storage().Containers {
 			if image := n.storage().Resolve(c.ImageID); c.IsStandalone() && image != nil {
 				use(c.Image, n, image, f.maker(&c))
+			} else if held := f.storedImage(c.ImageID); c.IsStandalone() && held != nil && n.storage().Resolve(held.Reference) != nil {
+				// Its tag was built again. The backup takes the image over, under the ID that the container shows now.
+				use(c.Image, n, &state.LocalImage{ID: c.ImageID}, f.maker(&c))
 			}
 			if a := f.services[c.Service]; a != nil && c.Running {
 				if image := imageOf(a, c, n.storage()); image != nil {
@@ -52,11 +61,30 @@ func (f *finder) images() {
 	}
 }
 
+// storedImage returns the image with an ID in the newest backups, or nil.
+func (f *finder) storedImage(id string) *state.BackupImage {
+	return lists.Find(f.Listed, func(d state.BackupData) bool { return d.Image != nil && !d.Missing && d.Image.ID == id }).Image
+}
+
+// FetchCommand returns the command that completes an image in containerd's store. docker pull skips unpacked layers.
+func (s Source) FetchCommand() string {
+	tag, _ := state.SplitImage(s.Subject)
+	name := state.ImageRepository(tag)
+	if !strings.Contains(name, "/") {
+		name = "library/" + name
+	}
+	if registryOf(name) == "docker.io" {
+		name = "docker.io/" + name
+	}
+	return "ctr -n moby content fetch " + name + "@" + s.ImageID
+}
+
 // imageOf returns the image of a service that one of its containers runs, nil where that is of a former
 // release. An engine shows an ID in place of a tag that has moved on.
 func imageOf(a *state.Application, c state.LocalContainer, storage *state.Storage) *state.LocalImage {
 	if state.IsPinned(a.Image) {
-		return storage.Resolve(a.Image)
+		_, digest := state.SplitImage(a.Image)
+		return cmp.Or(storage.Resolve(a.Image), storage.Resolve(digest)) // containerd's store lists no digest without a name
 	}
 	wanted, _ := state.SplitImage(a.Image)
 	tag, _ := state.SplitImage(c.Image)

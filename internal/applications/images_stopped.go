@@ -41,7 +41,7 @@ func (f *finder) namers(image *state.BackupImage, n *Node) (list []user) {
 			list = append(list, serviceUser(a))
 		}
 	}
-	if n == nil || n.storage() == nil {
+	if n == nil || n.storage() == nil || n.storage().Resolve(image.Reference) != nil {
 		return list
 	}
 	for _, c := range n.storage().Containers {

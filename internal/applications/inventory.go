@@ -69,6 +69,8 @@ type Source struct {
 	ImageID string
 	// Served reports that a registry outside the swarm is known to have the image.
 	Served bool
+	// OnlyInRegistry reports that the engine can't save the image, no backup holds it, and its registry serves it.
+	OnlyInRegistry bool
 	// IsPruned reports that only backups have the image.
 	IsPruned bool
 
@@ -145,6 +147,7 @@ func Find(in Input) *Inventory {
 	f.images()
 	f.carryOver()
 	f.prunedImages()
+	f.unfound()
 	f.knownDatabases()
 	inv.Sources = f.named(f.sharedOnce())
 	return inv

@@ -168,6 +168,10 @@ func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([
 }
 
 func (w *World) recreations(ctx context.Context, r ports.ContainerRestore) ([]engine.Recreation, error) {
+	h, err := w.host(r.Node)
+	if err != nil {
+		return nil, err
+	}
 	repo, err := w.repositoryToRestore(ctx, r.Repository)
 	if err != nil {
 		return nil, err
@@ -194,7 +198,7 @@ func (w *World) recreations(ctx context.Context, r ports.ContainerRestore) ([]en
 				return nil, damaged(b.ID, "it does not hold "+c.Source)
 			default:
 				list[i] = engine.Recreation{Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID, Volumes: c.Volumes,
-					NodeNetworks: engine.NetworksOf(definitions, held.Node)}
+					NodeNetworks: engine.NetworksOf(definitions, held.Node), Login: h.RegistryLogin}
 			}
 		}
 	}

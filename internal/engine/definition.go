@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -45,6 +46,8 @@ func (c *Client) Definitions(ctx context.Context, names []string) (map[string]De
 			if err != nil {
 				return nil, err
 			}
+			listed := lists.Find(around.containers, func(o container.Summary) bool { return o.ID == found.ID })
+			found.Image = cmp.Or(listed.ImageID, found.Image) // see listImages
 			d := around.definition(found, raw)
 			if _, isKnown := layers[found.Image]; !isKnown {
 				its, err := c.api.ImageInspect(ctx, found.Image)
@@ -75,7 +78,7 @@ func (c *Client) surroundings(ctx context.Context) (s surroundings, err error) {
 	if s.networks, err = c.api.NetworkList(ctx, network.ListOptions{}); err != nil {
 		return s, err
 	}
-	if s.images, err = c.api.ImageList(ctx, image.ListOptions{}); err != nil {
+	if s.images, err = c.listImages(ctx, s.containers); err != nil {
 		return s, err
 	}
 	volumes, err := c.api.VolumeList(ctx, volume.ListOptions{})

@@ -30,6 +30,15 @@ type Recreation struct {
 	Volumes     map[string]string // the new names of anonymous volumes
 	// NodeNetworks are the local networks that the backup has of its node. No other network gets their subnets.
 	NodeNetworks []network.Summary
+	// Login returns the host's login for the registry of an image. It may be nil.
+	Login func(ctx context.Context, reference string) string
+}
+
+func (r Recreation) login(ctx context.Context) string {
+	if r.Login == nil {
+		return ""
+	}
+	return r.Login(ctx, r.Image)
 }
 
 // A container has these endings to its name until it is complete, and once it is set aside.
@@ -189,9 +198,11 @@ func (c *Client) IsImageGone(ctx context.Context, r Recreation) (bool, error) {
 	if at < 0 || state.IsLocalImage(r.Image) {
 		return true, nil
 	}
-	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], "")
+	answer, err := c.AskRegistry(ctx, r.ImageDigests[at], r.login(ctx))
 	return answer.Has == state.Absent, err
 }
+
+var loginRefused = regexp.MustCompile(`(?i)no basic auth|unauthorized|denied`)
 
 // imageFor returns a reference to the very image that the container ran, and pulls that if need be. It moves no tag.
 func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string, error) {
@@ -202,7 +213,10 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	tag, at := state.LocalTag(r.Image), r.digestIndex()
 	err = errors.New("no registry is known to have it")
 	if at >= 0 {
-		err = c.pull(ctx, r.ImageDigests[at], "")
+		err = c.pull(ctx, r.ImageDigests[at], r.login(ctx))
+	}
+	if err != nil && loginRefused.MatchString(err.Error()) {
+		err = fmt.Errorf("%w. If the image is private, run docker login on that host", err)
 	}
 	switch {
 	case err != nil && isTagTaken:

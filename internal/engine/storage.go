@@ -22,20 +22,21 @@ import (
 // Storage lists the engine's volumes, containers and images. Its Paths are left to the caller.
 func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
-	volumes, err := call(ctx, c, "list volumes", func(ctx context.Context) (volume.ListResponse, error) {
-		return c.api.VolumeList(ctx, volume.ListOptions{})
-	})
-	if err != nil {
-		return s, err
-	}
+	// Containers come first, so that the volumes and the image of a new one are listed too.
 	containers, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
 		return c.api.ContainerList(ctx, container.ListOptions{All: true})
 	})
 	if err != nil {
 		return s, err
 	}
+	volumes, err := call(ctx, c, "list volumes", func(ctx context.Context) (volume.ListResponse, error) {
+		return c.api.VolumeList(ctx, volume.ListOptions{})
+	})
+	if err != nil {
+		return s, err
+	}
 	images, err := call(ctx, c, "list images", func(ctx context.Context) ([]image.Summary, error) {
-		return c.api.ImageList(ctx, image.ListOptions{})
+		return c.listImages(ctx, containers)
 	})
 	if err != nil {
 		return s, err
@@ -62,7 +63,7 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 		}
 	}
 	for _, i := range images {
-		s.Images = append(s.Images, state.LocalImage{ID: i.ID, Tags: references(i.RepoTags), Digests: references(i.RepoDigests), Bytes: i.Size})
+		s.Images = append(s.Images, listedImage(i))
 	}
 	slices.SortFunc(s.Volumes, func(a, b state.LocalVolume) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Containers, func(a, b state.LocalContainer) int { return cmp.Compare(a.Name, b.Name) })

@@ -340,4 +340,10 @@ func (m *fakeMachine) ReadFiles(context.Context, []string) map[string][]byte {
 
 func (m *fakeMachine) Sizes(context.Context, []string, time.Duration) map[string]int64 { return nil }
 
+func (m *fakeMachine) RegistryLogin(context.Context, string) string { return "" }
+
+func (c *fakeClient) AskRegistry(context.Context, string, string) (state.RegistryAnswer, error) {
+	return state.RegistryAnswer{}, nil
+}
+
 func (c *fakeClient) Storage(context.Context) (state.Storage, error) { return state.Storage{}, nil }

@@ -40,6 +40,7 @@ type machine interface {
 	DialSocket(ctx context.Context, path string) (net.Conn, error)
 	// OpenLive streams certificates, snapshots and raft log as a tar archive.
 	OpenLive(ctx context.Context, swarmDir string) (io.ReadCloser, error)
+	RegistryLogin(ctx context.Context, reference string) string
 	// Paths reports what lies at the paths, and Sizes how much, as far as the host answers in time.
 	Paths(ctx context.Context, paths []string) host.PathReport
 	Sizes(ctx context.Context, paths []string, limit time.Duration) map[string]int64
@@ -81,6 +82,7 @@ type engineAPI interface {
 	VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error)
 	Volume(ctx context.Context, name string) (state.Volume, error)
 	Storage(ctx context.Context) (state.Storage, error)
+	AskRegistry(ctx context.Context, reference, login string) (state.RegistryAnswer, error)
 	Close() error
 }
 

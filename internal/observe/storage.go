@@ -49,6 +49,9 @@ func (l *look) storageOf(ctx context.Context, r *row, swarm *state.Swarm, listed
 		defer cancel()
 		storage.Databases = m.Servers(call)
 	}
+	if swarm != nil {
+		askForIncomplete(ctx, m, r.engine, swarm, &storage)
+	}
 	if swarm != nil && l.o.SizeTime > 0 {
 		l.measure(ctx, m, &r.host, listed)
 	}

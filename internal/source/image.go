@@ -174,7 +174,7 @@ func checkImage(archive io.Reader) error {
 	if _, err := io.Copy(io.Discard, archive); err != nil {
 		return fmt.Errorf("the archive that the engine saves can't be read to its end: %w", err)
 	}
-	const remedy = ", so no engine could load it: build or pull the image again on that node"
+	const remedy = ", so no engine could load it: build the image again on that node, or fetch a pulled one with ctr -n moby content fetch"
 	if len(images) == 0 {
 		return errors.New("the engine saved an archive without an image" + remedy)
 	}

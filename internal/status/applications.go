@@ -34,6 +34,7 @@ func (j *judge) applications() {
 		text, remedy := applications.UncoveredWords(ids)
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
+	j.registryImages()
 	j.pending(a.Pending)
 	j.notChecked(a.NotChecked)
 	for _, n := range j.needs {

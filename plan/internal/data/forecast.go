@@ -162,16 +162,15 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 		return
 	}
 	f.Image = document.ImageFromRegistry
-	tag, digest := state.SplitImage(a.Image)
+	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
-	wasJudged := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool { return d.Found })
 	switch {
 	case image.Gone && !wasLocal:
 		f.Problems = append(f.Problems, goneWords(image))
-	case !areAllNew(takers), p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
+	case !areAllNew(takers) && image.Pull == "", p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
-	case digest == "" && !wasJudged:
-		f.Problems = append(f.Problems, "its image is not in the backup, so a registry has to have it")
+	default:
+		f.Problems = append(f.Problems, "its image is not in the backup, and no registry has confirmed that it has the image")
 	}
 }

@@ -1,0 +1,63 @@
+package applications
+
+import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// unfound runs after all other searches. Whatever a container needs and no search has found becomes a source that
+// can't be read, so that the verdict reports it.
+func (f *finder) unfound() {
+	for i := range f.Nodes {
+		n := &f.Nodes[i]
+		if n.storage() == nil {
+			continue
+		}
+		for k := range n.storage().Containers {
+			c := &n.storage().Containers[k]
+			isTask := f.services[c.Service] != nil && c.Running
+			if c.ImageID != "" && (isTask || c.IsStandalone()) {
+				f.unfoundImage(n, c)
+			}
+			if isTask || c.IsStandalone() && c.Running {
+				f.unfoundMounts(n, c)
+			}
+		}
+	}
+}
+
+func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
+	reference, u := c.Image, f.maker(c)
+	reason := "the engine has dropped the image of container " + c.Name + ", so make the container again, as with docker compose up -d --force-recreate"
+	if a := f.services[c.Service]; a != nil {
+		reference, u, reason = a.Image, serviceUser(a), "no node that was checked has the image, so build or pull it again"
+	}
+	for _, s := range f.sources {
+		isOfContainer := s.ImageID == c.ImageID && slices.Contains(s.Containers, c.Name)
+		if s.Kind == state.DataImage && (isOfContainer || slices.Contains(s.Services, c.Service)) {
+			return
+		}
+	}
+	s := f.source(sourceKey{kind: state.DataImage, node: n.Name, subject: reference, variant: c.ImageID})
+	s.Unreadable, s.Served = reason, f.isServed(reference, n, &state.LocalImage{})
+	s.usedBy(u)
+}
+
+func (f *finder) unfoundMounts(n *Node, c *state.LocalContainer) {
+	for _, m := range c.Mounts {
+		key := sourceKey{kind: state.DataVolume, node: n.Name, subject: m.Source}
+		isGone := m.AnonymousAt == "" && n.storage().Volume(m.Source) == nil
+		if m.Type == state.MountBind {
+			p := n.storage().Path(m.Source)
+			key.kind, isGone = state.DataDirectory, p != nil && p.Kind == state.PathMissing && IsData(m.Source, n.dataRoot())
+		}
+		if !isGone || f.isOfOneTask(c, m) {
+			continue
+		}
+		if f.sources[key] == nil {
+			f.source(key).Unreadable = "a running container mounts it, but " + n.Name + " does not have it any more"
+		}
+		f.source(key).usedBy(f.containerUser(c))
+	}
+}
