@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -116,6 +117,10 @@ func (s Screen) FirstSources(a *status.Applications) {
 	case len(a.Pending) > 0:
 		s.paragraph("", fmt.Sprintf("In no backup yet (%s). The first backup takes them:", sourcesWords(a.Pending)))
 		s.sourceTable("  ", a.Pending, mostRows, "requeen status -all")
+		isImage := func(p plan.UnprotectedSource) bool { return strings.HasPrefix(p.Source, "image.") }
+		if bytes := status.SizeOf(lists.Filter(a.Pending, isImage)); bytes > 0 {
+			s.paragraph("", fmt.Sprintf("The images take up to %s, once. A recovery needs no registry for them.", words.Size(bytes)))
+		}
 	case len(a.NotChecked) == 0:
 		s.paragraph("", "The applications use no volume, bind mount or local image. Backups take those that come later.")
 	}

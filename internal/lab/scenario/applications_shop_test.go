@@ -43,9 +43,13 @@ func (s *shop) initialises() {
 	written := filepath.Join(s.dir, "written/cluster.rq.hcl")
 	text, err := os.ReadFile(written)
 	must(s.t, err)
+	text = []byte(strings.Replace(string(text), initApplications, "\n  applications {}", 1))
 	must(s.t, os.WriteFile(written, regexp.MustCompile(`(?m)^ *incremental +=.*\n`).ReplaceAll(text, nil), 0o600))
 	s.adopts("written/cluster.rq.hcl")
 }
+
+// initApplications is the block that init writes for incremental backups.
+const initApplications = "\n  applications {\n    images = \"all\"\n  }"
 
 func (s *shop) identity() string { return filepath.Join(s.lab.Dir(), "identity.txt") }
 
@@ -113,12 +117,15 @@ func (s *shop) answers() {
 	must(s.t, s.lab.WaitPage(ctx, s.manager, lab.BlogPort, lab.BlogPage))
 }
 
-// newestHolds expects these sources in the newest backup, and none that is missing or that the registry serves.
+// newestHolds expects these sources in the newest backup, and none that is missing or that is left to the registry.
 func (s *shop) newestHolds(sources []string) {
 	s.t.Helper()
+	config, err := os.ReadFile(filepath.Join(s.dir, "lab.rq.hcl"))
+	must(s.t, err)
+	storesAll := regexp.MustCompile(`(?m)^ *images += "all"`).Match(config)
 	var held []string
 	for _, d := range s.backups()[0].Data {
-		if d.Missing || d.Kind == "image" && strings.Contains(d.Name, "shop-media") {
+		if isServed := d.Kind == "image" && strings.Contains(d.Name, "shop-media"); d.Missing || isServed && !storesAll {
 			s.t.Errorf("the newest backup lists %+v", d)
 		}
 		held = append(held, d.Kind+"."+d.Name)

@@ -4,8 +4,6 @@ package scenario
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"testing"
 
@@ -45,7 +43,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.script("m1", firstDeployment)
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.leavesImagesToRegistries()
+	s.edit(initApplications, "\n  applications {}")
 	s.does("backup", "run", "state")
 	subnet := func(name string) string {
 		return s.on("m1", "docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' "+name)
@@ -105,14 +103,6 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	digest := regexp.MustCompile(`Digest: (\S+)`).FindStringSubmatch(planned.stdout)
 	s.script("r1", "push site 6")
 	s.refuses([]string{"its task on m1 has the image"}, "apply", "-digest", digest[1], "late.plan")
-}
-
-func (s movedTag) leavesImagesToRegistries() {
-	s.t.Helper()
-	file := filepath.Join(s.dir, "lab.rq.hcl")
-	text, err := os.ReadFile(file)
-	must(s.t, err)
-	must(s.t, os.WriteFile(file, regexp.MustCompile(`(?m)^ *images *= "all"$`).ReplaceAll(text, nil), 0o600))
 }
 
 func (s movedTag) script(node, text string) {

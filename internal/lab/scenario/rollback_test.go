@@ -55,7 +55,7 @@ func TestRollback(t *testing.T) {
 	s.runs("old", "200000", "blog data_mail data_postgres data_web notes-1")
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.edit("\n  applications {}", "\n  applications { exclude = [\"image.localhost/postgres:1\", \"directory./srv/starts\"] }")
+	s.edit(initApplications, "\n  applications { exclude = [\"image.localhost/postgres:1\", \"directory./srv/starts\"] }")
 	s.does("backup", "run", "state")
 	restore := "-restore=" + s.backups()[0].ID
 

@@ -49,7 +49,7 @@ func newWatchedServer(t *testing.T) watchedServer {
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	address := s.phone.receiver.Address
-	s.edit("\n  applications {}", "\n  applications { images = \"none\" }\n  notify {\n urls = [\"ntfy://"+address+"/topic?scheme=http\"]\n heartbeat = \"http://"+address+"/beat\"\n }")
+	s.edit(initApplications, "\n  applications { images = \"none\" }\n  notify {\n urls = [\"ntfy://"+address+"/topic?scheme=http\"]\n heartbeat = \"http://"+address+"/beat\"\n }")
 	return s
 }
 
