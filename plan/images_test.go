@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -96,6 +97,30 @@ func TestThePlanNamesAContainerWhoseImageIsGone(t *testing.T) {
 		})
 		if warns(p, diag.ServiceWontRun, "Container shop can't be made") != (has == state.Absent) {
 			t.Errorf("the image is %v:\n%s", has, allWords(p))
+		}
+	}
+}
+
+func TestAServiceWillRunOnlyIfItsRegistryConfirmsTheImage(t *testing.T) {
+	for _, has := range []state.Presence{state.Present, state.Absent, state.Unknown} {
+		web := runningOn("web", "m2")
+		web.Image = "web:1@sha256:then"
+		in := given(t, of("registry", "", func(st *state.State) {
+			b := withFound(st, time.Hour, "volume.db m2")
+			b.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{web}}}
+			lost(st)
+			for _, name := range []string{"m1", "m2", "m3"} {
+				wiped(st, name)
+			}
+			keep(st, b)
+		}).with(ruled(3, allRungs, "")))
+		in.State.Registries = map[string]state.RegistryAnswer{web.Image: {Has: has}}
+		p, err := plan.Build(in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(p.Services) != 1 || (len(p.Services[0].Problems) == 0) != (has == state.Present) {
+			t.Errorf("the image is %v, and the forecast %+v", has, p.Services)
 		}
 	}
 }

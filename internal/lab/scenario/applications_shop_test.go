@@ -120,9 +120,13 @@ func (s *shop) answers() {
 // newestHolds expects these sources in the newest backup, and none that is missing or that is left to the registry.
 func (s *shop) newestHolds(sources []string) {
 	s.t.Helper()
-	config, err := os.ReadFile(filepath.Join(s.dir, "lab.rq.hcl"))
+	files, err := filepath.Glob(filepath.Join(s.dir, "*.rq.hcl"))
 	must(s.t, err)
-	storesAll := regexp.MustCompile(`(?m)^ *images += "all"`).Match(config)
+	storesAll := slices.ContainsFunc(files, func(file string) bool {
+		text, err := os.ReadFile(file)
+		must(s.t, err)
+		return regexp.MustCompile(`(?m)^ *images += "all"`).Match(text)
+	})
 	var held []string
 	for _, d := range s.backups()[0].Data {
 		if isServed := d.Kind == "image" && strings.Contains(d.Name, "shop-media"); d.Missing || isServed && !storesAll {
