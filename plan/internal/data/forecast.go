@@ -164,10 +164,12 @@ func (p *Planner) forecastImage(f *document.ServiceForecast, a *state.Applicatio
 	f.Image = document.ImageFromRegistry
 	tag, _ := state.SplitImage(a.Image)
 	wasLocal := slices.ContainsFunc(r.From.Backup.Data, isItsImage) || strings.HasPrefix(tag, "localhost/")
+	needsRegistry := len(image.Questions) > 0 && !p.runsOn(a, func(*cluster.Node) bool { return true })
+	mayBeOnNodes := !areAllNew(takers) && image.Pull == "" && !needsRegistry
 	switch {
 	case image.Gone && !wasLocal:
 		f.Problems = append(f.Problems, goneWords(image))
-	case !areAllNew(takers) && image.Pull == "", p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
+	case mayBeOnNodes, p.cluster.Observed.Registries[cmp.Or(image.Pin, a.Image)].Has == state.Present:
 	case wasLocal:
 		f.Problems = append(f.Problems, "its image "+tag+" is not restored, and no registry is known to have it")
 	default:

@@ -149,6 +149,8 @@ func (c *imageChoice) fromRegistry() {
 	if holders := c.holders(wanted, ""); isObserved && holders < len(c.nodes) {
 		c.Pull = wanted
 		c.Gone = holders == 0 && !isConfirmed && c.ask(wanted).Has == state.Absent
+	} else if holders == 0 && !isConfirmed && state.IsPinned(wanted) {
+		c.ask(wanted) // for the forecast
 	}
 }
 
