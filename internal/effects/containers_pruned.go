@@ -101,7 +101,7 @@ func (s stoppedContainers) recreate(ctx context.Context, h *host.Host, names []s
 	}
 	var list []engine.Recreation
 	for line := range strings.Lines(lines) {
-		var r engine.Recreation
+		r := engine.Recreation{Login: h.RegistryLogin}
 		if json.Unmarshal([]byte(line), &r) == nil {
 			list = append(list, r)
 		}

@@ -31,7 +31,23 @@ func (c *Client) listImages(ctx context.Context, containers []container.Summary)
 			c.useRebuiltImage(ctx, o, images)
 		}
 	}
+	for i := range images {
+		if slices.Contains(images[i].RepoDigests, images[i].ID) {
+			images[i].RepoDigests = namedDigests(images[i], containers)
+		}
+	}
 	return images, ctx.Err()
+}
+
+// namedDigests returns the digests of an incomplete or foreign image, which containerd's store lists without a repository.
+func namedDigests(i image.Summary, containers []container.Summary) []string {
+	names := slices.Clone(i.RepoTags)
+	for _, o := range containers {
+		if o.ImageID == i.ID && !state.IsImageID(o.Image) {
+			names = append(names, o.Image)
+		}
+	}
+	return lists.Set(lists.Map(names, func(name string) string { return state.ImageRepository(state.LocalTag(name)) + "@" + i.ID }))
 }
 
 // useRebuiltImage leaves the container as it is after a failure. Its image is then reported as lost.

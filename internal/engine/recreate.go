@@ -31,7 +31,7 @@ type Recreation struct {
 	// NodeNetworks are the local networks that the backup has of its node. No other network gets their subnets.
 	NodeNetworks []network.Summary
 	// Login returns the host's login for the registry of an image. It may be nil.
-	Login func(ctx context.Context, reference string) string
+	Login func(ctx context.Context, reference string) string `json:"-"`
 }
 
 func (r Recreation) login(ctx context.Context) string {
@@ -166,8 +166,11 @@ func (c *Client) localImage(ctx context.Context, r Recreation, id string) (refer
 		if errdefs.IsNotFound(err) {
 			continue
 		}
-		hasSameLayers := len(r.ImageLayers) == 0 || slices.Equal(found.RootFS.Layers, r.ImageLayers)
-		if isSame := hasSameLayers && (exact.ID == "" || found.ID == exact.ID); err != nil || isSame {
+		isAlike := slices.Equal(found.RootFS.Layers, r.ImageLayers)
+		if len(r.ImageLayers) == 0 { // containerd's store shows no layers of an image that it has lost, or can't save
+			isAlike = len(r.ImageDigests) == 0 || slices.ContainsFunc(found.RepoDigests, func(d string) bool { return slices.Contains(r.ImageDigests, d) })
+		}
+		if isSame := found.ID == id || exact.ID == "" && isAlike; err != nil || isSame {
 			return reference, isTagTaken, err
 		}
 		isTagTaken = true
