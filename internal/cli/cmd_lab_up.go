@@ -58,7 +58,7 @@ only: elsewhere a key beside the lock is worth nothing.`,
 	opts.StringVar(&o.Dir, "dir", "", "`DIR` of the lab (default "+lab.Root+"/NAME)")
 	opts.IntVar(&o.Managers, "managers", 3, "`NUMBER` of managers, m1, m2, …")
 	opts.IntVar(&o.Workers, "workers", 1, "`NUMBER` of workers, w1, w2, …")
-	opts.StringVar(&suites, "suite", lab.Suites[0], "`SUITE` of Debian that the engine comes from: "+strings.Join(lab.Suites, ", ")+" (Docker's own of today, built from its source); a node may have another: sid,m2=bookworm")
+	opts.StringVar(&suites, "suite", lab.Suites[0], "`SUITE` of Debian that the engine comes from: "+strings.Join(lab.Suites, ", ")+" (moby is Docker 29 on Debian 13, built from its source; current is sid with containerd's image store and a new restic); a node may have another: sid,m2=bookworm")
 	mayBe(cmd, "suite", lab.Suites...)
 	opts.BoolVar(&o.Autolock, "autolock", false, "lock the managers' keys; the unlock key is kept in the lab's directory")
 	opts.BoolVar(&o.DrainManagers, "drain-managers", false, "give managers no tasks")

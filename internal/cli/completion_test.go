@@ -34,7 +34,7 @@ func TestBashCompletes(t *testing.T) {
 		{"requeen plan -ou", "-out"},
 		{"requeen plan --det", "--detailed-exitcode"},
 		{"requeen backup s", "show"},
-		{"requeen lab up -suite ''", "bookworm trixie sid moby"},
+		{"requeen lab up -suite ''", "bookworm trixie sid moby current"},
 		{"requeen lab up -suite = b", "bookworm"},
 		{"requeen -chdir = clusters/prod backup verify l", "latest"},
 		{"requeen init -become ''", "sudo"},

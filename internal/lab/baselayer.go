@@ -50,8 +50,11 @@ func keepLines(text string, names []string) string {
 // layerDir names a layer by everything that it is made from.
 func layerDir(suite, versions string) string {
 	parts := []string{recipe, layerScript, strings.Join(layerPackages, " "), versions, unitFiles()}
-	if suite == moby {
-		parts = append(parts, mobyRelease, mobyPackages)
+	switch suite {
+	case current:
+		parts = append(parts, currentPackages, containerdStore.text)
+	case moby:
+		parts = append(parts, mobyRelease, mobyPackages, mobySystem, strings.Join(mobySystemPackages, " "), unpackScript)
 	}
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return filepath.Join(Root, fmt.Sprintf("base-%s-%x", suite, sum[:6]))
@@ -85,22 +88,30 @@ func ensureLayerFor(ctx context.Context, suite, versions string, say Progress) (
 		return "", err
 	}
 	defer os.RemoveAll(tmp)
-	if suite == moby {
-		engine := filepath.Join(tmp, "engine")
+	files := layerFiles
+	switch suite {
+	case current:
+		env = append(env, "SUITE=sid", "DEBS="+currentPackages)
+		files = append(slices.Clone(files), containerdStore)
+	case moby:
+		engine, system := filepath.Join(tmp, "engine"), filepath.Join(tmp, "system")
+		if err := systemLayer(ctx, system, mobySystem, mobySystemPackages); err != nil {
+			return "", err
+		}
 		if err := buildEngine(ctx, engine, say); err != nil {
 			return "", err
 		}
-		env = append(env, "SUITE=sid", "DEBS="+mobyPackages, "ENGINE="+engine)
+		env = append(env, "FROM="+system, "SUITE=sid", "DEBS="+mobyPackages, "ENGINE="+engine)
 	}
 	env = append(env, "OUT="+tmp)
 	args := append(append([]string{"--mount", "--propagation", "private", "env"}, env...), "sh", "-c", layerScript)
 	if _, err := run(ctx, "unshare", args...); err != nil {
 		return "", fmt.Errorf("the base layer for %s can't be built; the machine must reach its package mirror: %w", suite, err)
 	}
-	if err := finishLayer(filepath.Join(tmp, "root")); err != nil {
+	if err := finishLayer(filepath.Join(tmp, "root"), files); err != nil {
 		return "", fmt.Errorf("finishing the base layer for %s: %w", suite, err)
 	}
-	for _, d := range []string{"work", "mnt", "engine"} {
+	for _, d := range []string{"work", "mnt", "engine", "system"} {
 		if err := os.RemoveAll(filepath.Join(tmp, d)); err != nil {
 			return "", err
 		}
@@ -127,8 +138,8 @@ func removeLeftovers() error {
 
 // finishLayer writes the lab's own files into a layer, masks what a node does
 // not need, and hides what is the machine's own business.
-func finishLayer(root string) error {
-	for _, f := range layerFiles {
+func finishLayer(root string, files []layerFile) error {
+	for _, f := range files {
 		full := filepath.Join(root, f.path)
 		if err := os.MkdirAll(filepath.Dir(full), 0o755); err != nil {
 			return err

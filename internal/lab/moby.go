@@ -3,10 +3,11 @@ package lab
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // moby is the suite of the engine that no suite of Debian has yet. It is built from
-// Docker's source, and stands on sid's containerd, runc and C library.
+// Docker's source, and runs on Debian 13 with sid's containerd, runc and C library.
 const moby = "moby"
 
 // The newest release that the module proxy serves whole, and what it calls itself.
@@ -18,7 +19,13 @@ const (
 
 // mobyPackages are sid's in the nodes of that engine: what it stands on, and, not in use before
 // somebody links them, the coreutils and the sudo that Ubuntu has.
-const mobyPackages = "docker.io containerd runc libc6 libseccomp2 rust-coreutils libsystemd0 sudo-rs"
+const mobyPackages = currentPackages + " runc libc6 libseccomp2 rust-coreutils libsystemd0 sudo-rs"
+
+// mobySystem is the Debian suite of that engine's nodes.
+const mobySystem = "trixie"
+
+// mobySystemPackages include programs that other nodes have from the machine.
+var mobySystemPackages = slices.Concat(layerPackages, []string{"libpam-systemd", "procps", "curl"})
 
 // buildEngine builds the engine's programs into a directory: five minutes of
 // processor time, once for each release.

@@ -15,9 +15,9 @@ const Root = "/var/lib/requeen-lab"
 // DefaultName is the name of a lab for which none was given.
 const DefaultName = "lab"
 
-// Suites are the Debian suites whose engine a lab can run, and moby for Docker's own of
-// today. The nodes are always bookworm; the engine and containerd come from the suite.
-var Suites = []string{"bookworm", "trixie", "sid", moby}
+// Suites are the Debian suites whose engine a lab can run, then moby and current. The nodes
+// of moby are Debian 13. All others are Debian 12, with the engine and containerd of the suite.
+var Suites = []string{"bookworm", "trixie", "sid", moby, current}
 
 const (
 	maxManagers = 9

@@ -1,0 +1,26 @@
+package lab
+
+import (
+	"context"
+	"path/filepath"
+)
+
+// current is the suite that resembles a newly rented server, from Debian's packages alone: sid's
+// engine with containerd's image store, BuildKit's client and a current restic.
+const current = "current"
+
+const currentPackages = "docker.io containerd docker-cli docker-buildx restic"
+
+// containerdStore chooses the image store that a new installation of Docker 29 has by default.
+var containerdStore = layerFile{"etc/docker/daemon.json", `{"features": {"containerd-snapshotter": true}}` + "\n", 0o644}
+
+// CurrentRestic returns the path of sid's restic, which also runs on this machine.
+func CurrentRestic(ctx context.Context, say Progress) (string, error) {
+	unlock, err := lockFile(ctx, filepath.Join(Root, "lock"), "the lock of all labs", say)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	layer, err := ensureLayer(ctx, current, say)
+	return filepath.Join(layer, "root/usr/bin/restic"), err
+}
