@@ -19,9 +19,11 @@ import (
 )
 
 // TestFirstHour types the README's commands for the lab's sample, and then lets a good and a bad night pass.
+// Its hosts have the oldest engine and the oldest restic that requeen supports.
 func TestFirstHour(t *testing.T) {
-	s := &shop{swarm: newSwarm(t, lab.Options{Name: "hour", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "hour", Suite: "bookworm", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployShop(s.ctx, lab.Shop{}, func(line string) { t.Log(line) }))
+	s.hostsHave("Docker 20.10.", "restic 0.14.")
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	here, err := s.lab.Operator()
 	must(t, err)
@@ -45,6 +47,9 @@ func TestFirstHour(t *testing.T) {
 	if len(messages) > 0 {
 		t.Errorf("a good night has sent a message:\n%s", <-messages)
 	}
+	s.on("m1", "rm "+shopUploads+"/file-*0")
+	s.applies(0, "-restore=latest", "-only=volume.shop_uploads")
+	must(t, s.lab.WaitPage(s.ctx, "m1", lab.ShopPort, lab.Shop{}.Page()))
 
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID)
 	s.on("w1", "sed -i /requeen-schedule/d /root/.ssh/authorized_keys")

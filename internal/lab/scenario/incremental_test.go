@@ -12,17 +12,19 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// TestDataIncremental protects the lab's sample through restic, and brings it back on new hosts.
+// TestDataIncremental protects the lab's sample with the configuration that init writes, on hosts
+// like those that people rent today, and brings it back on new ones.
 func TestDataIncremental(t *testing.T) {
-	s := newShop(t, lab.Options{Name: "incr", Suite: "bookworm", Managers: 1, Workers: 1})
-	s.edit("\n  applications {", "\n  incremental = true\n  applications {")
-	must(t, s.lab.DeployBlog(s.ctx))
+	s := newRentedShop(t, lab.Options{Name: "incr", Suite: "current", Managers: 1, Workers: 1})
+	s.hostsHave(containerdStore)
 	s.storesOnlyChanges()
 	s.readsSnapshots()
 	s.putsOneFileBack()
 	s.rollsBackTheDifference()
-	s.movesToNewHosts("sid")
+	s.movesToNewHosts("current")
 	s.recoversEverything()
+	s.runsTheReleases()
+	s.passesResticChecks()
 }
 
 func (s *shop) storesOnlyChanges() {

@@ -146,8 +146,15 @@ func (s *swarm) restoredElsewhere() {
 // rewrittenTools has hosts whose coreutils and sudo are the ones that were written anew in Rust,
 // as Ubuntu's are since 25.10: a backup is taken there, and restored onto new disks.
 func (s *swarm) rewrittenTools() {
+	s.usesRustTools(append([]string{"w1"}, managerNames...)...)
+	s.asOps()
+	s.allReplaced()
+}
+
+// usesRustTools replaces coreutils by uutils and sudo by sudo-rs, on nodes of the suite moby.
+func (s *swarm) usesRustTools(nodes ...string) {
 	s.altered = true
-	for _, n := range append([]string{"w1"}, managerNames...) {
+	for _, n := range nodes {
 		s.on(n, `set -e
 			chmod 4755 /usr/lib/cargo/bin/sudo
 			cd /usr/lib/cargo/bin/coreutils
@@ -159,8 +166,6 @@ func (s *swarm) rewrittenTools() {
 			s.t.Fatalf("%s has other tools:\n%s", n, out)
 		}
 	}
-	s.asOps()
-	s.allReplaced()
 }
 
 // noRoom asks for a restore of a living swarm onto a host whose disk is full: plan

@@ -13,16 +13,31 @@ import (
 // TestApplicationsOn29 moves the sample from the classic image store to containerd's, onto a worker of another name, and
 // then restores what was stored from containerd's. It is for make torture, since the engine is built from its source.
 func TestApplicationsOn29(t *testing.T) {
+	reported(t, "incremental, onto Debian 13 with uutils and sudo-rs", func(t *testing.T) {
+		s := newRentedShop(t, lab.Options{Name: "incr29", Suite: "bookworm", Managers: 1, Workers: 1})
+		s.hostsHave("Docker 20.10.", "restic 0.14.")
+		s.does("apply", "-auto-approve")
+		recovers := func() {
+			s.usesRustTools(s.manager, s.worker)
+			s.hostsHave("Debian 13.", "Docker 29.", containerdStore)
+			s.recoversEverything()
+			s.runsTheReleases()
+		}
+		s.movesToNewHosts("moby")
+		recovers()
+		s.does("apply", "-auto-approve", "-backup")
+		s.putsOneFileBack()
+		s.rollsBackTheDifference()
+		s.emptiesHosts()
+		recovers()
+		s.passesResticChecks()
+	})
 	reported(t, "from 20.10 to 29, and from 29 to 29", func(t *testing.T) {
 		s := newShop(t, lab.Options{Name: "apps29", Suite: "bookworm", Managers: 1, Workers: 1})
 		s.backsUpALaterStack()
 		s.movesToNewHosts("moby")
 		s.edit(`node "w1" {`, "node \"w2\" {\n  replaces = [\"w1\"]")
-		for _, node := range []string{s.manager, s.worker} {
-			if engine := s.on(node, "docker info -f '{{.ServerVersion}} {{.DriverStatus}}'"); !strings.HasPrefix(engine, "29.") || !strings.Contains(engine, "io.containerd.snapshotter") {
-				t.Fatalf("%s has no engine 29 with the containerd image store: %s", node, engine)
-			}
-		}
+		s.hostsHave("Docker 29.", containerdStore)
 		s.recoversEverything()
 		s.restoresWhatIsMissing()
 		s.restoresAVolumeInUse()
