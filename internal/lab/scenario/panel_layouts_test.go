@@ -79,6 +79,7 @@ func TestPanelCapRover(t *testing.T) {
 	reported(t, "from 28 to 28", func(t *testing.T) {
 		s := newLayout(t, "captain", "sid", (*lab.Lab).DeployCapRover, "/shop")
 		s.followsCapRoverAdvice()
+		s.namesDependencyOfContainer()
 		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services run")
 		s.servesSites("/shop")
 		if target := s.on(s.manager, "readlink /captain/data/letsencrypt/live/index.html"); target != "../archive/cert1.pem" {
@@ -99,7 +100,11 @@ func (s *shop) followsCapRoverAdvice() {
 	s.on(s.manager, "docker tag "+image+":1 "+image+":2; docker service update -q --no-resolve-image --env-add MODE=new --image "+image+":2 srv-captain--shop")
 	planned := s.run("plan", "-restore=latest", only)
 	s.prints(planned, "shop at version 1 (then set back env.MODE)", "srv-captain--shop uses srv-captain--db", "add -only=application.srv-captain--db")
-	if strings.Contains(planned.both()+s.does("observe").both(), s.lab.PanelPassword()) {
+	file := filepath.Join(s.t.TempDir(), "state.json")
+	s.does("observe", "-out", file)
+	observed, err := os.ReadFile(file)
+	must(s.t, err)
+	if strings.Contains(planned.both()+string(observed), s.lab.PanelPassword()) {
 		s.t.Error("the plan or the observation has the value of a variable")
 	}
 	s.prints(s.applies(0, "-restore=latest", only), "Left to do (RQ157): CapRover keeps its own record of shop", "shop at version 1")
@@ -111,4 +116,14 @@ func (s *shop) followsCapRoverAdvice() {
 	s.applies(0, strings.Fields(flags)...)
 	s.on(s.manager, "grep shop "+record)
 	s.servesSites("/shop")
+}
+
+// namesDependencyOfContainer finds a dependency in the backup's definition of a container that is gone.
+func (s *shop) namesDependencyOfContainer() {
+	s.t.Helper()
+	const run, idle = "docker run -d --stop-signal KILL --network notes ", " localhost/box:1 sleep 9999999"
+	s.on(s.manager, "docker network create notes; "+run+"--name store --network-alias kv -v store:/etc"+idle+"; "+run+"--name notes -e KV_HOST=kv"+idle)
+	s.applies(0, "-backup")
+	s.on(s.manager, "docker rm -f notes")
+	s.prints(s.run("plan", "-restore=latest", "-only=application.notes"), "notes uses store", "add -only=application.store")
 }
