@@ -2,6 +2,7 @@ package apply
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"maps"
@@ -65,6 +66,15 @@ func (j Journal) IsOpen() (bool, error) {
 	return open, err
 }
 
+// IsOfOtherSwarm reports whether the run is known not to concern the swarm with an ID. Two clusters may have one name.
+func (j Journal) IsOfOtherSwarm(id string) bool {
+	var p plan.Plan
+	if id == "" || json.Unmarshal(j.PlanBytes, &p) != nil {
+		return false
+	}
+	return p.SwarmID != "" && p.SwarmID != id && p.Fingerprint.SwarmID != id // the two differ where one swarm replaces another
+}
+
 // Resume gives the newest unfinished run of a cluster. Start goes on with it
 // when it is given the same plan and digest.
 func Resume(root, cluster string) (j Journal, found bool, err error) {
@@ -103,7 +113,7 @@ func (r *runner) closeSuperseded() {
 		return // they stay listed, and applying them again tells what is wrong
 	}
 	for _, o := range others {
-		if o.Digest == r.req.Digest || o.Running {
+		if o.Digest == r.req.Digest || o.Running || o.IsOfOtherSwarm(r.plan.SwarmID) {
 			continue
 		}
 		j, err := journal.Open(r.req.JournalRoot, o.Cluster, o.Digest, o.PlanBytes, func(int) []int { return nil })

@@ -199,23 +199,46 @@ func CheckNotify(cfg *schema.Config, severity diag.Severity) (ds diag.Diagnostic
 	return ds
 }
 
-// historyFile is beside the journals.
+// storedHistory is the content of a history file.
+type storedHistory struct {
+	verdict.History
+	SwarmID string `json:"swarm_id,omitempty"`
+}
+
+// historyFile is beside the journals. A second swarm with the same name gets a file of its own.
 func (s *Session) historyFile(n verdict.Night) string {
-	return filepath.Join(s.journal, "notified:"+n.Cluster+":"+n.Block+".json") // no label has a colon
+	stem := filepath.Join(s.journal, "notified:"+n.Cluster+":"+n.Block) // no label has a colon
+	if owner := loadHistory(stem + ".json").SwarmID; owner != "" && s.swarmID(owner) != owner {
+		stem += ":" + s.cfg.Cluster.ID
+	}
+	return stem + ".json"
+}
+
+// swarmID returns the configured ID, or else the fallback.
+func (s *Session) swarmID(fallback string) string {
+	if s.cfg == nil || s.cfg.Cluster.ID == "" {
+		return fallback
+	}
+	return s.cfg.Cluster.ID
 }
 
 // readHistory returns an empty history where none can be read.
-func (s *Session) readHistory(n verdict.Night) (h verdict.History) {
-	if text, err := os.ReadFile(s.historyFile(n)); err == nil {
+func (s *Session) readHistory(n verdict.Night) verdict.History {
+	return loadHistory(s.historyFile(n)).History
+}
+
+func loadHistory(file string) (h storedHistory) {
+	if text, err := os.ReadFile(file); err == nil {
 		_ = json.Unmarshal(text, &h)
 	}
 	return h
 }
 
 func (s *Session) writeHistory(n verdict.Night, h verdict.History) {
-	text, err := json.Marshal(h)
+	file := s.historyFile(n)
+	text, err := json.Marshal(storedHistory{h, s.swarmID(loadHistory(file).SwarmID)})
 	if err = errors.Join(err, os.MkdirAll(s.journal, 0o700)); err == nil {
-		err = atomicfile.Write(s.historyFile(n), append(text, '\n'))
+		err = atomicfile.Write(file, append(text, '\n'))
 	}
 	if err != nil {
 		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The result of backup " + n.Block + " could not be noted for the next message",

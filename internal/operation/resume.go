@@ -40,6 +40,9 @@ func (s *Session) cutRuns() ([]cutRun, error) {
 	}
 	var list []cutRun
 	for _, j := range journals {
+		if j.IsOfOtherSwarm(s.cfg.Cluster.ID) {
+			continue
+		}
 		c := cutRun{Journal: j}
 		if c.plan, c.digest, err = planfile.Decode(j.PlanBytes); err != nil {
 			c.broken = fmt.Errorf("the journal of an unfinished run in %s: %w", j.Dir, err)
