@@ -55,6 +55,10 @@ func (w *World) authorizeAtServers(ctx context.Context, h *host.Host, s ports.Sc
 }
 
 func failedLogin(label, node, public string, l host.ServerLogin, notAdded, refused error) loginFailure {
+	if l.Port == 22 && strings.HasSuffix(strings.ToLower(l.Host), ".your-storagebox.de") {
+		return loginFailure{label, "On port 22, a Storage Box ignores keys in OpenSSH's format, such as the schedule's.",
+			fmt.Sprintf("Turn on SSH support for the box, and check that your own key logs you in on port 23. Write that port into the repository's url, as in sftp://%s@%s:23/~/DIRECTORY.", l.User, l.Host)}
+	}
 	byHand := fmt.Sprintf("Add the key in the settings of the user %s on %s, or type this there as root, with the file that sshd reads:\n$ printf '\\n%%s\\n' 'restrict %s' >>~%[1]s/.ssh/authorized_keys\n", l.User, l.Host, public)
 	if notAdded != nil {
 		return loginFailure{label, "requeen can't add the schedule's key there: " + words.Sentence(notAdded.Error()), byHand}
