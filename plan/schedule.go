@@ -80,10 +80,16 @@ func (p *planner) declaredSchedules() {
 		p.revoke(n)
 	}
 	for _, b := range cluster.SortedBackups(p.cluster.Declared) {
-		if b.Schedule != nil {
+		if b.Schedule != nil && !p.awaitsDocker(b.Schedule.On) {
 			p.schedule(b)
 		}
 	}
+}
+
+// awaitsDocker reports whether a node needs Docker before a recovery can be planned.
+func (p *planner) awaitsDocker(node string) bool {
+	n := p.cluster.Node(node)
+	return p.cluster.Observed.Swarm == nil && n != nil && cluster.LacksDocker(&n.Host)
 }
 
 // unschedule takes a schedule away that is not declared on this node.

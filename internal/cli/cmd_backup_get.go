@@ -63,7 +63,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	cmd.Flags().StringVar(&opts.URL, "url", "", "use the repository at `URL`; needs no configuration")
 	cmd.Flags().StringVar(&opts.Identity, "identity", "", "with -url: decrypt with the key (identity) in `FILE`")
 	cmd.Flags().StringArrayVar(&opts.VerifyKeys, "verify-key", nil, "with -url: only accept backups signed with the public key `KEY`; may be repeated")
-	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "with -url: the cluster `NAME`, if the repository has several")
+	cmd.Flags().StringVar(&opts.Cluster, "cluster", "", "with -url: the cluster `NAME`, if the repository has several with the nodes of -host")
 	cmd.Flags().StringArrayVar(&hosts, "host", nil, "give a node a new host, as `NODE=HOST`: m1=ssh://USER@ADDRESS, or w1=m1 for that of another node; may be repeated")
 	return cmd
 }

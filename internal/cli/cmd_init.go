@@ -72,7 +72,7 @@ key in the environment variable UNLOCK_KEY.`,
 	}
 	cmd.Flags().StringVar(&f.from, "from", "", "`MANAGER` of the swarm, as ssh://USER@HOST[:PORT], or local for this machine")
 	cmd.Flags().StringVar(&f.out, "out", ".", "write into `DIR`, and create it if needed")
-	cmd.Flags().StringVar(&f.name, "name", "swarm", "`NAME` of the cluster, and of its directory in every repository")
+	cmd.Flags().StringVar(&f.name, "name", "", "`NAME` of the cluster, and of its directory in every repository (default: that of the swarm's backups or schedule, or else a new one from the hostname)")
 	cmd.Flags().StringVar(&f.become, "become", "", "`HOW` to become root: sudo (default: sudo, if the user is not root)")
 	mayBe(cmd, "become", "sudo")
 	cmd.Flags().StringVar(&f.repository, "repository", "", "`URL` of the repository for backups, such as file:///mnt/nas/swarm-backups or sftp://user@nas/~/swarm-backups")
@@ -89,6 +89,10 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	from, err := f.connection()
 	if err != nil {
 		return err
+	}
+	isNamed := cmd.Flags().Changed("name")
+	if !isNamed {
+		f.name = genericName
 	}
 	if err := cmp.Or(f.judge(), f.checkVariables(), roomFor(f.out)); err != nil {
 		return err
@@ -108,6 +112,9 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	if err != nil {
 		return err
 	}
+	if !isNamed {
+		a.nameCluster(ctx, &in)
+	}
 	made := a.adoptWithRepository(ctx, in, newKey != "")
 	if made.Diagnostics.HasErrors() {
 		return made.Diagnostics
@@ -119,7 +126,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 	}
 	var used *status.Applications
 	if !in.ForRecovery {
-		st, err := a.look(ctx, f.name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
+		st, err := a.look(ctx, in.Name, made.Config.Nodes, observe.Options{Storage: true, SizeTime: initSizeTime})
 		if err != nil {
 			return err
 		}
@@ -150,7 +157,7 @@ func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey
 	}
 	for _, r := range a.CheckRepositories(ctx, made.Config) {
 		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root
-		in.IsUnused = r.Usable && r.Backups == 0 && !mayBeUnmounted
+		in.IsUnused = r.Backups == 0 && (in.IsUnused || r.Usable && !mayBeUnmounted)
 		made = adopt.Config(in)
 		made.Diagnostics = append(made.Diagnostics, asWarnings(r.Diagnostics())...)
 		if r.Backups > 0 && hasNewKey {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
@@ -109,6 +110,8 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	switch {
 	case h.Problem != nil:
 		d.Code, d.Detail, d.Remedy = h.Problem.Code, h.Problem.Text, h.Problem.Remedy
+	case cluster.LacksDocker(h):
+		d.Detail, d.Remedy = "Docker is not installed there.", "Install Docker there. "+replacementAdvice
 	case h.SwarmDir.Role == schema.RoleWorker || h.Engine.Active() && !h.Engine.ControlAvailable:
 		d.Detail = "It is a worker, and only managers know the swarm."
 		if managers := managerAddresses(h); len(managers) > 0 {
@@ -119,7 +122,8 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	case h.Engine.Problem != nil:
 		d.Code, d.Detail = h.Engine.Problem.Code, strings.TrimSuffix(h.Engine.Problem.Text, ".")+". Its disk has no state of a manager"
 	case h.Engine.Swarmless():
-		d.Detail = "Docker there is not in a swarm, and its disk has no state of a manager."
+		d.Detail = "Docker there is not in a swarm, and its disk has no state of a manager. A swarm of this one host is all that requeen needs: containers and Compose projects run on as they are."
+		d.Remedy = swarmInitAdvice(h)
 	case why != nil:
 		d.Code, d.Detail, d.Remedy = why.Code, why.Text, why.Remedy
 	default:
@@ -127,6 +131,18 @@ func noSwarm(from string, h *state.Host, why *state.Problem) error {
 	}
 	d.Detail = strings.TrimSuffix(d.Detail, ".") + ". Nothing was written."
 	return d
+}
+
+const replacementAdvice = "If this host was in a swarm, or replaces a lost one, make no new swarm. Use another manager in -from, or a backup (see requeen explain recovery)"
+
+// swarmInitAdvice says how a host with plain containers becomes a swarm.
+func swarmInitAdvice(h *state.Host) string {
+	liveRestore := "Leave live-restore off: Docker allows no swarm with it."
+	if h.HasLiveRestore() {
+		liveRestore = `Docker allows no swarm with live-restore, so set "live-restore": false in /etc/docker/daemon.json, and run systemctl reload docker.`
+	}
+	return replacementAdvice + ". Otherwise block the ports that a swarm opens in your firewall: 2377/tcp, 7946/tcp, 7946/udp and 4789/udp. " +
+		liveRestore + " Then type this there, and run requeen init again:\n$ docker swarm init"
 }
 
 // managerAddresses are those of the managers that a node knew last.

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -79,6 +81,9 @@ func (c *Cluster) ByHand() string {
 	if c.Condition.Name == Foreign && c.Identity.old != "" {
 		return c.Identity.Problem.Remedy
 	}
+	if bare := lists.Filter(c.Nodes, func(n *Node) bool { return LacksDocker(&n.Host) }); c.Condition.Name == Unknown && slices.ContainsFunc(bare, (*Node).IsManager) {
+		return fmt.Sprintf("Install Docker on %s, and don't run docker swarm init. Then plan again.", Names(bare))
+	}
 	if alive := c.namedAlive(); c.Condition.Name == Unknown && len(alive) > 0 {
 		return fmt.Sprintf("recovery { assume_dead } names %s, but an ssh server answers there, so a manager may still be running. Switch the machine off, or make the login work. Then plan again.", words.List(alive))
 	}
@@ -97,6 +102,12 @@ func (c *Cluster) ByHand() string {
 	}
 	return fmt.Sprintf("Two swarms run with the same ID. Stop the engines of the older one: %s. What was changed there since the split stays only on their disks. Leave the newer one running: %s (%s). Then plan again, and the stopped managers join it.",
 		strings.Join(older, "; "), words.List(newer.managers), EpochName(newer.epoch))
+}
+
+// LacksDocker reports whether a host has neither the docker program nor the unit of an engine.
+func LacksDocker(h *state.Host) bool {
+	hasUnit := h.Service.Unit != "" || h.Service.FileState == "masked"
+	return h.Service.NoClient && !hasUnit && h.SwarmDir.Problem == nil
 }
 
 // bringOver is what to type where a manager was put into another swarm while others hold the state of

@@ -184,6 +184,9 @@ func notDialled(node string, s state.Service) (e state.Engine, may bool) {
 			text = "no unit of an engine was found, and dialling the socket could start one"
 			remedy = "Set engine { service } of this node to the systemd unit that runs its engine."
 		}
+		if s.Unit == "" && s.NoClient {
+			text, remedy = "Docker is not installed", "Install Docker on that host, and don't run docker swarm init. Then plan again."
+		}
 		if s.FileState == "masked" {
 			text = "the unit of its engine is masked, and is not dialled or started"
 			remedy = "Run systemctl unmask on that host, unless it is masked on purpose."

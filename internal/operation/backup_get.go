@@ -186,8 +186,13 @@ func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error)
 		return opened{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
 	case name == "":
-		return opened{}, diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
-			Detail: "They are: " + strings.Join(clusters, ", ") + ".", Remedy: "add -cluster NAME"}
+		stored, err := StoredClusters(ctx, opts.URL)
+		if err == nil {
+			name, err = chooseCluster(stored, opts.Hosts)
+		}
+		if err != nil {
+			return opened{}, err
+		}
 	}
 	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}

@@ -246,6 +246,7 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\n", opts.Name, age.Round(time.Second), opts.Fresh)
 		}
 	}
+	p.Summary = strings.TrimPrefix(p.Summary, "partial, ") // it would read as if the backup lacked data
 	raw, digest, err := planfile.Encode(p)
 	if err != nil {
 		return err

@@ -102,7 +102,12 @@ func (s *Session) printPlan(p *plan.Plan, digest string) error {
 	if changes != nil {
 		s.Screen(s.Out).RestoreDiff(*changes)
 	}
-	s.Screen(s.Out).Plan(p, digest)
+	screen := s.Screen(s.Out)
+	screen.IsBackupRun = s.only != ""
+	if p.Recovery != nil && s.pool != nil && s.seen != nil {
+		screen.Traffic = trafficNote(s.cfg, s.seen, p, s.effects().Direct)
+	}
+	screen.Plan(p, digest)
 	return nil
 }
 

@@ -19,7 +19,7 @@ const longPlan = 8
 
 // partial warns above the steps, and again below those of a long plan.
 func (s Screen) partial(p *plan.Plan) {
-	if text := PartialText(p); text != "" {
+	if text := PartialText(p); text != "" && !s.IsBackupRun {
 		s.printf("%s\n", s.paint(yellow, "Warning: this plan is partial"))
 		s.paragraph("  ", text)
 		s.printf("\n")

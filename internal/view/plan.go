@@ -20,6 +20,9 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		s.labelled("", "Undecided:", "requeen can't tell before "+stamp(p.UndecidedUntil)+" if the quorum is lost; plan waits until then")
 	}
 	s.recovery(p.Recovery)
+	if s.Traffic != "" {
+		s.labelled("", "Traffic:", s.Traffic)
+	}
 	if !p.Expires.IsZero() {
 		why := "brings back what was deleted"
 		if slices.ContainsFunc(p.Steps, plan.Step.Destroys) {

@@ -22,6 +22,10 @@ type Screen struct {
 	Verbose bool
 	// Reasons is the command that tells the reason for each backup that a plan deletes or keeps, "" for none.
 	Reasons string
+	// IsBackupRun omits the warning that a plan is partial: the command is for one backup block.
+	IsBackupRun bool
+	// Traffic says how much of a recovery passes through this machine, "" for nothing.
+	Traffic string
 }
 
 type style string

@@ -18,6 +18,9 @@ import (
 	"github.com/requeen/requeen/internal/pages"
 )
 
+// startNight runs the only schedule of a host.
+const startNight = `systemctl start "requeen-schedule-$(ls /var/lib/requeen/schedules).service"`
+
 // TestFirstHour types the README's commands for the lab's sample, and then lets a good and a bad night pass.
 // Its hosts have the oldest engine and the oldest restic that requeen supports.
 func TestFirstHour(t *testing.T) {
@@ -37,10 +40,9 @@ func TestFirstHour(t *testing.T) {
 	}
 	_, _ = <-messages, <-messages
 
-	const night = "systemctl start requeen-schedule-swarm:state.service"
 	s.does("status")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
-	s.on("m1", night)
+	s.on("m1", startNight)
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.prints(s.does("backup", "verify", "latest"), "restic")
 	s.does("status")
@@ -53,7 +55,7 @@ func TestFirstHour(t *testing.T) {
 
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID)
 	s.on("w1", "sed -i /requeen-schedule/d /root/.ssh/authorized_keys")
-	s.on("m1", "! "+night)
+	s.on("m1", "! "+startNight)
 	if len(messages) != 1 {
 		t.Fatalf("a night without the worker has sent %d messages", len(messages))
 	}

@@ -68,15 +68,16 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 		t.Errorf("the notes were %q and are %q: %v", notes, have, err)
 	}
 	s.hasOnlyKeyOf(server.Name, nas.Name, own)
-	s.on(server.Name, "systemctl start requeen-schedule-swarm:state.service")
+	s.on(server.Name, startNight)
 	s.prints(s.does("-chdir=prod", "plan"), "nothing to do")
 }
 
 // hasOnlyKeyOf asserts that the NAS has its own keys, and one line for the schedule on a node.
 func (s *shop) hasOnlyKeyOf(node, nas, own string) {
 	s.t.Helper()
-	public := s.on(node, "cut -d' ' -f1,2 /var/lib/requeen/schedules/swarm:state/ssh/key.pub")
-	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-swarm:state@%s:/backups/swarm", own, public, state.MachineMark(s.on(node, "cat /etc/machine-id")))
+	schedule := s.on(node, "ls /var/lib/requeen/schedules")
+	public := s.on(node, "cut -d' ' -f1,2 /var/lib/requeen/schedules/"+schedule+"/ssh/key.pub")
+	want := fmt.Sprintf("%s\nrestrict %s requeen-schedule-%s@%s:/backups/swarm", own, public, schedule, state.MachineMark(s.on(node, "cat /etc/machine-id")))
 	if have := s.on(nas, "cat "+nasKeys); have != want {
 		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s", have, want)
 	}
