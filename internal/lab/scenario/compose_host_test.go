@@ -35,7 +35,7 @@ docker exec notes-app-1 sh -c 'echo milk >/data/list'`
 
 const removeDockerScript = `set -e
 systemctl stop docker.socket docker
-tar -cPf /root/docker.tar --remove-files $(which docker dockerd) $(systemctl show -p FragmentPath --value docker.service docker.socket)
+tar -cPf /root/docker.tar --remove-files $(which docker dockerd) /etc/init.d/docker $(systemctl show -p FragmentPath --value docker.service docker.socket)
 systemctl daemon-reload`
 
 // TestComposeHost backs up a host that had no swarm, beside a second server in the same repository. The recovery
@@ -79,7 +79,6 @@ func TestComposeHost(t *testing.T) {
 	s.refuses([]string{"Install Docker"}, initOf(server.Name, "bare")...)
 	s.does("backup", "get", "-config", "-out", "prod", "-url", url, "-identity", s.identity(), "-host", "m1=ssh://root@"+server.Address)
 	bare := s.run("-chdir=prod", "plan")
-	t.Log(bare.both())
 	s.prints(bare, "Install Docker")
 	if bare.status != 1 || strings.Contains(bare.both(), "assume_dead") {
 		t.Errorf("the plan for a host without Docker has steps or other advice: exit %d", bare.status)
@@ -96,7 +95,7 @@ func TestComposeHost(t *testing.T) {
 	key := s.on(server.Name, "cd /root/.ssh && ssh-keygen -q -t ed25519 -N '' -f id_ed25519 && ssh-keyscan "+nas.Address+" >>known_hosts 2>/dev/null && cat id_ed25519.pub")
 	s.on(nas.Name, "echo '"+key+"' >>"+nasKeys)
 	out := s.on(server.Name, "cd /root && requeen backup get -config -out prod -url "+url+" -identity identity.txt "+local+
-		" && requeen -chdir=prod apply -auto-approve -approve=RQ125 2>&1")
+		" && requeen -chdir=prod apply -auto-approve -approve=RQ121,RQ125 2>&1")
 	t.Log(out)
 	if strings.Contains(out, "pass through this machine") {
 		t.Error("a recovery on the new host advises running it there")
