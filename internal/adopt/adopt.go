@@ -33,7 +33,7 @@ type Input struct {
 	Repository string   // the URL of the repository; "" = DefaultRepository
 	Recipients []string // may be empty: then they are left to fill in
 	Identity   string   // absolute; may be empty
-	IsUnused   bool     // the repository was read, and has no backups of this cluster
+	IsUnused   bool     // the repository is known to have no backups under this name
 
 	// Schedule may be nil. Without a node it runs on the node FromID.
 	Schedule                   *schema.Schedule
