@@ -80,7 +80,7 @@ func TestPanelCapRover(t *testing.T) {
 		s := newLayout(t, "captain", "sid", (*lab.Lab).DeployCapRover, "/shop")
 		s.followsCapRoverAdvice()
 		s.namesDependencyOfContainer()
-		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services run")
+		s.prints(s.recoversWithoutAnEdit("sid"), "6 of 6 services and 2 of 2 containers run")
 		s.servesSites("/shop")
 		if target := s.on(s.manager, "readlink /captain/data/letsencrypt/live/index.html"); target != "../archive/cert1.pem" {
 			t.Errorf("the certificate's link leads to %q", target)
