@@ -90,7 +90,7 @@ type SetAside struct {
 	Path      string    `json:"path"`
 	ChangedAt time.Time `json:"changed_at,omitzero"` // the host's clock
 	HasRaft   bool      `json:"has_raft,omitempty"`
-	Bytes     int64     `json:"bytes"` // allocated; not counted of data
+	Bytes     int64     `json:"bytes"` // allocated; of data the size of the files, 0 where not counted
 	// DataOf is the place whose former data it holds, empty of a swarm's state.
 	DataOf  string `json:"data_of,omitempty"`
 	Restore string `json:"restore,omitempty"` // of data: the restore that left it, on this host
