@@ -140,7 +140,7 @@ func (w *World) openBack(ctx context.Context, repo *repository.Repository, b *st
 }
 
 // loaderRoom is what reading a raft log takes beside the copy: swarmkit's own
-// loader works on a further copy of it, and preallocates two segments.
+// loader works on a further copy of it.
 const loaderRoom = 192 << 20
 
 // privateCopy is a swarm directory in private storage: the tar as the host

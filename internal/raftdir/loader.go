@@ -11,8 +11,12 @@ import (
 	"syscall"
 
 	"github.com/moby/swarmkit/v2/manager/state/raft/storage"
+	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/raft/v3/raftpb"
 )
+
+// etcd preallocates segments of 64 MB, and this package's directories are in memory. An engine reads a segment of any size.
+func init() { wal.SegmentSizeBytes = 64 << 10 }
 
 // proveLoads runs swarmkit's own loader, which repairs, migrates and zeroes
 // files, on a scratch copy of raft/ that is removed again, and compares what it
@@ -100,6 +104,7 @@ func copyFiles(ctx context.Context, from, to, sub string) error {
 	return nil
 }
 
+// copySparse keeps one block of the zeros at a file's end. The loader would allocate all of them.
 func copySparse(from, to string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
@@ -112,16 +117,17 @@ func copySparse(from, to string) (err error) {
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
 	buf, zeros, size := make([]byte, 64<<10), make([]byte, 64<<10), int64(0)
-	for {
+	for end := int64(0); ; {
 		n, rerr := io.ReadFull(in, buf)
 		if !bytes.Equal(buf[:n], zeros[:n]) {
+			end = size + int64(n)
 			if _, err := out.WriteAt(buf[:n], size); err != nil {
 				return err
 			}
 		}
 		size += int64(n)
 		if errors.Is(rerr, io.EOF) || errors.Is(rerr, io.ErrUnexpectedEOF) {
-			return out.Truncate(size)
+			return out.Truncate(min(size, end+int64(len(buf))))
 		}
 		if rerr != nil {
 			return rerr

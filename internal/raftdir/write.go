@@ -43,29 +43,7 @@ func (n *successor) writeLog(ctx context.Context, raftDir string) error {
 		err = logger.SaveEntries(n.state, []raftpb.Entry{n.entry})
 	}
 	logger.Close(ctx) // it tells no error: prove reads what came of it
-	if err != nil {
-		return err
-	}
-	return dropZeros(filepath.Join(raftDir, filepath.Base(fileWAL)))
-}
-
-// dropZeros turns the blocks that the log preallocates, 64 MB of zeros in
-// memory, into holes.
-func dropZeros(walDir string) error {
-	names, err := storage.ListWALs(walDir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		file := filepath.Join(walDir, name)
-		if err := copySparse(file, file+".sparse"); err != nil {
-			return err
-		}
-		if err := os.Rename(file+".sparse", file); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // setModes gives every file and directory the mode that an engine writes it
