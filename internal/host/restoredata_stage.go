@@ -50,7 +50,7 @@ func (h *Host) buildTree(ctx context.Context, r DataRestore, attempt string) err
 	case err == nil || errors.Is(err, staging.ErrEnded):
 		return cmp.Or(failure, err)
 	case errors.As(err, new(*staging.NoRoomError)):
-		return h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), "")
+		return h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.roomRemedy(ctx))
 	}
 	return err
 }

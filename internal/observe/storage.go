@@ -9,18 +9,26 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // storage asks the hosts what they keep for applications, where the options say so.
 func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for i := range rows {
+		h := &rows[i].host
+		if m, reached := l.ports.machine(h.Name); reached && (l.o.SizeTime > 0 || l.o.VolumeHolders) {
+			wg.Go(func() { host.MeasureAsides(ctx, h.SetAsides, m.Sizes) })
+		}
+	}
 	if !l.o.Storage {
 		return
 	}
 	listed := applications.NewestData(s.Cluster, s.OwnRepositories())
 	recorded := applications.RecordedPaths(s.Cluster, s.Repositories)
-	var wg sync.WaitGroup
 	for i := range rows {
 		r := &rows[i]
 		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.
@@ -29,7 +37,6 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 			wg.Go(func() { l.storageOf(ctx, r, s.Swarm, listed, recorded) })
 		}
 	}
-	wg.Wait()
 }
 
 // storageOf leaves a node unchecked whose engine does not answer in time.

@@ -73,7 +73,9 @@ func (j *judge) aside(a Aside) {
 	}
 	details := []string{words.RoundSize(a.Bytes)}
 	if a.DataOf != "" {
-		what, details = "an application's data", nil // which are not counted
+		if what = "an application's data"; a.Bytes == 0 { // not counted
+			details = nil
+		}
 	}
 	if !a.ChangedAt.IsZero() {
 		details = append(details, "changed "+ago(j.in.Now, a.ChangedAt))

@@ -27,7 +27,7 @@ func (j *judge) room(n Node, h *state.Host) {
 	lacks := func(remedy, format string, args ...any) {
 		j.find(NeedsHand, diag.NoRoom, n.Name, n.Name+" has only "+fmt.Sprintf(format, args...), remedy)
 	}
-	const inRoot = "Free some space there: a full disk can damage Docker's state. To see what uses it: docker system df"
+	inRoot := state.WithAsideAdvice("Free some space there: a full disk can damage Docker's state.", h.SetAsides) + " To see what uses it: docker system df"
 	isRootLow := hasRootRoom(d) && (d.RootFreeBytes < least || cluster.LacksRootBytes(d))
 	if isRootLow {
 		lacks(inRoot, "%s of %s free in Docker's data root (limit %s).", words.RoundSize(d.RootFreeBytes), words.RoundSize(d.RootTotalBytes), words.RoundSize(max(least, cluster.ExtraRoom)))
@@ -39,7 +39,7 @@ func (j *judge) room(n Node, h *state.Host) {
 	if n.Role != schema.RoleManager || isOneDisk && (isRootLow || cluster.LacksRootInodes(d)) {
 		return
 	}
-	const forCopies = "Free some space there. A full disk stops a manager."
+	forCopies := state.WithAsideAdvice("Free some space there. A full disk stops a manager.", h.SetAsides)
 	if isKnown := d.TotalBytes != 0 || d.FreeBytes != 0; isKnown && d.FreeBytes < least {
 		lacks(forCopies, "%s of %s free (limit %s; a backup needs %s there).", words.RoundSize(d.FreeBytes), words.RoundSize(d.TotalBytes), words.RoundSize(least), words.RoundSize(d.Bytes))
 	}

@@ -32,7 +32,9 @@ func (s Screen) Asides(list []status.Aside, now time.Time) {
 			}
 			size := words.Size(a.Bytes)
 			if a.DataOf != "" {
-				what, size = "an application's data", "not counted"
+				if what = "an application's data"; a.Bytes == 0 {
+					size = "not counted"
+				}
 			}
 			changed := ""
 			if !a.ChangedAt.IsZero() {

@@ -47,7 +47,7 @@ list_recoveries() {
 }
 
 # Tells how far restores of data have come, and what they set aside or left beside the
-# places of the data. How much it is, is not told: to count it takes long. To look at a
+# places of the data. MeasureAsides counts the bytes, which takes long. To look at a
 # share whose server is gone never ends: all places are asked at once, and one that gives
 # no answer tells nothing of what is beside it.
 list_data_asides() {
