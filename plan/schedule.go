@@ -21,7 +21,7 @@ const scheduleTimeout = 300 * time.Second
 
 // scheduleFormat is raised when what is put on a host for the same declaration is
 // another one than before.
-const scheduleFormat = 7
+const scheduleFormat = 8
 
 // freshAt is how old a backup may be for a run at a time of day to make no other.
 const freshAt = time.Hour

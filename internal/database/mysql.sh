@@ -130,7 +130,6 @@ copy() { # DIRECTORY SCRATCH
 	cd "$data" || exit 1
 	command -v tar >/dev/null || fail "the image has no tar"
 	mysql_login
-	{ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null # where memory runs out, the copy ends and not the server
 
 	# What is there is of a copy that runs, or of one that ended with an earlier run of this container.
 	! grep -qsF "$scratch" "/proc/$(cat "$scratch/owner" 2>/dev/null || echo none)/cmdline" || fail "another copy of it is being made"

@@ -28,7 +28,8 @@ type Exec struct {
 }
 
 // streamedScript ends only once the mark after the program's output has been read, as trialScript does.
-const streamedScript = `"$@" %s; status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
+// When memory runs out, the kernel kills the program before the container's server.
+const streamedScript = `({ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null; exec "$@") %s; status=$?; printf '%%s%%03d' "$0" $status; read -r _; exit $status`
 
 // Exec runs a program in a container, and returns its exit status.
 func (c *Client) Exec(ctx context.Context, e Exec) (status int, err error) {

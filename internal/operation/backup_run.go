@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host/systemd"
+	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/plan"
@@ -216,8 +217,16 @@ type waitError struct{ error }
 
 func (e waitError) Unwrap() error { return e.error }
 
+// isExpendable reports whether afterRun would undo all that a killed run leaves. It runs no after command.
+func (s *Session) isExpendable(opts BackupRunOptions) bool {
+	return opts.Last != "" && !slices.ContainsFunc(s.cfg.Backup(opts.Name).Data, func(d schema.Data) bool { return d.After != nil })
+}
+
 // tryBackup makes the backup unless it need not be made.
 func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
+	if s.isExpendable(opts) {
+		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
+	}
 	if err := s.checkPlace(ctx, opts); err != nil {
 		return err
 	}

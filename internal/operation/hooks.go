@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/plan"
@@ -201,6 +203,7 @@ func (s *Session) runHook(name string, command []string, e hookEvent) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), hookTime)
 	defer cancel()
+	defer process.SetOOMScore(os.Getpid(), process.OOMNormal)() // a hook may send the alarm, or start an application
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stdin = bytes.NewReader(append(text, '\n'))
 	cmd.Stdout, cmd.Stderr = s.Err, s.Err

@@ -17,7 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-var errKilled = errors.New("its container has ended, or its tools were killed")
+var errKilled = errors.New("its container has ended, or its tools were killed, as when memory runs out")
 
 // inDatabase runs a script in a server's container, as the server's user. It returns what that wrote to its
 // standard error.

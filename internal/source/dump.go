@@ -108,6 +108,8 @@ func (r *Reader) InService(ctx context.Context, node, service string, e engine.E
 		switch {
 		case len(last.Kept) == 0 && (status == 126 || status == 127):
 			return fmt.Errorf("the container of %s has no sh", service)
+		case status == 137:
+			return fmt.Errorf("the command of %s ended with status 137: %w", service, errKilled)
 		case status != 0:
 			return fmt.Errorf("the command in the container of %s ended with status %d, and said: %s", service, status, said)
 		}

@@ -15,6 +15,7 @@ import (
 	"os/signal"
 	"path"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -132,6 +133,7 @@ func (h *hostHelper) answer(ctx context.Context, q request) (a answer, err error
 		a.Archives, err = h.saveImages(ctx, *q.Images)
 	case q.LayOut != nil:
 		err = h.layOut(q.LayOut)
+		debug.FreeOSMemory() // restic runs next
 	case q.Locate != nil:
 		a.Located = lists.Map(q.Locate, h.locate)
 	case q.Settle != nil:

@@ -3,6 +3,7 @@
 # Arguments: MACHINE PATH WITNESS RENAME EXCLUDE…, of which the last are options of tar for a file and for a directory.
 need stat readlink
 guard_machine "$1"
+oom_score 1000
 if [ -f "$2" ]; then
 	file=$(readlink -e -- "$2") && cd -P -- "${file%/*}/" || refuse 101 "$2 can't be read"
 	echo requeen-file >&2

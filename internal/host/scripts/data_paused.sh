@@ -33,14 +33,14 @@ trap '' HUP INT PIPE TERM
 tar_options
 # shellcheck disable=SC2086
 said=$(timeout 10 docker -H "$socket" pause $containers 2>&1) &&
-	said=$(set -f && existing | timeout -s KILL "$seconds" tar $options --one-file-system "$@" --null --no-unquote --files-from=- 2>&1 >&3)
+	said=$(oom_score 1000 && set -f && existing | timeout -s KILL "$seconds" tar $options --one-file-system "$@" --null --no-unquote --files-from=- 2>&1 >&3)
 status=$?
 # shellcheck disable=SC2086
 resumed=$(docker -H "$socket" unpause $containers 2>&1) && systemctl --no-block stop "$unit.timer"
 ended=$?
 trap - HUP INT PIPE TERM
 
-[ "$status" != 137 ] || refuse 101 "its files were not copied within $seconds s"
+[ "$status" != 137 ] || refuse 101 "its files were not copied within $seconds s, or memory ran out"
 [ "$status" = 0 ] || refuse 101 "the pause has failed with status $status: $(reason "$said")"
 [ "$ended" = 0 ] || refuse 101 "a container has ended in the pause: $(reason "$resumed")"
 exec cat <&4

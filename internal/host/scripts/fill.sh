@@ -3,5 +3,6 @@
 dir=$1
 [ "$6" = 0 ] || lock_host
 guard_machine "$4"
+oom_score 1000
 guard_token "$2" "$3"
 exec "$5" host-helper fill

@@ -8,6 +8,11 @@
 PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin:/run/current-system/sw/bin
 umask 077
 
+# Scripts that move data set 1000, so the kernel kills them first when memory runs out. The others may end a pause or
+# start an application, and must not inherit the score of a scheduled run.
+oom_score() { { echo "$1" >/proc/self/oom_score_adj; } 2>/dev/null || :; }
+oom_score 0
+
 refuse() { # STATUS TEXT
 	printf 'requeen: %s\n' "$2" >&2
 	exit "$1"

@@ -8,6 +8,7 @@ if [ "$5" = helper ]; then
 	exec "$6" host-helper put-back
 fi
 guard_machine "$4"
+oom_score 1000
 need tar stat id sync
 case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
 # Whoever owns the directory above may have put something else there since.

@@ -5,7 +5,9 @@ restic_session() { # PROGRAM DIR; the first line of the standard input is the pa
 	need "$restic" cat
 	IFS=' ' read -r RESTIC_PASSWORD restic_direct || refuse 101 "no password has arrived for restic"
 	unset RESTIC_PASSWORD_FILE RESTIC_PASSWORD_COMMAND RESTIC_REPOSITORY_FILE RESTIC_KEY_HINT # root may use restic too
-	export RESTIC_PASSWORD
+	export RESTIC_PASSWORD GOGC="${GOGC:-20}"
+	oom_score 1000
+	! mkdir -p "$restic_cache" 2>/dev/null || export TMPDIR="$restic_cache" # for its packs: /tmp may be memory
 	exec 3<&0 4>&1 </dev/null >&2
 	[ -z "$restic_direct" ] || restic_reaches
 }

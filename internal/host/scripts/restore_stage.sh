@@ -48,6 +48,7 @@ build_tree() { # ATTEMPT HELPER LINKS YIELDS
 		{ printf '%s\n' "$2" >"$rec/linked" && sync "$rec/linked" "$rec"; } || refuse 104 "$rec can't be written"
 	fi
 	[ "$4" != 1 ] || yield_to_applications
+	oom_score 1000
 	exec "$2" host-helper stage "$aside.part.$1" "$place"
 }
 

@@ -51,6 +51,9 @@ type ExitError struct {
 	Stderr string // its end, at most 8 KiB
 }
 
+// statusKilled is a shell's status after SIGKILL has ended its command.
+const statusKilled = 137
+
 // remarks are how lines of tar end that name no reason for its failure: it goes on after one, and
 // tells of each file that changes, and of each socket.
 var remarks = []string{": Exiting with failure status due to previous errors", ": Error is not recoverable: exiting now",
@@ -59,6 +62,9 @@ var remarks = []string{": Exiting with failure status due to previous errors", "
 
 // Error gives the status and the last line that the command wrote, but for tar's remarks.
 func (e *ExitError) Error() string {
+	if e.Status == statusKilled {
+		return e.Host + ": the command was killed, probably because the host ran out of memory"
+	}
 	text := words.LastLine(e.Stderr)
 	for _, line := range slices.Backward(strings.Split(e.Stderr, "\n")) {
 		line = strings.TrimSpace(line)

@@ -62,7 +62,8 @@ type ScheduleOpen struct{ Home, System, Tmp, Commands bool }
 const longestRun = 12 * 3600
 
 // serviceText is what a run is. It leaves what the run needs: root, the engine's socket,
-// systemd (which asks for CAP_SYS_ADMIN), ssh, and writing to any repository.
+// systemd (which asks for CAP_SYS_ADMIN), ssh, and writing to any repository. OOMPolicy lets the run report a restic
+// that the kernel has killed. The run sets its own OOM score: OOMScoreAdjust would apply to ExecStopPost too.
 const serviceText = `# Of requeen: it is replaced and removed by the plan.
 [Unit]
 Description=requeen: backup %[1]s of cluster %[2]s
@@ -73,6 +74,7 @@ Wants=network-online.target requeen-schedule-%[6]s.target
 Type=oneshot
 User=root
 UMask=0077
+OOMPolicy=continue
 %[7]sExecStart=%[3]s
 KillMode=%[8]s
 TimeoutStartSec=%[5]d
@@ -124,7 +126,7 @@ func (u ScheduleUnits) environment() string {
 	return fmt.Sprintf("Environment=%q\n", "RQ_RESTIC="+strings.ReplaceAll(u.Restic, "%", "%%"))
 }
 
-// missed lets the timer take a run that its host does not live to the end of, as in a power cut, for
+// missed lets the timer take a run that its host does not live to the end of, as in a power cut or a reboot, for
 // one that it has missed: services that the run had brought to rest would else have no tasks until
 // the next one. That may be a week away, and this run may itself make up for one that was due days
 // ago. A timer that counts from its start begins anew with the host anyway.
@@ -132,7 +134,8 @@ func (u ScheduleUnits) missed(s Job) string {
 	if u.At == "" {
 		return ""
 	}
-	const text = "ExecStartPre=-/bin/touch -d \"8 days ago\" %[1]s\nExecStopPost=-/bin/touch %[1]s\n"
+	const text = "ExecStartPre=-/bin/touch -d \"8 days ago\" %[1]s\n" +
+		`ExecStopPost=-/bin/sh -c '[ "$$(systemctl is-system-running)" = stopping ] || touch "$$0"' %[1]s` + "\n"
 	return fmt.Sprintf(text, "/var/lib/systemd/timers/stamp-requeen-schedule-"+s.name()+".timer") // by which systemd knows when it ran last
 }
 

@@ -18,7 +18,7 @@ func TestAPowerCutIsMadeUpFor(t *testing.T) {
 	u := theUnits()
 	const stamp = " /var/lib/systemd/timers/stamp-requeen-schedule-prod:state.timer\n"
 	text := u.service(theJob)
-	for _, want := range []string{"\nExecStartPre=-/bin/touch -d \"8 days ago\"" + stamp, "\nExecStopPost=-/bin/touch" + stamp, "\nExecStart=/bin/sh "} {
+	for _, want := range []string{"\nExecStartPre=-/bin/touch -d \"8 days ago\"" + stamp, `= stopping ] || touch "$$0"'` + stamp, "\nExecStart=/bin/sh "} {
 		if !strings.Contains(text, want) {
 			t.Errorf("it lacks %q:\n%s", want, text)
 		}

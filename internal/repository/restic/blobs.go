@@ -171,9 +171,12 @@ func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
 		var reading sync.WaitGroup
 		for _, f := range some {
 			reading.Go(func() {
-				text, failed := t.readJSON(ctx, indexDir, f.Name)
+				text, failed := t.readFile(ctx, indexDir, f.Name)
 				mu.Lock()
 				defer mu.Unlock()
+				if failed == nil { // one at a time: the text is several times the file
+					text, failed = t.key.openJSON(text)
+				}
 				if failed == nil {
 					failed = visitPlaces(text, visit)
 				}
@@ -187,15 +190,30 @@ func (t *trees) eachBlob(ctx context.Context, visit func(place)) error {
 	return err
 }
 
+// visitPlaces decodes an indexFile blob by blob, since it may list hundreds of thousands. restic writes a pack's ID before its blobs.
 func visitPlaces(text []byte, visit func(place)) error {
-	var index indexFile
-	err := json.Unmarshal(text, &index)
-	for _, p := range index.Packs {
-		for _, b := range p.Blobs {
-			visit(place{p.ID, b})
+	if !json.Valid(text) {
+		return errors.New("an index is not valid JSON")
+	}
+	for in, pack := json.NewDecoder(bytes.NewReader(text)), ""; ; {
+		token, err := in.Token()
+		switch token {
+		case "id":
+			err = in.Decode(&pack)
+		case "blobs":
+			for token, err = in.Token(); err == nil && token != nil && in.More(); {
+				at := place{pack: pack}
+				if err = in.Decode(&at.indexBlob); err == nil {
+					visit(at)
+				}
+			}
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
 		}
 	}
-	return err
 }
 
 // readTree returns the text of a tree that restic has stored.

@@ -16,12 +16,14 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/repository/store"
 )
 
@@ -63,6 +65,7 @@ const uploadWindow = 4<<20 - 1
 // Serve serves the repository to the restic that run starts.
 func (r Repository) Serve(ctx context.Context, a Access, run Remote) (Added, error) {
 	return r.serve(ctx, a, func(ctx context.Context, s *server) error {
+		debug.FreeOSMemory() // the host may be this machine
 		near, far := net.Pipe()
 		defer func() { _ = far.Close() }()
 		web := &http.Server{Handler: s, ErrorLog: silent, Protocols: new(http.Protocols), BaseContext: func(net.Listener) context.Context { return ctx },
@@ -147,6 +150,17 @@ func (e *ExitError) Error() string { return "restic " + e.Command + " has failed
 // cacheRoom is what has to be free for a cache. Where that runs full, restic tries for a quarter of an hour.
 const cacheRoom = 256 << 20
 
+// gcPercent is how much garbage restic may hold beside its index, here as in restic.sh.
+const gcPercent = "20"
+
+// scratchDirectory makes a directory for restic's cache and packs. /tmp is the last choice, since it may be memory.
+func scratchDirectory() (string, error) {
+	if dir, err := os.MkdirTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "requeen-restic-"); err == nil {
+		return dir, nil
+	}
+	return os.MkdirTemp("", "requeen-restic-")
+}
+
 func run(ctx context.Context, c Command, env []string) error {
 	program, err := Program()
 	if err != nil {
@@ -155,12 +169,15 @@ func run(ctx context.Context, c Command, env []string) error {
 	// With a cache restic fetches all directories at once, and not each by a request. It is new, so that
 	// it hides no damage. A copy has none: its two repositories have the same ID.
 	cache := "--no-cache"
-	if dir, err := os.MkdirTemp("", "requeen-restic-"); err == nil {
+	if dir, err := scratchDirectory(); err == nil {
+		env = append(env, "TMPDIR="+dir)
 		defer func() { _ = os.RemoveAll(dir) }()
 		if c.From == nil && !c.HasNoCache && changes.Free(dir) >= cacheRoom {
 			cache = "--cache-dir=" + dir
 		}
 	}
+	env = append(env, "GOGC="+cmp.Or(os.Getenv("GOGC"), gcPercent))
+	debug.FreeOSMemory() // so that this process's garbage does not add to restic's peak
 	cmd := exec.CommandContext(ctx, program, append([]string{cache}, c.Args...)...)
 	inherited := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "RESTIC_") })
 	var said lastLines
@@ -168,6 +185,9 @@ func run(ctx context.Context, c Command, env []string) error {
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, time.Second // an interrupt at the terminal is for requeen
 	err = runTo(cmd, cmp.Or(c.Stdout, io.Discard))
 	if exit := new(exec.ExitError); errors.As(err, &exit) && ctx.Err() == nil {
+		if status, _ := exit.Sys().(syscall.WaitStatus); status.Signal() == syscall.SIGKILL {
+			return fmt.Errorf("restic %s was killed, probably because the machine ran out of memory", c.Args[0])
+		}
 		return &ExitError{Command: c.Args[0], Said: cmp.Or(said.sentences(), exit.Error())}
 	}
 	return cmp.Or(context.Cause(ctx), err)
@@ -182,6 +202,7 @@ func runTo(cmd *exec.Cmd, to io.Writer) error {
 	if err != nil {
 		return err
 	}
+	process.SetOOMScore(cmd.Process.Pid, process.OOMWorker)
 	if _, err = io.Copy(to, out); err != nil {
 		_ = cmd.Process.Kill()
 	}
