@@ -151,3 +151,39 @@ func isLeader(pid int) bool {
 	}
 	return false
 }
+
+// memoryGroup returns the control group that accounts for a node's memory.
+func (l *Lab) memoryGroup(node string) (dir string, isV1 bool) {
+	if dir = filepath.Join(cgroupRoot, "memory", cgroupName(l.name), node); exists(dir) {
+		return dir, true
+	}
+	return filepath.Join(cgroupRoot, cgroupName(l.name), node), false
+}
+
+// Memory returns the bytes of a node that only swap could free: anonymous memory and tmpfs.
+func (l *Lab) Memory(node string) (sum int64, _ error) {
+	dir, isV1 := l.memoryGroup(node)
+	names := []string{"anon", "shmem"}
+	if isV1 {
+		names = []string{"total_rss", "total_shmem"}
+	}
+	text, err := os.ReadFile(filepath.Join(dir, "memory.stat"))
+	for line := range strings.Lines(string(text)) {
+		if name, value, _ := strings.Cut(strings.TrimSpace(line), " "); slices.Contains(names, name) {
+			bytes, _ := strconv.ParseInt(value, 10, 64)
+			sum += bytes
+		}
+	}
+	return sum, err
+}
+
+// LimitMemory gives a node so many bytes, and no swap.
+func (l *Lab) LimitMemory(node string, bytes int64) error {
+	dir, isV1 := l.memoryGroup(node)
+	limit, swap := "memory.max", "memory.swap.max"
+	if isV1 {
+		limit, swap = "memory.limit_in_bytes", "memory.swappiness"
+	}
+	_ = os.WriteFile(filepath.Join(dir, swap), []byte("0"), 0) // a kernel without swap lacks the file
+	return os.WriteFile(filepath.Join(dir, limit), strconv.AppendInt(nil, bytes, 10), 0)
+}

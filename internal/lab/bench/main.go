@@ -28,6 +28,7 @@ const (
 	labSources     = "bnmany"
 	labMove        = "bnmove"
 	labRollback    = "bnback"
+	labMemory      = "bnmem"
 	labPage        = "bnpage"
 	labWriter      = "bnwrite"
 
@@ -59,7 +60,7 @@ type bench struct {
 // amounts are the sizes of the sections about the server and the application that writes.
 type amounts struct {
 	server, media, writing, move, rollback int64 // bytes
-	sources, files                         int
+	sources, files, memoryFiles            int
 	searchFiles, searchNights              int
 }
 
@@ -80,10 +81,11 @@ func main() {
 	flag.IntVar(&b.amounts.sources, "server-sources", 60, "`N` volumes and directories on the ordinary server")
 	flag.Int64Var(&b.amounts.media, "media-bytes", 10_000_000_000, "`N` bytes in the further volume of "+sectionServerMedia)
 	flag.IntVar(&b.amounts.files, "files", 200_000, "`N` files in "+sectionStandstill)
+	flag.IntVar(&b.amounts.memoryFiles, "memory-files", 500_000, "`N` files in "+sectionNightMemory)
 	flag.Int64Var(&b.amounts.writing, "writing-bytes", largeBytes, "`N` bytes in "+sectionWriting)
 	flag.Int64Var(&b.amounts.move, "move-bytes", 10_000_000_000, "`N` bytes of files in "+sectionMove+"; its database has a tenth of that")
 	flag.Int64Var(&b.amounts.rollback, "rollback-bytes", 10_000_000_000, "`N` bytes of files in "+sectionRollback+"; "+sectionRollbackSmall+" has a tenth of that")
-	flag.StringVar(&b.restic, "restic", "", "a `PROGRAM` of restic 0.17 or later for "+sectionRollback+"; without it one is built")
+	flag.StringVar(&b.restic, "restic", "", "a `PROGRAM` of restic 0.17 or later for "+sectionRollback+" and "+sectionNightMemory+"; without it one is built")
 	flag.IntVar(&b.amounts.searchFiles, "search-files", 100_000, "`N` files in "+sectionSearch)
 	flag.IntVar(&b.amounts.searchNights, "search-nights", historyBackups, "`N` backups in "+sectionSearch)
 	flag.Parse()
@@ -131,7 +133,7 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
-		b.serverSections, b.serverStorage, b.writers, b.move, b.rollbacks,
+		b.serverSections, b.serverStorage, b.nightMemory, b.writers, b.move, b.rollbacks,
 		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incrementals, b.snapshots, b.search, b.pageViews,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {

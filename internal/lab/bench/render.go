@@ -43,6 +43,9 @@ var about = map[string]struct{ title, method string }{
 		"Each of requeen's backups has to list a good copy of every source."},
 	sectionServerStorage: {"Images and many sources", "The [ordinary server](#recovery-of-an-ordinary-server) with 2 MB of files. For the first row, `exclude` leaves only the images and the swarm\n" +
 		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
+	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +
+		"there. Each figure is the peak of the whole host above its idle state: the anonymous memory of all processes, and tmpfs.\n" +
+		"One file changes before the later night."},
 	sectionStandstill: {"Standstill of an application that writes", "Every 50 ms the application rewrites one file and appends the time to another. Its standstill is the longest gap between\n" +
 		"these times. Its other files have one line each. requeen has the configuration that `requeen init` writes, with a `file://`\n" +
 		"repository, and has to report a copy of one moment. By hand, the container is paused for one run of restic that has a parent snapshot."},

@@ -16,6 +16,7 @@ const (
 	sectionServerMedia    = "server-media"
 	sectionServerNights   = "server-nights"
 	sectionServerStorage  = "server-storage"
+	sectionNightMemory    = "night-memory"
 	sectionStandstill     = "standstill"
 	sectionWriting        = "writing"
 	sectionMove           = "move"
@@ -39,7 +40,7 @@ const (
 	sectionArchive        = "archive"
 )
 
-var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionStandstill, sectionWriting,
+var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
 	sectionMove, sectionRollback, sectionRollbackSmall, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 

@@ -88,13 +88,13 @@ func (b *bench) upAlone(ctx context.Context, name string) (*swarm, error) {
 }
 
 // initialize runs requeen init, and returns the directory of the configuration.
-func (s *swarm) initialize(ctx context.Context, repository string) (string, error) {
+func (s *swarm) initialize(ctx context.Context, repository string, flags ...string) (string, error) {
 	dir := filepath.Join(s.dir, "config")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
 	}
 	return dir, s.logged("init", func() error {
-		_, err := s.requeen(ctx, dir, nil, "init", "-name", "swarm", "-from", "ssh://root@"+s.address("m1"), "-repository", repository, "-new-identity", filepath.Join(s.dir, "identity.txt"))
+		_, err := s.requeen(ctx, dir, nil, append([]string{"init", "-name", "swarm", "-from", "ssh://root@"+s.address("m1"), "-repository", repository, "-new-identity", filepath.Join(s.dir, "identity.txt")}, flags...)...)
 		return err
 	})
 }
