@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"go.etcd.io/etcd/server/v3/storage/wal"
 
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
@@ -84,9 +83,7 @@ func TestPrepareOfASurvivor(t *testing.T) {
 // TestPreparedFiles: what is in the directory, with which modes, whatever the
 // umask; and that it takes no room for the zeros that a log preallocates.
 func TestPreparedFiles(t *testing.T) {
-	old, segment := syscall.Umask(0o077), wal.SegmentSizeBytes
-	wal.SegmentSizeBytes = 8 << 20
-	defer func() { syscall.Umask(old); wal.SegmentSizeBytes = segment }()
+	defer syscall.Umask(syscall.Umask(0o077))
 	_, out := prepare(t, build(t, sealedSurvivor()), preparation())
 	got := map[string]fs.FileMode{}
 	must(t, filepath.WalkDir(out, func(path string, d fs.DirEntry, err error) error {
@@ -109,7 +106,7 @@ func TestPreparedFiles(t *testing.T) {
 	}
 	info, err := os.Stat(filepath.Join(out, logs, "0000000000000000-0000000000000000.wal"))
 	must(t, err)
-	if used := info.Sys().(*syscall.Stat_t).Blocks * 512; info.Size() != 8<<20 || used > 1<<20 {
+	if used := info.Sys().(*syscall.Stat_t).Blocks * 512; info.Size() != raftdirtest.SegmentSize || used > 1<<20 {
 		t.Errorf("the log takes %d of %d bytes", used, info.Size())
 	}
 	keyPEM, err := os.ReadFile(filepath.Join(out, key))

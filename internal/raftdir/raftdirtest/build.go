@@ -9,14 +9,11 @@ import (
 
 	"github.com/moby/swarmkit/v2/manager/encryption"
 	"github.com/moby/swarmkit/v2/manager/state/raft/storage"
-	"go.etcd.io/etcd/server/v3/storage/wal"
 )
 
 // SegmentSize is how much is preallocated for each log file, instead of a real
 // swarm's 64 MB.
-const SegmentSize = 64 << 10
-
-func init() { wal.SegmentSizeBytes = SegmentSize }
+const SegmentSize = 64 << 10 // set by package raftdir
 
 // Build writes into dir, which it makes where it is not there, the swarm
 // directory that a manager of such a swarm leaves when it is stopped:
