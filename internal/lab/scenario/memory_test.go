@@ -35,7 +35,7 @@ func TestSmallServer(t *testing.T) {
 			kill -STOP $restic
 			`
 	)
-	s := newSwarm(t, lab.Options{Name: "oom", Suite: "sid", Managers: 1})
+	s := &shop{swarm: newSwarm(t, lab.Options{Name: "oom", Suite: "sid", Managers: 1})}
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	here, err := s.lab.Operator()
 	must(t, err)
@@ -96,5 +96,5 @@ func TestSmallServer(t *testing.T) {
 	if got := s.on("m1", "sha256sum "+data+"/upload"); got != want {
 		t.Errorf("the backup after the boot has restored %s, want %s", got, want)
 	}
-	(&shop{swarm: s}).prints(s.does("status"), "an application's data (95 MiB")
+	s.prints(s.does("status"), "an application's data (95 MiB")
 }
