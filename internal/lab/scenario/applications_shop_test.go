@@ -49,7 +49,7 @@ func (s *shop) initialises() {
 }
 
 // initApplications is the block that init writes for incremental backups.
-const initApplications = "\n  applications {\n    images = \"all\"\n  }"
+const initApplications = "\n  applications { images = \"all\" }"
 
 func (s *shop) identity() string { return filepath.Join(s.lab.Dir(), "identity.txt") }
 
@@ -125,7 +125,7 @@ func (s *shop) newestHolds(sources []string) {
 	storesAll := slices.ContainsFunc(files, func(file string) bool {
 		text, err := os.ReadFile(file)
 		must(s.t, err)
-		return regexp.MustCompile(`(?m)^ *images += "all"`).Match(text)
+		return regexp.MustCompile(`(?m)^[^#\n]*images += "all"`).Match(text)
 	})
 	var held []string
 	for _, d := range s.backups()[0].Data {
