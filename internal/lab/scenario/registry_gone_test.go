@@ -62,8 +62,7 @@ func TestRecoveryWithoutARegistry(t *testing.T) {
 		s.applies(0, flags...)
 		s.runOwnImages("tagged both plain digest rebuilt changed")
 	}
-	recovers(true)
-	recovers(false, "-restore="+original)
+	recovers(false)
 	recovers(true)
 
 	// The base layer has come from the classic store, so a pull skips its blob.
@@ -86,6 +85,7 @@ func TestRecoveryWithoutARegistry(t *testing.T) {
 	s.on("m1", fetch[1]+" --hosts-dir /etc/docker/certs.d --user shop:"+lab.RegistryPassword+" "+fetch[2])
 	s.on("r1", "docker stop -t0 registry")
 	s.prints(s.does("backup", "run", "state"), "7 protected")
+	recovers(true, "-restore="+original)
 }
 
 // runOwnImages checks that each service or container runs the image whose release is its name.
