@@ -75,7 +75,7 @@ func (b *bench) serverStorage(ctx context.Context, keep func(Section) error) err
 	return b.failed(sectionServerStorage, err)
 }
 
-var applicationsBlock = regexp.MustCompile(`(?m)^ *applications \{`)
+var applicationsBlock = regexp.MustCompile(`(?m)^( *applications \{)(.*)\}$`)
 
 // measureImages stores the images alone, in the empty bucket.
 func (s *server) measureImages(ctx context.Context, r *report) (err error) {
@@ -85,7 +85,7 @@ func (s *server) measureImages(ctx context.Context, r *report) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.WriteFile(file, text, 0o600)) }()
-	if err := os.WriteFile(file, applicationsBlock.ReplaceAll(text, []byte("${0}\nexclude = [\"volume.*\", \"directory.*\"]\n")), 0o600); err != nil {
+	if err := os.WriteFile(file, applicationsBlock.ReplaceAll(text, []byte("${1}\n${2}\nexclude = [\"volume.*\", \"directory.*\"]\n}")), 0o600); err != nil {
 		return err
 	}
 	if _, err := s.backUpSources(ctx, "images", 0); err != nil {

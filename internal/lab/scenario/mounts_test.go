@@ -113,9 +113,11 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.succeeds(s.worker, wikiPageScript)
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
-	s.edit("  applications {", `  applications {
+	s.edit(initApplications, `
+  applications {
+    images  = "all"
     exclude = ["directory./var/log/blog", "directory./srv/app/cache"]
-  `)
+  }`)
 	s.applies(0)
 	shown := s.does("backup", "show", "-all", "latest")
 	s.prints(shown, "directory./srv/app/data/disk", "directory./srv/app/media", "/var/log/blog on")
