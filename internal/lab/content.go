@@ -16,7 +16,7 @@ import (
 
 // Image is the image that a lab's services run. It is imported on every node:
 // nothing can be pulled there.
-const Image = "requeen-lab/web:1"
+const Image = "localhost/lab-web:1"
 
 //go:embed web/main.go.txt
 var webSource []byte
@@ -83,7 +83,7 @@ func (s *state) importImage(ctx context.Context, node, file string) error {
 		return err
 	}
 	defer f.Close()
-	query := url.Values{"fromSrc": {"-"}, "repo": {"requeen-lab/web"}, "tag": {"1"}, "changes": {`CMD ["/web"]`}}
+	query := url.Values{"fromSrc": {"-"}, "repo": {"localhost/lab-web"}, "tag": {"1"}, "changes": {`CMD ["/web"]`}}
 	return e.call(ctx, http.MethodPost, "/images/create?"+query.Encode(), f, nil)
 }
 

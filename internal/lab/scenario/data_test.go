@@ -50,7 +50,7 @@ func (s *swarm) comesBackToItsData(backup func()) {
 	must(s.t, err)
 	must(s.t, os.WriteFile(s.lab.Disk("m1", "database.tar"), image, 0o600))
 	s.on("m1", "docker import /var/lib/docker/database.tar requeen-lab/database:1 >/dev/null")
-	s.on("m1", "docker service create --quiet --detach --no-resolve-image --name many --replicas 9 --constraint node.hostname==w1 requeen-lab/web:1 >/dev/null")
+	s.on("m1", "docker service create --quiet --detach --no-resolve-image --name many --replicas 9 --constraint node.hostname==w1 localhost/lab-web:1 >/dev/null")
 	s.on("m1", "docker service update --quiet --detach --constraint-rm node.hostname==w1 db >/dev/null")
 	const spec = "docker service inspect --format '{{json .Spec.Labels}} {{json .Spec.TaskTemplate.Placement}} {{json .Spec.Mode}}' db"
 	was := s.on("m1", spec)

@@ -18,7 +18,7 @@ import (
 const stack = `version: "3.8"
 services:
   web:
-    image: requeen-lab/web:1
+    image: localhost/lab-web:1
     hostname: "{{.Node.Hostname}}"
     environment: {PASSWORD: hunter2, MODE: "a b"}
     labels: {shop.tier: front}
@@ -45,11 +45,11 @@ services:
       resources: {limits: {cpus: "0.5", memory: 64M}, reservations: {memory: 8M}}
       placement: {constraints: ["node.platform.os==linux"], preferences: [{spread: node.labels.zone}], max_replicas_per_node: 2}
   agent:
-    image: requeen-lab/web:1
+    image: localhost/lab-web:1
     networks: [back]
     deploy: {mode: global, endpoint_mode: dnsrr}
   stock:
-    image: requeen-lab/web:1
+    image: localhost/lab-web:1
     networks: [back]
     volumes: ["stock:/stock"]
     deploy: {placement: {constraints: ["node.role==worker"]}}
@@ -66,13 +66,13 @@ func (s *swarm) deletedStack() {
 	more := ""
 	if torture() {
 		for i := range 8 {
-			more += fmt.Sprintf("  s%d:\n    image: requeen-lab/web:1\n    networks: [front]\n    configs: [conf]\n    secrets: [key]\n    deploy: {replicas: %d}\n", i, i)
+			more += fmt.Sprintf("  s%d:\n    image: localhost/lab-web:1\n    networks: [front]\n    configs: [conf]\n    secrets: [key]\n    deploy: {replicas: %d}\n", i, i)
 		}
 	}
 	const value = "only the backup knows this"
 	s.on("m1", fmt.Sprintf("mkdir -p /root/shop && cd /root/shop && printf '"+value+"' > key && printf 'host {{.Node.Hostname}}' > conf\ncat > shop.yml <<'EOF'\n%sEOF\n"+
 		"docker stack deploy --resolve-image=never -c shop.yml shop >/dev/null\n"+
-		"docker service create -q --detach --no-resolve-image --mode replicated-job --replicas 2 --max-concurrent 1 --name shop_import --label com.docker.stack.namespace=shop requeen-lab/web:1 >/dev/null", fmt.Sprintf(stack, more)))
+		"docker service create -q --detach --no-resolve-image --mode replicated-job --replicas 2 --max-concurrent 1 --name shop_import --label com.docker.stack.namespace=shop localhost/lab-web:1 >/dev/null", fmt.Sprintf(stack, more)))
 	s.edit(`from = "follower"`, "from = \"follower\"\n    consistency = \"live\"")
 	s.edit("  swarm {", "  applications {}\n  swarm {")
 	const stock = "/var/lib/docker/volumes/shop_stock/_data/stock"
@@ -215,7 +215,7 @@ func (s *swarm) secretsRemoved() {
 // networksInTheOldField: a service has its network in the spec itself, as older clients wrote it. It is updated
 // back to the backup, then made anew, and stays on that network.
 func (s *swarm) networksInTheOldField() {
-	const spec = `{"Name":"old","Networks":[{"Target":"old_net"}],"TaskTemplate":{"ContainerSpec":{"Image":"requeen-lab/web:1"}}}`
+	const spec = `{"Name":"old","Networks":[{"Target":"old_net"}],"TaskTemplate":{"ContainerSpec":{"Image":"localhost/lab-web:1"}}}`
 	s.on("m1", fmt.Sprintf(`docker network create -d overlay old_net >/dev/null
 		{ printf 'POST /v1.41/services/create HTTP/1.0\r\nContent-Type: application/json\r\nContent-Length: %d\r\n\r\n%s'
 			timeout 60 sh -c 'until docker service inspect old >/dev/null 2>&1; do sleep 0.2; done'; } | docker system dial-stdio`, len(spec), spec))
