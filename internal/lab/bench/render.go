@@ -45,7 +45,7 @@ var about = map[string]struct{ title, method string }{
 		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
 	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +
 		"there. Each figure is the peak of the whole host above its idle state: the anonymous memory of all processes, and tmpfs.\n" +
-		"One file changes before the later night."},
+		"One file changes before the later night. At the peaks restic writes or loads its index; requeen and its helper then hold 30 to 55 MB."},
 	sectionStandstill: {"Standstill of an application that writes", "Every 50 ms the application rewrites one file and appends the time to another. Its standstill is the longest gap between\n" +
 		"these times. Its other files have one line each. requeen has the configuration that `requeen init` writes, with a `file://`\n" +
 		"repository, and has to report a copy of one moment. By hand, the container is paused for one run of restic that has a parent snapshot."},

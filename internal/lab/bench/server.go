@@ -94,7 +94,7 @@ func (s *swarm) initialize(ctx context.Context, repository string, flags ...stri
 		return "", err
 	}
 	return dir, s.logged("init", func() error {
-		_, err := s.requeen(ctx, dir, nil, append([]string{"init", "-name", "swarm", "-from", "ssh://root@"+s.address("m1"), "-repository", repository, "-new-identity", filepath.Join(s.dir, "identity.txt")}, flags...)...)
+		_, err := s.requeen(ctx, dir, nil, append([]string{"init", "-name", "swarm", "-from", "ssh://root@" + s.address("m1"), "-repository", repository, "-new-identity", filepath.Join(s.dir, "identity.txt")}, flags...)...)
 		return err
 	})
 }

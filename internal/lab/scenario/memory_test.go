@@ -25,15 +25,13 @@ timeout 120 sh -c 'until [ -e /var/lib/docker/volumes/app/_data/ready ]; do slee
 // TestSmallServer lets backups run out of memory beside a large service, and reboots the host during a night.
 func TestSmallServer(t *testing.T) {
 	const (
-		unit      = " requeen-schedule-small:state.service"
-		data      = "/var/lib/docker/volumes/app/_data"
-		newData   = "head -c 100000000 /dev/urandom >" + data + "/upload"
-		container = "docker ps -q --filter status=running --filter name=app."
+		unit       = " requeen-schedule-small:state.service"
+		data       = "/var/lib/docker/volumes/app/_data"
+		newData    = "head -c 100000000 /dev/urandom >" + data + "/upload"
+		container  = "docker ps -q --filter status=running --filter name=app."
+		findRestic = `restic=$(timeout 180 sh -c 'until grep -slzx -e "--jso[n]" /proc/[0-9]*/cmdline | grep .; do sleep 0.05; done' | cut -d / -f 3 | head -n 1); `
 		// The stopped restic keeps the night at that point. Its process number is in $restic.
-		heldNight = "systemctl start --no-block" + unit + `
-			restic=$(timeout 180 sh -c 'until pgrep -f "^[^ ]*restic[^ ]* .* backup --json"; do sleep 0.05; done' | head -n 1)
-			kill -STOP $restic
-			`
+		heldNight = "systemctl start --no-block" + unit + "; " + findRestic + "kill -STOP $restic; "
 	)
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "oom", Suite: "sid", Managers: 1})}
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
@@ -67,7 +65,7 @@ func TestSmallServer(t *testing.T) {
 	}
 	leaveMemory(200e6)
 	// Another program grows until restic is gone.
-	s.on("m1", `restic=$(pgrep -f "^[^ ]*restic[^ ]* .* backup --json") a=$(printf %2000000s) i=0
+	s.on("m1", findRestic+`a=$(printf %2000000s) i=0
 		while kill -0 $restic 2>/dev/null; do i=$((i + 1)); eval "v$i=\$a"; done`)
 	s.eventually(3*time.Minute, "the message of the failure", func() (bool, error) { return len(messages) > 0, nil })
 	message := <-messages
@@ -84,9 +82,9 @@ func TestSmallServer(t *testing.T) {
 
 	t.Log("a reboot interrupts a night")
 	removeBackups()
-	s.on("m1", heldNight+"touch /run/before-reboot; systemctl --no-block reboot")
+	s.on("m1", heldNight+"touch /run/before-reboot; systemctl --no-block reboot; kill -CONT $restic")
 	s.eventually(10*time.Minute, "a good run after the boot", func() (bool, error) {
-		out, _ := s.lab.Run(s.ctx, "m1", "[ -e /run/before-reboot ] || cat /var/lib/requeen/schedules/*/last")
+		out, _ := s.lab.Run(s.ctx, "m1", "[ -e /run/before-reboot ] || find /var/lib/requeen/schedules/*/last -newer /run/docker.pid -exec cat {} +")
 		return strings.Contains(out, `"ok":true`), nil
 	})
 
