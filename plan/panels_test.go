@@ -29,6 +29,11 @@ func TestPanelsAndDependencies(t *testing.T) {
 			in.State.Swarm.Applications = slices.DeleteFunc(in.State.Swarm.Applications, func(a state.Application) bool { return strings.HasPrefix(a.Name, prefix) })
 		}
 	}
+	sharedStack := func(in *plan.Input) {
+		parts, stack := &in.State.Parts[0], "labels."+state.StackLabel+"=infra"
+		added := []state.Spec{heldObject("service", "infra_ui", "infra_ui", "image=portainer/portainer-ce", stack), heldObject("service", "infra_db", "infra_db", "image=postgres", stack)}
+		parts.Held, parts.Live = append(parts.Held, added...), append(parts.Live, added...)
+	}
 	uses := func(in *plan.Input) {
 		in.State.Parts[0].HeldUses, in.State.Parts[0].LiveUses = map[string][]string{"shop": {"blog"}}, map[string][]string{"shop": {"blog"}, "crm": {"blog"}}
 	}
@@ -46,6 +51,8 @@ func TestPanelsAndDependencies(t *testing.T) {
 		"Portainer, rollback":   {"application.shop", edits{portainer}, "shop_web with the image shop:1 (then set back replicas)", "limited"},
 		"Portainer, deleted":    {"application.shop", edits{portainer, deleted("shop")}, "-only=application.ui", "editor"},
 		"Portainer, a service":  {"application.blog", edits{portainer}, "roll it back", "RQ157"},
+		"Portainer in a stack":  {"application.shop", edits{sharedStack, deleted("shop")}, "It also rolls back infra_db, data included.", "editor"},
+		"newer applications":    {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "forgets those created since", "also rolls back"},
 		"dependency stays":      {"application.shop", edits{uses}, "shop uses blog, whose data are not rolled back: volume.blog. crm also uses blog. To take it along, add -only=application.blog", "RQ157"},
 		"dependency goes along": {"application.shop application.blog", edits{uses}, "roll them back", "RQ159"},
 		"dependency is gone":    {"stack.shop", edits{uses, deleted("blog")}, "shop uses blog, which is gone", "RQ157"},

@@ -99,7 +99,12 @@ func (b *objectsBack) recordRemedy(panel panels.Panel, owner string) string {
 	} else if !slices.Contains(b.heldApplications(), owner) {
 		return "This backup lacks the record, " + ApplicationPrefix + owner + ". Restore that from another one: requeen backup list"
 	}
-	return "Restoring the record takes the settings of all applications in " + panel.Name + " back. If the application is missing there, run this" + panel.Reload + ": " + command
+	cost := "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
+	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool { return w.Application == owner && w.IsGrouped() && !panel.Is(w) })
+	if len(others) > 0 && panel.RecordFile == "" {
+		cost += " It also rolls back " + words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
+	}
+	return cost + " If the application is missing there, run this" + panel.Reload + ": " + command
 }
 
 func holdsFile(d state.BackupData, file string) bool {
