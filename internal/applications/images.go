@@ -22,7 +22,7 @@ func (f *finder) images() {
 			s.ImageID, s.Bytes, s.Served = image.ID, image.Bytes, f.isServed(reference, n, image)
 			if image.Incomplete && f.storedImage(image.ID) == nil {
 				s.OnlyInRegistry = image.InRegistry
-				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, so build it again or fetch the layer: " + s.FetchCommand()
+				s.Unreadable = "Docker lacks a layer to save it, and no registry has confirmed that it has the image, so build it again or fetch the layer, with --user NAME before a private image: " + s.FetchCommand()
 			}
 			read[key] = s
 		}

@@ -25,7 +25,7 @@ func TestNothingInUseIsSkipped(t *testing.T) {
 		"the image of a task":         {state.LocalContainer{Service: "web", Image: id, ImageID: id}, nil, nil, "web:1", "no node"},
 		"a removed directory":         {state.LocalContainer{Mounts: []state.DataMount{{Type: state.MountBind, Source: "/srv/app"}}}, nil, nil, "/srv/app", "mounts it"},
 		"an unlisted volume":          {state.LocalContainer{Mounts: []state.DataMount{{Type: state.MountVolume, Source: "data"}}}, nil, nil, "data", "mounts it"},
-		"incomplete":                  {tagged, []state.LocalImage{{ID: id, Incomplete: true}}, nil, "app:1", "fetch docker.io/library/app@" + id},
+		"incomplete":                  {tagged, []state.LocalImage{{ID: id, Incomplete: true}}, nil, "app:1", "private image: ctr -n moby content fetch docker.io/library/app@" + id},
 		"incomplete, in a registry":   {tagged, []state.LocalImage{{ID: id, Incomplete: true, InRegistry: true}}, nil, "", ""},
 		"incomplete, in a backup":     {tagged, []state.LocalImage{{ID: id, Incomplete: true, InRegistry: true}}, stored, "app:1", ""},
 	} {
