@@ -42,8 +42,12 @@ func (w *World) seenContainers(h *host) (list []state.LocalContainer) {
 		name, node := state.SplitContainerID(id)
 		if c := w.Containers[id]; node == h.name {
 			mounts, _ := (&App{Uses: c.Uses}).mount()
-			list = append(list, state.LocalContainer{ID: id, Name: name, Origin: c.Origin, Running: c.Running, Mounts: mounts,
-				Image: c.Image, ImageID: imageID(c.Image), Temporary: strings.Contains(name, asideInfix)})
+			seen := state.LocalContainer{ID: id, Name: name, Origin: c.Origin, Running: c.Running, Mounts: mounts,
+				Image: c.Image, Temporary: strings.Contains(name, asideInfix)}
+			if c.Image != "" {
+				seen.ImageID = imageID(c.Image)
+			}
+			list = append(list, seen)
 		}
 	}
 	slices.SortFunc(list, func(a, b state.LocalContainer) int { return strings.Compare(a.Name, b.Name) })

@@ -29,7 +29,7 @@ func (f *finder) unfound() {
 
 func (f *finder) unfoundImage(n *Node, c *state.LocalContainer) {
 	reference, u := c.Image, f.maker(c)
-	reason := "the engine has dropped the image of container " + c.Name + ", so make the container again, as with docker compose up -d --force-recreate"
+	reason := "the engine has dropped the image of container " + c.Name + ", so remove the container or make it again, as with docker compose up -d --force-recreate"
 	if a := f.services[c.Service]; a != nil {
 		reference, u, reason = a.Image, serviceUser(a), "no node that was checked has the image, so build or pull it again"
 	}

@@ -156,7 +156,9 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 			isListed := slices.ContainsFunc(b.Excluded, func(o state.ExcludedPath) bool { return o.Path == e.Path && o.Node == e.Node })
 			return !isListed && !slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.RealPath() != "" && state.Within(e.RealPath(), d.RealPath()) })
 		}))
-		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool { return !isTaken(c.Application) || !p.data.CoversContainer(n.Backup, c) })
+		b.Containers = lists.Filter(b.Containers, func(c state.BackupContainer) bool {
+			return !isTaken(c.Application) || !p.data.CoversContainer(n.Backup, c)
+		})
 		for _, c := range n.Backup.Containers {
 			if c.Earlier = n.Backup.ID; isTaken(c.Application) {
 				b.Containers = append(b.Containers, c)
