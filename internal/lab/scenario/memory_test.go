@@ -64,9 +64,12 @@ func TestSmallServer(t *testing.T) {
 		t.Errorf("the scores of restic and the run, and the place of the packs: %q", got)
 	}
 	leaveMemory(200e6)
-	// Another program grows until restic is gone.
-	s.on("m1", findRestic+`a=$(printf %2000000s) i=0
-		while kill -0 $restic 2>/dev/null; do i=$((i + 1)); eval "v$i=\$a"; done`)
+	// Another program grows until restic is gone, to 300 MB at most. It is a unit, so that the node's limit applies to it.
+	s.on("m1", findRestic+`cat >/run/grow <<'END'
+a=$(printf %2000000s) i=0
+while [ $((i += 1)) -le 150 ] && kill -0 $1 2>/dev/null; do eval "v$i=\$a"; sleep 0.05; done
+END
+systemd-run --quiet --wait /bin/sh /run/grow $restic`)
 	s.eventually(3*time.Minute, "the message of the failure", func() (bool, error) { return len(messages) > 0, nil })
 	message := <-messages
 	if t.Log(message); !strings.Contains(message, "out of memory") {
