@@ -157,7 +157,7 @@ func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creat
 	return made.ID, err
 }
 
-// localImage returns the engine's reference to the very image that the container ran, or "".
+// localImage returns the engine's reference to the very image that the container ran, else to its substitute, else "".
 func (c *Client) localImage(ctx context.Context, r Recreation, id string) (reference string, isTagTaken bool, err error) {
 	// Images that differ only in settings have the same layers, so those decide only where the engine lacks the ID.
 	exact, _ := c.api.ImageInspect(ctx, id)
@@ -175,8 +175,14 @@ func (c *Client) localImage(ctx context.Context, r Recreation, id string) (refer
 		}
 		isTagTaken = true
 	}
+	if _, err := c.api.ImageInspect(ctx, substituteTag(id)); err == nil {
+		return substituteTag(id), isTagTaken, nil
+	}
 	return "", isTagTaken, nil
 }
+
+// substituteTag returns the tag by which a person chooses another image in place of a lost one.
+func substituteTag(id string) string { return "localhost/instead-of:" + state.ShortDigest(id) }
 
 // digestIndex returns which of ImageDigests is in the image's own repository, or -1.
 func (r Recreation) digestIndex() int {
@@ -221,11 +227,12 @@ func (c *Client) imageFor(ctx context.Context, r Recreation, id string) (string,
 	if err != nil && loginRefused.MatchString(err.Error()) {
 		err = fmt.Errorf("%w. If the image is private, run docker login on that host", err)
 	}
+	substitute := "To use another image instead, run on that host: docker tag IMAGE " + substituteTag(id)
 	switch {
 	case err != nil && isTagTaken:
-		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). If the backup holds it, add image.%s to -only", r.Image, err, tag)
+		return "", fmt.Errorf("%s is another image now, and the old one can't be pulled (%w). If the backup holds it, add image.%s to -only. %s", r.Image, err, tag, substitute)
 	case err != nil:
-		return "", fmt.Errorf("the engine lacks its image %s, which can't be pulled: %w", r.Image, err)
+		return "", fmt.Errorf("the engine lacks its image %s, which can't be pulled: %w. %s", r.Image, err, substitute)
 	case isTagTaken || state.IsPinned(r.Image):
 		return r.ImageDigests[at], nil
 	}

@@ -70,3 +70,17 @@ func TestWhetherTheImageOfAContainerIsGone(t *testing.T) {
 		}
 	}
 }
+
+func TestALostImageCanBeSubstituted(t *testing.T) {
+	answers := map[string]answer{"GET /images/app:1/json": {body: `{"Id":"sha256:new","RootFS":{"Layers":["b"]}}`}}
+	lost := Recreation{Definition: Definition{ImageLayers: []string{"a"}}, Image: "app:1"}
+	_, err := newReplay(t, "1.51", answers).client().imageFor(t.Context(), lost, "sha256:old")
+	if err == nil {
+		t.Fatal("the tag's new image was taken unasked")
+	}
+	_, tag, _ := strings.Cut(err.Error(), "docker tag IMAGE ")
+	answers["GET /images/"+tag+"/json"] = answers["GET /images/app:1/json"]
+	if have, err := newReplay(t, "1.51", answers).client().imageFor(t.Context(), lost, "sha256:old"); have != tag || err != nil {
+		t.Errorf("after the advised command: %q, %v; want %q", have, err, tag)
+	}
+}
