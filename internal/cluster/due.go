@@ -73,6 +73,8 @@ func (c *Cluster) Measure(block string, now time.Time) Measure {
 	return m
 }
 
+const otherEpoch = "it is from another epoch"
+
 // Fault is why a backup does not count, "" if it does. concerns is false for
 // one that is another block's, kind's or cluster's business.
 func (m Measure) Fault(b *state.Backup) (fault string, concerns bool) {
@@ -82,7 +84,7 @@ func (m Measure) Fault(b *state.Backup) (fault string, concerns bool) {
 	case m.SwarmID != "" && b.SwarmID != m.SwarmID:
 		return "it is from another swarm", true
 	case m.EpochKnown && b.Epoch != m.Epoch:
-		return "it is from another epoch", true
+		return otherEpoch, true
 	case Unsigned(b):
 		return words.Clause(b.Problem.Text), true
 	case b.Problem != nil:
@@ -137,6 +139,9 @@ func (c *Cluster) judge(n *Need, now time.Time) {
 	case best == nil && out != nil:
 		n.Due = true
 		n.Reason = fmt.Sprintf("repository %q has no usable backup; the newest one, %s, can't be used, because %s", at, out.ID, why)
+		if why == otherEpoch {
+			n.Reason = fmt.Sprintf("repository %q has no backup of the swarm as it is since a recovery; the newest one, %s, can still be restored", at, out.ID)
+		}
 	case best == nil:
 		n.Due = true
 		n.Reason = "there is no verified backup of this cluster in " + n.placesWords()

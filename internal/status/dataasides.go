@@ -31,7 +31,7 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 		if _, name, isDump := strings.Cut(a.Restore, "."+state.DataDatabase+"."); isDump {
 			of = "the database " + name
 		}
-		keep("it holds the data that the restore replaced or removed in "+of+", and may not be a full copy. Anything written after the last backup exists only here",
+		keep("it holds the data that the restore replaced or removed in "+of+", and may not be a full copy. Anything written after the last backup exists only here. Removing a volume also removes the data set aside for it",
 			"If you need nothing from it, delete it: requeen host cleanup -without-copy")
 	}
 }
