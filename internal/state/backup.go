@@ -149,6 +149,8 @@ type Backup struct {
 	Homeless []Database `json:"homeless,omitempty"`
 	// TaskImages are the images that services ran behind their tags.
 	TaskImages []TaskImage `json:"task_images,omitempty"`
+	// Listening has the TCP ports on which services and containers listened, by service.NAME and container.NAME.
+	Listening Listening `json:"listening,omitempty"`
 	// Nodes are the declared nodes as the swarm knew them, sorted by Name.
 	Nodes []BackupNode `json:"nodes,omitempty"`
 	// Omitted is what applications used and no backup held; absent where nothing of that was known.

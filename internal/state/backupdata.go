@@ -113,6 +113,8 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
+	// Contents are the tables of those databases, or of a dump, as far as they could be counted.
+	Contents []Contents `json:"contents,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
 	Earlier string `json:"-"`
 	// PassedOver is the doubt about the later copy, where that is the reason for Earlier.
@@ -220,6 +222,9 @@ func (d BackupData) Public() BackupData {
 	d.Mounted = d.Mounted || len(d.Options) > 0 || d.Driver != "" && d.Driver != "local"
 	d.Volume, d.Path, d.Driver, d.Labels, d.Options, d.Quiesced, d.Failure = "", "", "", nil, nil, nil, ""
 	d.Exclude, d.Apart = nil, nil
+	if d.Contents != nil {
+		d.Contents = lists.Map(d.Contents, Contents.Public)
+	}
 	if !d.Found {
 		d.Application, d.OtherApplications, d.Containers = "", nil, nil
 	}
