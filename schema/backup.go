@@ -100,7 +100,9 @@ func (l *loader) readBackups() {
 			out.Schedule = l.readSchedule(l.read(scheduleSpec, s[0]), &at.schedule)
 		}
 		if d := c.blocks["drill"]; len(d) > 0 {
-			out.Drill = l.readDrill(l.read(drillSpec, d[0]), &at.drill)
+			in := l.read(drillSpec, d[0])
+			out.Drill, out.Expect = l.readDrill(in, &at.drill), l.readExpectations(in)
+			l.readDrillBudget(in, &out)
 		}
 		if n := c.blocks["notify"]; len(n) > 0 {
 			out.Notify = l.readNotify(l.read(notifySpec, n[0]))

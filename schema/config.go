@@ -214,6 +214,9 @@ type Backup struct {
 	Schedule  *Schedule `json:",omitempty"` // when a host makes it by itself; nil = never
 	Drill     *Drill    `json:",omitempty"` // how often one is booted; nil = only by hand
 	Notify    *Notify   `json:",omitempty"` // who hears of its runs; nil = nobody
+	// DrillBudget and Expect are the drill block's settings for applications. Without a budget those are drilled by hand.
+	DrillBudget *DrillBudget  `json:",omitempty"`
+	Expect      []Expectation `json:",omitempty"`
 	// OnSuccess and OnFailure are commands with their arguments; nil = none.
 	OnSuccess []string `json:",omitempty"`
 	OnFailure []string `json:",omitempty"`

@@ -37,6 +37,10 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 		if rapid.Bool().Draw(t, "drill") {
 			b.Drill = &Drill{Every: drawDuration(t, minDrills), On: rapid.SampledFrom(names).Draw(t, "booted on")}
 		}
+		if rapid.Bool().Draw(t, "proves") {
+			b.DrillBudget = &DrillBudget{Time: minDrills, Gigabytes: 3}
+			b.Expect = []Expectation{{Application: "shop", Path: "/a?b=c", Text: oddText.Draw(t, "expected")}}
+		}
 		if rapid.Bool().Draw(t, "schedule") {
 			b.Schedule = &Schedule{Authorize: rapid.Bool().Draw(t, "authorize"), Every: drawDuration(t, MinEvery), On: rapid.SampledFrom(names).Draw(t, "on"),
 				Environment: rapid.SampledFrom([][]string{nil, {"A"}, {"AWS_ACCESS_KEY_ID", "_x"}}).Draw(t, "environment"), Textfile: rapid.SampledFrom([]string{"", "/var/lib/${x}.prom"}).Draw(t, "textfile")}

@@ -13,6 +13,9 @@ import (
 // minDrills is the least time between two drills.
 const minDrills = time.Hour
 
+// maxDrillTime bounds time_per_day.
+const maxDrillTime = 6 * time.Hour
+
 // Drill is the drill block of a backup: how often one is booted, and where.
 type Drill struct {
 	Every time.Duration
@@ -22,24 +25,41 @@ type Drill struct {
 
 var drillSpec = &blockSpec{
 	name: "drill", count: "at most one",
-	doc: "Tests backups by starting them. If the last successful drill is older than `every`, the next new backup is tested before it is stored.",
-	effect: "A second Docker starts on the host. It has no network and no images, and writes only to memory. It makes a cluster from the backup, and every service, secret, config, network and node has to be there. The data of volumes and directories is unpacked below /var/tmp, and the commands in their own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's identity.\n\n" +
+	doc: "Tests backups by starting them. With `time_per_day` the schedule starts applications from its new backup, in isolation. With `every` and `on` the swarm is tested: if its last successful drill is older than `every`, the next new backup is tested before it is stored.",
+	effect: "With `every`, a second Docker starts on the host. It has no network and no images, and writes only to memory. It makes a cluster from the backup, and every service, secret, config, network and node has to be there. The data of volumes and directories is unpacked below /var/tmp, and the commands in their own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's identity.\n\n" +
 		"If something is missing, the backup is stored as suspect, and satisfies no max_age. If the drill can't run, because the host is down for example, the backup is stored all the same, and `status` says so. To run a drill by hand, type `requeen backup drill`.",
 	attrs: []attrSpec{
-		{name: "every", typ: "duration", required: true, doc: "The time between two drills: " + durationForm + ".",
-			misuse: []string{"no duration, or less than an hour"}},
-		{name: "on", typ: "a node's name", required: true, doc: "The host that runs the drill. It needs Docker, systemd, and about 300 MB of free memory.",
-			misuse: []string{"a node that is not declared, or has no connection"}},
+		{name: "time_per_day", typ: "duration", doc: "How long `requeen backup run`, and so the schedule, may drill applications in a day. It does so after the backup is stored, the longest unproved first, and needs no identity.",
+			misuse: []string{"less than a minute, or more than 6 hours"}},
+		{name: "gigabytes_per_day", typ: "number", def: fmt.Sprint(DefaultDrillGigabytes), doc: "How much data and images those drills may restore in a day.",
+			misuse: []string{"less than 1, or without time_per_day"}},
+		{name: "every", typ: "duration", doc: "The time between two drills: " + durationForm + ".",
+			misuse: []string{"no duration, or less than an hour", "without on"}},
+		{name: "on", typ: "a node's name", doc: "The host that runs the drill. It needs Docker, systemd, and about 300 MB of free memory.",
+			misuse: []string{"a node that is not declared, or has no connection", "without every"}},
 	},
+	blocks: []*blockSpec{expectSpec},
 	example: `drill {
-  every = "7d"
-  on    = "w1"
+  time_per_day = "5m"
+  expect "shop" {
+    path = "/products"
+    text = "Blue teapot"
+  }
 }`,
 }
 
 // readDrill reads how often a backup is booted; nil where that was not said as it is to be.
 func (l *loader) readDrill(c *content, on *hcl.Range) *Drill {
+	isOfApplications := len(c.attrs)+len(c.blocks[expectSpec.name]) > 0
+	if isOfApplications && c.attrs["every"] == nil && c.attrs["on"] == nil {
+		return nil
+	}
 	before := len(l.diags)
+	for _, name := range []string{"every", "on"} {
+		if c.attrs[name] == nil {
+			l.missing(c, *drillSpec.attr(name), c.def)
+		}
+	}
 	d := &Drill{Range: toRange(c.def), Every: l.atLeast(c, "every", minDrills, "a drill takes memory and time of a host")}
 	if f := l.str(c, "on", scope{}); f.ok {
 		d.On, *on = f.val, f.at
@@ -66,12 +86,21 @@ func (l *loader) reachable(name string, at hcl.Range, what string) bool {
 	return true
 }
 
-func (w *sourceWriter) drill(d *Drill) {
-	if d == nil {
-		return
-	}
+func (w *sourceWriter) drill(b *Backup) {
 	in := &sourceWriter{}
-	in.duration("every", d.Every)
-	in.text("on", d.On)
+	if d := b.Drill; d != nil {
+		in.duration("every", d.Every)
+		in.text("on", d.On)
+	}
+	if d := b.DrillBudget; d != nil {
+		in.duration("time_per_day", d.Time)
+		in.number("gigabytes_per_day", d.Gigabytes)
+	}
+	for _, e := range b.Expect {
+		page := &sourceWriter{}
+		page.text("path", e.Path)
+		page.text("text", e.Text)
+		in.nested("expect "+in.quote(e.Application), page)
+	}
 	w.nested("drill", in)
 }

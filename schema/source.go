@@ -196,7 +196,7 @@ func (w *sourceWriter) backup(b *Backup, o SourceOptions) {
 		w.nested("keep", keepSource(b.Keep))
 	}
 	w.schedule(b.Schedule)
-	w.drill(b.Drill)
+	w.drill(b)
 	w.notify(b.Notify, o)
 	w.texts("on_success", b.OnSuccess)
 	w.texts("on_failure", b.OnFailure)

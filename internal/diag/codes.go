@@ -100,6 +100,7 @@ const (
 	DataLeftOut           = "RQ163"
 	ServicesAtRest        = "RQ164"
 	ContainersPaused      = "RQ165"
+	DrillFailed           = "RQ167"
 	DatabaseLacks         = "RQ168"
 	StoreUnsupported      = "RQ169"
 	ScheduleStray         = "RQ170"
@@ -289,6 +290,7 @@ var codes = []Code{
 	{DataUnprotected, Notice, "Application data are in no backup", "Services or containers use volumes, files or images that no backup block takes, or that are new since the last backup. If their host is lost, they are lost with it.", "To back up all of them, add this line to the backup block: applications {}"},
 	{DataShrunk, Hazard, "Data are not those of the last good backup", "A volume or directory has lost more than half of its bytes or files, without logs and caches. Or it holds another database, or its service has moved to a node without its data. The new copy is suspect: it pushes out no good copy, and -restore=latest with -only passes it over.", "If the data are lost, restore them: requeen plan -restore=latest -only=volume.NAME. If it was on purpose: requeen apply -backup -approve=RQ191:volume.NAME"},
 	{DatabasePaused, Hazard, "A database is paused for its copy", "Its container is paused while its files are copied on its host, for a few seconds a gigabyte. Connections stay open, and requests are answered afterwards.", "Run the backup at a quiet time."},
+	{DrillFailed, Hazard, "An application did not come back in its drill", "It was started from a backup, in isolation. A part was missing, or its database did not start, or it was proved before and has now failed twice. It is at risk until a drill proves it.", "To see its log, and to prove it after a fix and a new backup: requeen backup drill -only=application.NAME"},
 	{DatabaseLacks, Hazard, "A database comes back without some of its parts", "No copy of a running PostgreSQL has the rows of its unlogged tables, and pg_basebackup leaves out its replication slots.", "Fill those tables again, and set up the slots' consumers anew. To keep such rows in future backups, use ALTER TABLE … SET LOGGED, or add a database block."},
 	{StoreUnsupported, Hazard, "A store may not come back from its files", "Its image is that of a store whose manual does not allow such a copy. The files are stored all the same.", "Back it up by its own means too, as the hazard says."},
 	{IncludeUnmatched, Hazard, "include names no application", "A pattern in the include of an applications block matches no stack, Compose project, service or container. That block takes nothing for it.", "Correct the name in include, or remove it. To see the applications: requeen status"},

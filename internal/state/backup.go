@@ -23,6 +23,8 @@ type Repository struct {
 	Room *Room `json:"room,omitempty"`
 	// Usage is nil where it was not measured. No plan needs it, so it is in no file.
 	Usage *Usage `json:"-"`
+	// Proofs are the results of the applications' drills. They are in no file either.
+	Proofs []Proof `json:"-"`
 }
 
 // Usage is what the storage of a repository holds for one cluster.

@@ -1,0 +1,107 @@
+package repository
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// The results of drills are in <cluster>/proofs/<number>-<random>.json. A writer adds a file with all results under
+// the next number, and removes those that it has read. So no object is replaced, and writers need no lock.
+
+const (
+	proofFilesRead = 4              // where the storage removes none; more writers than this don't meet
+	proofHistory   = 48 * time.Hour // in which every result stays, for the schedule's budget
+)
+
+func (r *Repository) proofPrefix() string { return r.clusterPrefix() + "proofs/" }
+
+// proofNumber returns the number of a file of results, and 0 for any other object.
+func (r *Repository) proofNumber(o store.Object) int {
+	text, _, _ := strings.Cut(strings.TrimPrefix(o.Key, r.proofPrefix()), "-")
+	if n, err := strconv.Atoi(text); err == nil && strings.HasSuffix(o.Key, ".json") {
+		return n
+	}
+	return 0
+}
+
+// Proofs returns the results of the applications' drills, the newest first.
+func (r *Repository) Proofs(ctx context.Context) ([]state.Proof, error) {
+	proofs, _, err := r.readProofs(ctx)
+	if errors.Is(err, fs.ErrNotExist) { // a writer has replaced a file since the listing
+		proofs, _, err = r.readProofs(ctx)
+	}
+	if err != nil {
+		return nil, repoerr.Failed(r.url, "the results of drills can't be read", "", "fix what the message names", err)
+	}
+	return proofs, nil
+}
+
+func (r *Repository) readProofs(ctx context.Context) (proofs []state.Proof, files []store.Object, err error) {
+	if files, err = r.store.List(ctx, r.proofPrefix()); err != nil {
+		return nil, nil, err
+	}
+	files = lists.Filter(files, func(o store.Object) bool { return r.proofNumber(o) > 0 && o.Size <= manifestLimit })
+	files = files[max(0, len(files)-proofFilesRead):]
+	for _, o := range files {
+		data, err := store.ReadAll(ctx, r.store, o.Key, manifestLimit)
+		if err != nil {
+			return nil, nil, err
+		}
+		var some []state.Proof
+		if json.Unmarshal(data, &some) == nil { // after damage the applications are proved anew
+			proofs = append(some, proofs...)
+		}
+	}
+	return relevantProofs(proofs), files, nil
+}
+
+// RecordProof stores the result of a drill, without its log. It replaces a result of the same application and time.
+func (r *Repository) RecordProof(ctx context.Context, p state.Proof) error {
+	p.Log, p.At = nil, p.At.UTC()
+	proofs, files, err := r.readProofs(ctx)
+	if err == nil {
+		number := 1
+		if len(files) > 0 {
+			number += r.proofNumber(files[len(files)-1])
+		}
+		proofs = lists.Filter(proofs, func(o state.Proof) bool { return o.At.Sub(p.At) < wrongClock })
+		data, _ := json.Marshal(relevantProofs(slices.Insert(proofs, 0, p))) // of this type it never fails
+		err = store.WriteAll(ctx, r.store, fmt.Sprintf("%s%010d-%s.json", r.proofPrefix(), number, rand.Text()[:8]), data)
+	}
+	if err != nil {
+		return repoerr.Failed(r.url, "the result of the drill can't be stored", "status does not know it", "fix what the message names, then run the drill again", err)
+	}
+	for _, o := range files {
+		_ = r.store.Remove(ctx, o.Key) // one that stays repeats the new one
+	}
+	return nil
+}
+
+// relevantProofs returns the recent results, and of each application the last two of each kind, the newest first.
+func relevantProofs(proofs []state.Proof) []state.Proof {
+	order := func(a, b state.Proof) int {
+		return cmp.Or(b.At.Compare(a.At), cmp.Compare(a.Application, b.Application))
+	}
+	slices.SortStableFunc(proofs, order)
+	proofs = slices.CompactFunc(proofs, func(a, b state.Proof) bool { return order(a, b) == 0 })
+	seen := map[string]int{}
+	return lists.Filter(proofs, func(p state.Proof) bool {
+		kind := fmt.Sprintln(p.Application, p.Result, p.Certain)
+		seen[kind]++
+		return seen[kind] <= 2 || proofs[0].At.Sub(p.At) < proofHistory
+	})
+}

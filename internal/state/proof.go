@@ -1,0 +1,28 @@
+package state
+
+import "time"
+
+// The results of an application's drill.
+const (
+	Proved      = "proved"
+	ProofFailed = "failed"
+	NotJudged   = "not_judged" // neither an alarm nor a proof
+)
+
+// Proof is the result of starting one application from a backup. It is stored in clear, and outlives the backup.
+type Proof struct {
+	Application string    `json:"application"`
+	Backup      string    `json:"backup"` // its ID
+	Node        string    `json:"node,omitempty"`
+	At          time.Time `json:"at"`
+	Result      string    `json:"result"`
+	Reason      string    `json:"reason,omitempty"` // holds nothing of the application's data
+	// Certain marks a failure that the isolation can't have caused: a part is missing, or a database does not start.
+	Certain bool          `json:"certain,omitempty"`
+	Took    time.Duration `json:"took,omitempty"`  // until the application was back
+	Bytes   int64         `json:"bytes,omitempty"` // that were restored
+	// Spent is the time that is charged to a schedule's budget. It is 0 for a drill by hand.
+	Spent time.Duration `json:"spent,omitempty"`
+	// Log holds the last lines of what failed. It is never stored.
+	Log []string `json:"log,omitempty"`
+}

@@ -1,0 +1,75 @@
+package schema
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/hcl/v2"
+)
+
+// DefaultDrillGigabytes is the default of gigabytes_per_day.
+const DefaultDrillGigabytes = 10
+
+// DrillBudget is what a schedule may spend on drills of applications in a day.
+type DrillBudget struct {
+	Time      time.Duration
+	Gigabytes int64
+}
+
+// Expectation is a page that an application has to serve in a drill.
+type Expectation struct {
+	Application, Path, Text string
+}
+
+// Expectation returns the expect block of an application, or the zero value. b may be nil.
+func (b *Backup) Expectation(application string) Expectation {
+	if b != nil {
+		for _, e := range b.Expect {
+			if e.Application == application {
+				return e
+			}
+		}
+	}
+	return Expectation{}
+}
+
+var expectSpec = &blockSpec{
+	name: "expect", label: "the application's name", count: "any number", many: true,
+	doc:    "A page that an application has to serve in its drill. An empty installation answers, too, so choose a text that comes from your data.",
+	misuse: []string{"two blocks for one application"},
+	attrs: []attrSpec{
+		{name: "path", typ: "string", def: `"/"`, doc: "The path that is requested by HTTP.", misuse: []string{"a text that does not begin with /"}},
+		{name: "text", typ: "string", doc: "A text that the answer has to contain."},
+	},
+}
+
+func (l *loader) readDrillBudget(c *content, b *Backup) {
+	limit, size := l.atLeast(c, "time_per_day", time.Minute, "an application needs time to start"), l.whole(c, "gigabytes_per_day", 1, 1<<20)
+	switch {
+	case c.attrs["time_per_day"] == nil && size.ok:
+		l.missing(c, *drillSpec.attr("time_per_day"), c.def)
+	case limit > maxDrillTime:
+		l.err(c.attrs["time_per_day"].Expr.Range(), "Duration out of bounds", "time_per_day is at most "+FormatDuration(maxDrillTime)+".", `Write for instance "30m".`)
+	case limit > 0:
+		b.DrillBudget = &DrillBudget{Time: limit, Gigabytes: cmp.Or(size.val, DefaultDrillGigabytes)}
+	}
+}
+
+func (l *loader) readExpectations(c *content) (list []Expectation) {
+	first := map[string]hcl.Range{}
+	for _, b := range c.blocks[expectSpec.name] {
+		in := l.read(expectSpec, b)
+		if in.name = strings.TrimPrefix(in.name, "application."); in.name == "" || !l.once(first, in) {
+			continue
+		}
+		path := l.str(in, "path", scope{})
+		if _, err := url.ParseRequestURI(path.val); path.ok && (err != nil || path.val[0] != '/') {
+			l.err(path.at, "Not a path", fmt.Sprintf("%q is not the path of a page.", path.val), `Write it without a host, such as "/products".`)
+		}
+		list = append(list, Expectation{Application: in.name, Path: cmp.Or(path.val, "/"), Text: l.str(in, "text", scope{}).val})
+	}
+	return list
+}
