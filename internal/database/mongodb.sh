@@ -12,3 +12,28 @@ drill() {
 	mongodump --host=127.0.0.1 --archive ${database:+"--db=$database"} ${table:+"--collection=$table"} 2>drill.dump || fail "$(tail -n 3 drill.dump)"
 	[ -z "$database" ] || grep -q 'done dumping' drill.dump || fail "it has no $database${table:+.$table}"
 }
+
+# The shell gets no home, which would be the data directory.
+count() { # LIMIT
+	needs mongosh mongo
+	user=$(value MONGO_INITDB_ROOT_USERNAME) password=$(value MONGO_INITDB_ROOT_PASSWORD)
+	RQ_USER=${user:-${MONGODB_ROOT_USER:-root}} RQ_PASSWORD=${password:-$(value MONGODB_ROOT_PASSWORD)} HOME=/dev/null \
+		"$tool" --quiet --norc admin --eval "var limit = $1;"'
+		function variable(name) { return typeof process == "object" ? process.env[name] : _getEnv(name); }
+		try { if (variable("RQ_PASSWORD")) db.auth(variable("RQ_USER"), variable("RQ_PASSWORD")); } catch (refused) {}
+		db.getMongo().setReadPref("primaryPreferred");
+		var deadline = Date.now() + 10000;
+		for (var one of db.adminCommand({listDatabases: 1, nameOnly: true}).databases) {
+			if (["admin", "config", "local"].includes(one.name)) continue;
+			for (var info of db.getSiblingDB(one.name).getCollectionInfos({type: "collection"}, true)) {
+				if (info.name.startsWith("system.")) continue;
+				var name = (one.name + "." + info.name).replace(/\n/g, " "), collection = db.getSiblingDB(one.name).getCollection(info.name);
+				print("table 0 0 " + name);
+				if (Date.now() < deadline) try {
+					var rows = collection.countDocuments({}, {limit: limit, maxTimeMS: 1000});
+					print(["rows", rows, rows < limit ? 0 : collection.estimatedDocumentCount({maxTimeMS: 1000}), name].join(" "));
+				} catch (busy) {}
+			}
+		}
+		print("end");'
+}

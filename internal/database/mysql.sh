@@ -229,3 +229,24 @@ drill() {
 	[ "$kind" != mysql ] || set -- --loose-set-gtid-purged=OFF "$@" # no server that is in use would load it
 	"$tool" --no-defaults --socket="$PWD/drill.sock" --user=root --default-character-set=utf8mb4 --max-allowed-packet=1G --hex-blob --skip-lock-tables "$@"
 }
+
+# The first list opens no table, so it also has those that are locked. MySQL waits a second for a lock, at the least.
+count() { # LIMIT [DIRECTORY]
+	[ -z "$2" ] || unset MYSQL_HOST MARIADB_HOST
+	if [ -n "$MARIADB_RANDOM_ROOT_PASSWORD$MYSQL_RANDOM_ROOT_PASSWORD" ] && ! (mysql_login); then
+		MARIADB_ROOT_USER=$(value MARIADB_USER) MYSQL_ROOT_USER=$(value MYSQL_USER) MYSQL_PWD=$(value MARIADB_PASSWORD)
+		MYSQL_PWD=${MYSQL_PWD:-$(value MYSQL_PASSWORD)}
+	fi
+	mysql_login
+	limit=$1 name="replace(concat(table_schema, '.', table_name), '\n', ' ')"
+	tables="information_schema.tables where table_schema not in ('information_schema', 'performance_schema', 'sys', 'mysql')"
+	set -- "$cli" --user="$user" -NBr --binary-mode --skip-reconnect --default-character-set=utf8mb4 --init-command="set sql_mode = '', autocommit = 1,
+		lock_wait_timeout = 0, @deadline = now() + interval 10 second /*M!100108 , max_statement_time = 5 */ /*!50708 , max_execution_time = 5000 */"
+	"$@" -e "select concat('table 0 0 ', $name) from $tables" || exit
+	"$@" -e "select if(table_type in ('VIEW', 'SEQUENCE') or engine in ('MEMORY', 'BLACKHOLE', 'FEDERATED', 'CONNECT', 'SPIDER'),
+		concat('select ', quote(concat('skip 0 0 ', $name)), ';'),
+		concat('select concat_ws('' '', ''rows'', count(*), ', ifnull(table_rows, 0), ', ', quote($name), ') from (select 1 from \`',
+			table_schema, '\`.\`', table_name, '\` where now() < @deadline limit $limit) t having now() < @deadline;'))
+		from $tables and instr($name, '\`') + instr($name, '\\\\') = 0 order by table_rows desc" | "$@" --force
+	echo end
+}

@@ -123,3 +123,21 @@ drill() {
 	is_among "$(postgresql_answers)"
 	PGDATABASE=$database pg_dump -w ${table:+"--table=$table"}
 }
+
+# A partition counts as a part of its table, since old ones are dropped on purpose.
+count() { # LIMIT [DIRECTORY]
+	[ -z "$2" ] && [ -n "$PGHOST$PGPORT" ] || postgres_address "${2:-$PGDATA}"
+	postgres_login true
+	names=$(psql -XAtwc 'select datname from pg_database where datallowconn and not datistemplate') || exit
+	name="translate(current_database() || '.' || coalesce(nullif(nspname, 'public') || '.', '') || relname, chr(10), ' ')"
+	tables="pg_class c join pg_namespace n on n.oid = relnamespace where relkind in ('r', 'p') and relpersistence = 'p'
+		and nspname not in ('pg_catalog', 'information_schema') and c.oid not in (select inhrelid from pg_inherits)"
+	printf '%s\n' "$names" | while IFS= read -r PGDATABASE; do
+		[ -n "$PGDATABASE" ] || continue
+		printf '%s\n' "set search_path = pg_catalog; set client_encoding = 'UTF8'; set lock_timeout = 1; set statement_timeout = 2000; set row_security = off;" \
+			"select 'table', 0, 0, $name from $tables;" '\set ON_ERROR_STOP off' 'set max_parallel_workers_per_gather = 0;' \
+			"select format('select ''rows'', (select count(*) from (select from %s limit $1) t), %s, %L where now() < %L', c.oid::regclass,
+				greatest(reltuples::bigint, pg_stat_get_live_tuples(c.oid)), $name, now() + '10 s') from $tables order by relpages desc \\gexec" |
+			psql -XAtqw -F ' ' -v ON_ERROR_STOP=1 -f - || exit
+	done && echo end
+}

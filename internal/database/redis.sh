@@ -85,3 +85,15 @@ drill() {
 	done
 	redis_starts "$@" || { [ $# != 0 ] && grep -q 'server aborting' drill.log && redis_starts; } || does_not_start
 }
+
+# A server that still loads its keys refuses the login's ping. It lists no database that is empty.
+count() { # ADDRESS…
+	redis_login "$@"
+	said=$(ask info keyspace)
+	case $said in '# Keyspace'*) ;; *) fail "$said" ;; esac
+	echo 'keys 0 0 db0'
+	printf '%s\n' "$said" | while IFS=':=,' read -r name _ keys _ expiring _; do
+		case $name in db*) echo "keys $((keys - expiring)) 0 $name" ;; esac
+	done
+	echo end
+}

@@ -14,7 +14,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
 		for function, isNeeded := range map[string]bool{"drill": true, "copy": k.Tool.Method != "", "snapshot": k.Snapshot.Login != nil, "save": k.IsInMemory(),
-			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "dump": k.HasDump, "restore": k.HasDump} {
+			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.Processes != nil, "dump": k.HasDump, "restore": k.HasDump} {
 			command := k.command("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
 			if isDefined := err == nil && strings.Contains(string(said), "function"); isDefined != isNeeded {

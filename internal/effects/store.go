@@ -57,6 +57,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		return state.Backup{}, err
 	}
 	defer private.Close()
+	listening := w.askListening(ctx, req.Data)
 	copied, err := w.fetch(ctx, private, req, progress)
 	if err != nil {
 		return state.Backup{}, err
@@ -70,6 +71,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
 	manifest.Excluded, manifest.Homeless, manifest.Only, manifest.TaskImages = req.Excluded, req.Homeless, req.Only, req.TaskImages
+	manifest.Listening = listening()
 	if req.Quick {
 		manifest.Kind = state.KindQuick
 	}

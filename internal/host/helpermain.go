@@ -29,6 +29,7 @@ const (
 // RunHelper is what "requeen host-helper ARGS…" does on a host: "check" tells
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
+// "count DIR FILE…" counts the rows of SQLite files,
 // "stage STAGE PLACE" and "unshare ASIDE PLACE" are those of package staging,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
@@ -47,6 +48,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 			return helperSays(errors.New("dial-socket needs a path"))
 		}
 		return helperSays(relay(args[1], stdin, stdout))
+	case "count":
+		return helperSays(countMain(args[1:], stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
 	case "put-back":

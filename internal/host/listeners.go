@@ -15,6 +15,7 @@ type listener struct {
 	inode   string
 	path    string // of a Unix socket
 	address netip.AddrPort
+	isLocal bool // it is bound to loopback
 }
 
 // parseListener reads a line of /proc/net/unix, tcp or tcp6.
@@ -37,13 +38,14 @@ func parseListener(line string) (l listener, ok bool) {
 	if !isValid || err != nil || len(fields) < 10 {
 		return l, false
 	}
+	isLocal := address.IsLoopback()
 	switch address {
 	case netip.IPv4Unspecified():
 		address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	case netip.IPv6Unspecified():
 		address = netip.IPv6Loopback()
 	}
-	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port))}, true
+	return listener{inode: fields[9], address: netip.AddrPortFrom(address, uint16(port)), isLocal: isLocal}, true
 }
 
 // addresses returns where the process listens: the paths of its sockets first, then ADDRESS:PORT by rising port.

@@ -69,6 +69,7 @@ type item struct {
 
 	volume          state.Volume
 	place           dataPlace
+	databases       []foundDatabase
 	census          *census // of the helper's last walk
 	isTree          bool    // restic reads its files
 	hasDatabase     bool    // which needs one moment, whatever the configuration says
@@ -141,10 +142,14 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.helper.close()
 	b.room = min(spoolLimit, (b.helper.free-changes.Reserve)/4)
 	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
+	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
 	each(b.items, func(it *item) {
 		k, err := kindOf(it.req.Source)
 		if it.err = err; err == nil {
 			it.err = k.add(ctx, b, it)
+		}
+		if it.err == nil && !it.isTree {
+			count(it)
 		}
 	})
 	for _, it := range b.good() {
@@ -157,6 +162,7 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 		return nil, err
 	}
 	b.settle(ctx)
+	each(b.trees(), count)
 	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
 	if c.Copies, err = b.readChanges(ctx); err != nil {
 		return nil, err

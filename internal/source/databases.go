@@ -38,6 +38,7 @@ type foundDatabase struct {
 	started    engine.Started
 	survey     database.Survey
 	paths      []string // of its files, relative to the source
+	sqlite     []string // the main files among them
 	containers []string // that write to them
 }
 
@@ -67,6 +68,9 @@ func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, 
 	err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
 		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
 			err = r.stayedIdle(ctx, req, place)
+		}
+		if err == nil {
+			r.recordContents(ctx, &out, place.path, list)
 		}
 		return err
 	})
@@ -191,7 +195,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 
 // sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.
 func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
-	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}}
+	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}, sqlite: files}
 	for _, u := range users {
 		db.containers = append(db.containers, u.Name)
 	}

@@ -42,6 +42,9 @@ func (r *Reader) storeDump(ctx context.Context, req ports.DataRequest, progress 
 		d.Files, d.Bytes, err = listed.End()
 		return err
 	})
+	if err == nil {
+		r.recordContents(ctx, &out, "", nil)
+	}
 	return out, err
 }
 

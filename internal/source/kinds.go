@@ -129,6 +129,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		return find() // its container may be gone since the batch has begun
 	}
 	return b.byMethods(ctx, b.node, &it.out, findAnew, func(list []foundDatabase, isIdle bool) error {
+		it.databases = list
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			it.hasDatabase = slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
 			it.mayHaveDatabase = isIdle

@@ -1,0 +1,241 @@
+package database
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+// Few images have a program that reads SQLite, and a library would take locks. So the rows are counted in the pages
+// of the file (https://sqlite.org/fileformat.html), and a count holds only if no page was overwritten meanwhile.
+
+var errSQLiteBusy = errors.New("it is written to all the time")
+
+// CountSQLite counts up to limit rows of each table in files of a directory. The tables are named FILE:TABLE.
+func CountSQLite(dir string, files []string, limit int64) (Counts, error) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = root.Close() }()
+	all, deadline := Counts{}, time.Now().Add(20*time.Second)
+	for _, name := range files {
+		f := sqliteFile{root: root, name: name, limit: limit, deadline: deadline}
+		counts, err := f.countAtRest()
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+		for table, count := range counts {
+			all[path.Clean(name)+":"+table] = count
+		}
+	}
+	return all, nil
+}
+
+type sqliteFile struct {
+	root     *os.Root
+	name     string
+	limit    int64
+	deadline time.Time
+
+	main, log        *os.File
+	pageSize, usable int
+	logged           map[uint32]int64 // the offsets in the log of the pages that are committed there
+}
+
+func (f *sqliteFile) open(suffix string) (*os.File, error) {
+	return f.root.OpenFile(f.name+suffix, os.O_RDONLY|syscall.O_NONBLOCK, 0)
+}
+
+// head returns the header of the file or of one of its logs, and zeros where there is none.
+func (f *sqliteFile) head(suffix string) []byte {
+	head := make([]byte, 32)
+	if file, err := f.open(suffix); err == nil {
+		_, _ = file.ReadAt(head, 0)
+		_ = file.Close()
+	}
+	return head
+}
+
+// version changes when a page is overwritten. It is "" while a transaction writes to the main file.
+func (f *sqliteFile) version() string {
+	info, err := f.root.Stat(f.name)
+	if _, isWriting := SQLitePart("-journal", f.head("-journal")); isWriting || err != nil {
+		return ""
+	}
+	return fmt.Sprint(info.ModTime(), info.Size(), f.head(""), f.head("-wal"))
+}
+
+func (f *sqliteFile) countAtRest() (Counts, error) {
+	for began := time.Now(); time.Since(began) < time.Second/2; time.Sleep(time.Millisecond) {
+		if before := f.version(); before != "" {
+			if counts, err := f.count(); f.version() == before {
+				return counts, err
+			}
+		}
+	}
+	return nil, errSQLiteBusy
+}
+
+func (f *sqliteFile) count() (counts Counts, err error) {
+	defer func() {
+		if cause := recover(); cause != nil { // every offset in a page may be out of range
+			counts, err = nil, fmt.Errorf("its pages can't be read: %v", cause)
+		}
+	}()
+	if f.main, err = f.open(""); err != nil {
+		return nil, err
+	}
+	defer func() { _, _ = f.main.Close(), f.log.Close() }()
+	head := f.head("")
+	f.pageSize, f.logged = int(head[16])<<8|int(head[17])<<16, map[uint32]int64{}
+	f.usable = f.pageSize - int(head[20])
+	if f.log, err = f.open("-wal"); err == nil {
+		err = f.readLog()
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if f.page(1)[59] > 1 {
+		return nil, errors.New("its text is not UTF-8")
+	}
+	roots, counts, unlimited := map[string]uint32{}, Counts{}, int64(1<<62)
+	f.walk(1, 0, &unlimited, func(cell []byte) {
+		if kind, name, root := f.schemaRow(cell); kind == "table" && !strings.HasPrefix(name, "sqlite_") {
+			roots[name] = root
+		}
+	})
+	for name, root := range roots {
+		owner, hasOwner := roots[name[:max(0, strings.LastIndex(name, "_"))]]
+		isIndex := hasOwner && owner == 0 && !strings.HasSuffix(name, "_content") // of a virtual table, which packs it at times
+		if left := f.limit; root != 0 && !isIndex {
+			rows := f.walk(root, 0, &left, nil)
+			counts[name] = Count{Rows: rows, Estimated: left <= 0}
+		}
+	}
+	return counts, nil
+}
+
+// readLog finds the committed frames of the write-ahead log. They end at the first wrong checksum.
+func (f *sqliteFile) readLog() error {
+	var order binary.ByteOrder = binary.LittleEndian
+	var a, b uint32
+	sum := func(data []byte) {
+		for ; len(data) > 0; data = data[8:] {
+			a += order.Uint32(data) + b
+			b += order.Uint32(data[4:]) + a
+		}
+	}
+	in, frame := bufio.NewReaderSize(f.log, 256<<10), make([]byte, 24+f.pageSize)
+	_, err := io.ReadFull(in, frame[:32])
+	if frame[3]&1 == 1 {
+		order = binary.BigEndian
+	}
+	sum(frame[:24])
+	pending := map[uint32]int64{}
+	for at := int64(32); err == nil && time.Now().Before(f.deadline); at += int64(len(frame)) {
+		_, err = io.ReadFull(in, frame)
+		sum(frame[:8])
+		sum(frame[24:])
+		if err != nil || binary.BigEndian.Uint64(frame[16:]) != uint64(a)<<32|uint64(b) {
+			break
+		}
+		pending[binary.BigEndian.Uint32(frame)] = at + 24
+		if isCommit := binary.BigEndian.Uint32(frame[4:]) != 0; isCommit {
+			maps.Copy(f.logged, pending)
+			clear(pending)
+		}
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return nil
+	}
+	return err
+}
+
+func (f *sqliteFile) page(number uint32) []byte {
+	from, at, page := f.main, (int64(number)-1)*int64(f.pageSize), make([]byte, f.pageSize)
+	if offset, isLogged := f.logged[number]; isLogged {
+		from, at = f.log, offset
+	}
+	if _, err := from.ReadAt(page, at); err != nil || time.Now().After(f.deadline) {
+		panic(cmp.Or(err, os.ErrDeadlineExceeded))
+	}
+	return page
+}
+
+// walk returns the rows of a b-tree, and takes them from left. Once none are left, it takes the remaining subtrees to
+// be like those that it has read. visit may be nil, and gets the cells of the leaves.
+func (f *sqliteFile) walk(number uint32, depth int, left *int64, visit func(cell []byte)) (rows int64) {
+	const indexBranch, tableBranch, indexLeaf, tableLeaf, mostDepth = 2, 5, 10, 13, 20
+	page := f.page(number)
+	head := page
+	if number == 1 {
+		head = page[100:]
+	}
+	kind, cells := head[0], int64(binary.BigEndian.Uint16(head[3:]))
+	if kind != tableBranch { // a table without row IDs has rows in its branches too
+		rows, *left = cells, *left-cells
+	}
+	if kind == indexLeaf || kind == tableLeaf {
+		for i := int64(0); visit != nil && i < cells; i++ {
+			visit(page[binary.BigEndian.Uint16(head[8+2*i:]):])
+		}
+		return rows
+	}
+	if kind != indexBranch && kind != tableBranch || depth > mostDepth {
+		panic("a page is no part of a tree")
+	}
+	var read, below int64
+	for ; read <= cells && (*left > 0 || read == 0); read++ {
+		child := head[8:]
+		if read < cells {
+			child = page[binary.BigEndian.Uint16(head[12+2*read:]):]
+		}
+		below += f.walk(binary.BigEndian.Uint32(child), depth+1, left, visit)
+	}
+	return rows + below*(cells+1)/read
+}
+
+// schemaRow returns the first, the second and the fourth column of a row of sqlite_schema.
+func (f *sqliteFile) schemaRow(cell []byte) (kind, name string, root uint32) {
+	size, cell := varint(cell)
+	_, cell = varint(cell)
+	if most, least := f.usable-35, (f.usable-12)*32/255-23; size > most {
+		local := least + (size-least)%(f.usable-4)
+		if local > most {
+			local = least
+		}
+		cell = slices.Concat(cell[:local], f.page(binary.BigEndian.Uint32(cell[local:]))[4:f.usable])
+	}
+	at, types := varint(cell)
+	var columns [4][]byte
+	for i := range columns {
+		if size, types = varint(types); size >= 8 { // 8 is the number 0, and texts begin at 13
+			size = max(0, size-13) / 2
+		}
+		columns[i], at = cell[at:at+size], at+size
+	}
+	for _, b := range columns[3] {
+		root = root<<8 | uint32(b)
+	}
+	return string(columns[0]), string(columns[1]), root
+}
+
+func varint(data []byte) (value int, rest []byte) {
+	for i := 0; ; i++ {
+		if value = value<<7 | int(data[i]&0x7f); data[i] < 0x80 {
+			return value, data[i+1:]
+		}
+	}
+}
