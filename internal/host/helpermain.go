@@ -29,7 +29,7 @@ const (
 // RunHelper is what "requeen host-helper ARGS…" does on a host: "check" tells
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
-// "count DIR FILE…" counts the rows of SQLite files,
+// "count DIR FILE…" counts the rows of SQLite files, "dial-port PORT" relays to a local TCP port,
 // "stage STAGE PLACE" and "unshare ASIDE PLACE" are those of package staging,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
@@ -50,6 +50,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return helperSays(relay(args[1], stdin, stdout))
 	case "count":
 		return helperSays(countMain(args[1:], stdout))
+	case "dial-port":
+		return helperSays(relayPort(args[len(args)-1], stdin, stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
 	case "put-back":
@@ -83,14 +85,19 @@ func relay(path string, stdin io.Reader, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
+	return splice(conn, stdin, stdout)
+}
+
+// splice is relay for an open connection, which it closes.
+func splice(conn net.Conn, stdin io.Reader, stdout io.Writer) error {
 	defer conn.Close()
 	go func() {
 		_, _ = io.Copy(conn, stdin)
-		if u, ok := conn.(*net.UnixConn); ok {
+		if u, ok := conn.(interface{ CloseWrite() error }); ok {
 			_ = u.CloseWrite()
 		}
 	}()
-	_, err = io.Copy(stdout, conn)
+	_, err := io.Copy(stdout, conn)
 	return err
 }
 

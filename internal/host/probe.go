@@ -123,6 +123,10 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 		return Facts{}, fmt.Errorf("%s: %w", h.Target().Name, err)
 	}
 	f.Host.HostKey = h.HostKey()
+	if box := h.Target().Sandbox; box != nil { // it has no systemd, and ends with its engine
+		f.Host.Service.Unit, f.Host.Service.ActiveState, f.Host.Service.FileState = "docker.service", "active", "enabled"
+		f.started = startedBy{unit: f.Host.Service.Unit, process: []string{"dockerd", "--host=unix://" + box.Socket()}}
+	}
 	if len(missing) > 0 {
 		return f, h.Fail(ErrIncomplete, diag.HostIncomplete,
 			fmt.Sprintf("%s has no %s", h.Target(), strings.Join(missing, ", ")), "")

@@ -61,10 +61,21 @@ exec 3<&-
 # systemd-nspawn keeps books in /run, and leaves them there when it is killed.
 mount -t tmpfs -o mode=0755 requeen-lab /run
 unset STAGE
+# A drill's disk is a loop device. A node sees no device that appears later, so it gets some in advance.
+set --
+if [ -e /dev/loop-control ]; then
+	set -- --bind=/dev/loop-control
+	for n in $(seq 0 $(($(losetup --all | wc -l) + 15))); do
+		mknod -m 600 "/run/loop$n" b 7 "$n"
+		set -- "$@" --bind="/run/loop$n:/dev/loop$n"
+	done
+fi
 # What systemd-nspawn denies by default, and an engine needs: /proc/sys of its
-# own network, bpf for control groups, keyctl for containers.
+# own network, bpf for control groups, keyctl for containers. With cgroup v1,
+# systemd limits its units only in the trees that are writable when it starts.
 exec env -i PATH="$PATH" LANG=C.UTF-8 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network \
-	systemd-nspawn --quiet --boot --directory="$mnt/root" --machine="$CGROUP-$NODE" --hostname="$NODE" \
+	systemd-nspawn --quiet --kill-signal=SIGRTMIN+3 --directory="$mnt/root" --machine="$CGROUP-$NODE" --hostname="$NODE" \
 	--register=no --keep-unit --console=pipe --capability=all --system-call-filter='bpf keyctl' \
 	--network-namespace-path=/proc/self/ns/net --resolv-conf=off --timezone=off --link-journal=no \
-	--bind="$NODE_DIR/docker:/var/lib/docker" --bind="$NODE_DIR/containerd:/var/lib/containerd"
+	--bind="$NODE_DIR/docker:/var/lib/docker" --bind="$NODE_DIR/containerd:/var/lib/containerd" "$@" \
+	/bin/sh -c 'for tree in /sys/fs/cgroup/*/; do mountpoint -q "$tree" && mount -n -o remount,bind,rw "$tree"; done; exec /lib/systemd/systemd'

@@ -1,27 +1,12 @@
 # Boots a prepared swarm directory apart from the host's own engine, with the same program. Standard
 # input: the archive, and then a line every few seconds for as long as the engine is to run. Arguments:
 # SERVICE BYTES UNIT-SCRIPT.
-service=$1 bytes=$2 script=$3
+bytes=$2 script=$3
 need systemctl systemd-run mount tar dd timeout readlink
 
 # What the engine writes is in memory: its log takes no room before it is written to.
-free=0
-while read -r key value _; do
-	[ "$key" != MemAvailable: ] || free=$((value * 1024))
-done </proc/meminfo
 needed=$((3 * bytes + 300000000))
 [ "$free" -ge "$needed" ] || refuse 117 "a drill needs $((needed / 1000000)) MB of free memory, and the host has $((free / 1000000)) MB"
-
-program='' path=$PATH
-pid=$(systemctl show -p MainPID --value "$service" 2>/dev/null)
-if [ "${pid:-0}" != 0 ]; then
-	program=$(readlink "/proc/$pid/exe")
-	program=${program% (deleted)}
-fi
-case ${program##*/} in
-*dockerd*) path=${program%/*}:$path ;;
-*) program=$(command -v dockerd) || refuse 105 "dockerd is not installed" ;;
-esac
 
 ! systemctl -q is-active requeen-drill.service || refuse 117 "another drill runs there; try again in some minutes"
 # What is left once the drill is over is killed: an engine that takes long to stop would make it a failed one.

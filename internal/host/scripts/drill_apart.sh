@@ -30,7 +30,7 @@ wanted() { # ends once whoever asked for this closes it, or is not heard any mor
 }
 
 apart() { # KIND: this unit has a namespace of its own
-	[ "$(readlink "/proc/$$/ns/$1")" != "$(readlink "/proc/1/ns/$1")" ] ||
+	[ "$(readlink "/proc/self/ns/$1")" != "$(readlink "/proc/1/ns/$1")" ] ||
 		fail "this host's systemd sets no $1 namespace apart, and nothing was started"
 }
 apart mnt

@@ -67,10 +67,15 @@ var (
 	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
 
 	// Drills, and the units that they start.
-	Drill         = Guard + Join("drill")
+	Drill         = Guard + Join("drill_host", "drill")
 	DrillUnit     = Join("drill_apart", "drill_unit")
 	DrillData     = Guard + Join("drill_data")
 	DrillDataUnit = Join("drill_apart", "unpack", "drill_data_unit")
+
+	// A sandbox: the command that starts its unit, the unit, and its first process.
+	Sandbox     = Guard + Join("drill_host", "sandbox")
+	SandboxUnit = Join("drill_apart", "sandbox_unit")
+	SandboxInit = Join("drill_apart", "sandbox_init")
 
 	// Schedules.
 	SchedulePut  = Guard + Join("textfile", "schedule_put")

@@ -32,6 +32,9 @@ const DialWait = 5 * time.Second
 
 // ProbePort reports whether addr accepts a TCP connection from the host, and runs no command for it.
 func (h *Host) ProbePort(ctx context.Context, addr string) (TCPAnswer, error) {
+	if h.target.Sandbox != nil {
+		return TCPSilent, nil // no route leads out
+	}
 	if h.target.Local {
 		return h.dialHere(ctx, addr)
 	}

@@ -97,9 +97,12 @@ func (h *Host) start(ctx context.Context, slots chan struct{}, c Command) (*Sess
 // launch starts c over a master, or without one over a connection of its own. Its standard
 // input is not touched before the command runs.
 func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, error) {
+	call := h.logs(c)
+	if h.target.Sandbox != nil {
+		c = h.target.Sandbox.enter(c)
+	}
 	s := &Session{h: h, ctx: ctx, m: m, root: c.Root, stderr: &tail{max: 4 << 10}, ended: make(chan struct{})}
 	s.stdout = &behindWord{w: c.Stdout, begun: make(chan struct{})}
-	call := h.logs(c)
 	s.cmd = h.command(ctx, m, c)
 	s.cmd.Stderr = s.stderr
 	if c.Lines != nil {

@@ -35,6 +35,12 @@ var ErrNotForwarded = errors.New("socket not forwarded")
 // DialUnix connects to a unix socket on the host as the user who logs in. Over ssh it uses a
 // forwarded socket, one for each path, which the master makes and which goes with it.
 func (h *Host) DialUnix(ctx context.Context, path string) (net.Conn, error) {
+	if box := h.target.Sandbox; box != nil {
+		if path != box.Socket() {
+			return nil, fmt.Errorf("%s is no socket of the sandbox", path)
+		}
+		path = fmt.Sprintf("/proc/%d/root%s", box.PID, path)
+	}
 	if h.target.Local {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", path)
 		if errors.Is(err, os.ErrPermission) {

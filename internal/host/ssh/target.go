@@ -16,6 +16,8 @@ type Target struct {
 	Local  bool   // this machine, without ssh
 	// Patience is how long a login may take once the host has answered; 0: 2 min.
 	Patience time.Duration
+	// Sandbox, unless nil, takes the place of the machine for all commands and sockets.
+	Sandbox *Sandbox
 }
 
 // String gives the form that is shown: "root@h", "h:2222", "local".
