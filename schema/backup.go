@@ -103,6 +103,7 @@ func (l *loader) readBackups() {
 			in := l.read(drillSpec, d[0])
 			out.Drill, out.Expect = l.readDrill(in, &at.drill), l.readExpectations(in)
 			l.readDrillBudget(in, &out)
+			out.DrillExclude = l.strs(in, "exclude", scope{}).val
 		}
 		if n := c.blocks["notify"]; len(n) > 0 {
 			out.Notify = l.readNotify(l.read(notifySpec, n[0]))

@@ -215,8 +215,9 @@ type Backup struct {
 	Drill     *Drill    `json:",omitempty"` // how often one is booted; nil = only by hand
 	Notify    *Notify   `json:",omitempty"` // who hears of its runs; nil = nobody
 	// DrillBudget and Expect are the drill block's settings for applications. Without a budget those are drilled by hand.
-	DrillBudget *DrillBudget  `json:",omitempty"`
-	Expect      []Expectation `json:",omitempty"`
+	DrillBudget  *DrillBudget  `json:",omitempty"`
+	Expect       []Expectation `json:",omitempty"`
+	DrillExclude []string      `json:",omitempty"` // the applications that the schedule does not drill, and whose drills are no alarm
 	// OnSuccess and OnFailure are commands with their arguments; nil = none.
 	OnSuccess []string `json:",omitempty"`
 	OnFailure []string `json:",omitempty"`

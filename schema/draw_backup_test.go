@@ -39,6 +39,7 @@ func drawParts(t *rapid.T, cfg *Config, b *Backup) {
 		}
 		if rapid.Bool().Draw(t, "proves") {
 			b.DrillBudget = &DrillBudget{Time: minDrills, Gigabytes: 3}
+			b.DrillExclude = []string{"mail"}
 			b.Expect = []Expectation{{Application: "shop", Path: "/a?b=c", Text: oddText.Draw(t, "expected")}}
 		}
 		if rapid.Bool().Draw(t, "schedule") {

@@ -29,6 +29,7 @@ type Schedule struct {
 	Directories  []string      // that its runs read on the host
 	Overview     string        // the file that its runs write on the host, or ""
 	Commands     bool          // whether commands of the backup run on the host
+	Drills       bool          // whether its runs drill applications
 	DataTime     time.Duration // that its data and copies may take
 	Incremental  bool          // its runs need restic
 
@@ -115,6 +116,7 @@ func openTo(with Schedule, written []string) systemd.ScheduleOpen {
 		System:   anyWithin(written, "/usr", "/etc", "/boot", "/efi"),
 		Tmp:      anyWithin(append(written, with.Directories...), "/tmp", "/var/tmp"),
 		Commands: with.Commands,
+		Drills:   with.Drills,
 	}
 }
 

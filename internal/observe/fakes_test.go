@@ -284,6 +284,8 @@ func (r *fakeRepository) List(ctx context.Context) ([]state.Backup, error) {
 	return r.backups, nil
 }
 
+func (r *fakeRepository) Proofs(context.Context) ([]state.Proof, error) { return nil, nil }
+
 func (r *fakeRepository) ReadLock(context.Context) (*state.Lock, error) { return r.lock, r.lockErr }
 
 func (r *fakeRepository) Room(context.Context) *state.Room { return nil }

@@ -90,6 +90,7 @@ type engineAPI interface {
 type repositoryAPI interface {
 	URL() string // without credentials
 	List(ctx context.Context) ([]state.Backup, error)
+	Proofs(ctx context.Context) ([]state.Proof, error)
 	ReadLock(ctx context.Context) (*state.Lock, error)
 	// FirstUse tells where a file:// repository would begin that was never used.
 	FirstUse() (*state.FirstUse, error)

@@ -24,7 +24,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		r.URL = got.URL
 	}
 	if got.Looked == state.Present {
-		r.Looked, r.Backups, r.Lock = got.Looked, got.Backups, got.Lock
+		r.Looked, r.Backups, r.Lock, r.Proofs = got.Looked, got.Backups, got.Lock, got.Proofs
 		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
 	}
 	switch {
@@ -79,6 +79,9 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 		return r, err
 	}
 	r.Room = repository.Room(ctx)
+	if l.o.Storage { // only a verdict needs them
+		r.Proofs, _ = repository.Proofs(ctx) // an error must stop no backup and no restore; the next drill reports it
+	}
 	if r.FirstUse, err = repository.FirstUse(); err != nil || !l.o.TryLocks {
 		return r, err
 	}

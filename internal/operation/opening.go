@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/view"
@@ -90,7 +91,7 @@ func (s *Session) atHand(r schema.Repository, b *state.Backup) bool {
 	if b.Autolocked && !s.cfg.Cluster.UnlockKey.Known() && !b.KeyEscrowed() {
 		return false
 	}
-	if b.PlainStored {
+	if b.PlainStored || r.Identity == encryption.RunIdentity {
 		return true
 	}
 	if r.Identity == "" {

@@ -2,14 +2,25 @@ package operation
 
 import (
 	"context"
+	"slices"
 
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
 
-// recordProof stores the result of a drill. A repository that takes none is a warning.
+// recordProof stores the result of a drill by hand. That of an older backup says nothing about the application as
+// it is now, so it is left out. A repository that takes none is a warning.
 func (s *Session) recordProof(ctx context.Context, repo *repository.Repository, p state.Proof) {
-	if err := repo.RecordProof(ctx, p); err != nil {
+	backups, err := repo.List(ctx)
+	isOutdated := slices.ContainsFunc(backups, func(b state.Backup) bool {
+		isGood := b.Kind == state.KindRegular && b.Problem == nil && len(b.Suspect) == 0
+		isNewer := b.ID > p.Backup && b.UploadedAt.Before(p.At.Add(-p.Took))
+		return isGood && isNewer && state.Includes(b.Only, p.Application)
+	})
+	if p.Spent = 0; err == nil && !isOutdated {
+		err = repo.RecordProof(ctx, p)
+	}
+	if err != nil {
 		s.warnOf("The drill of "+p.Application+" was not recorded", err)
 	}
 }

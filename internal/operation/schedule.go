@@ -53,6 +53,7 @@ func (s *Session) scheduleOf(backup string) (effects.Schedule, error) {
 	out.Repositories, out.DataTime, out.Incremental = b.Places(), dataTime(*b), b.Incremental
 	out.StoresIn, out.Overview = storesIn(s.cfg, backup), b.Schedule.HTML
 	out.Logins, out.Unreached = s.scheduleLogins(b)
+	out.Drills = b.DrillBudget != nil
 	out.Servers = authorizedPlaces(s.cfg, b)
 	if b.Applications != nil { // a run may find a directory anywhere, and must not see an empty one of its own there
 		out.Directories = []string{"/tmp", "/var/tmp"}

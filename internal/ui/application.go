@@ -45,6 +45,9 @@ func (p *page) applicationPage(name, id string) string {
 	if p.put("</h1>"); a.Reason != "" {
 		p.put(`<p class="note warn">{} <span class="soft">{}</span></p>`, words.Sentence(words.Capital(a.Reason)), a.Remedy)
 	}
+	if a.Drills.Result != "" {
+		p.put(`<p class="soft">{}</p>`, words.Sentence(words.Capital(p.drillText(a.Drills))))
+	}
 	if p.warnOfUnassigned(); len(backups) == 0 {
 		p.put(`<p class="note">No backup that can be read holds it.</p>`)
 		return p.end()

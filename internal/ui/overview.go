@@ -125,6 +125,9 @@ func (p *page) applicationRow(a verdict.Application) {
 	if p.verdictBadge(a); a.Reason != "" && !p.isPublic {
 		p.put(`<small>{}</small>`, a.Reason)
 	}
+	if a.Drills.Result != "" {
+		p.put(`<small>{}</small>`, p.drillText(a.Drills))
+	}
 	age := "none"
 	if !a.AsOf.IsZero() && p.isPublic { // the file is read later
 		age = p.when(a.AsOf)
@@ -132,6 +135,14 @@ func (p *page) applicationRow(a verdict.Application) {
 		age = words.ShortSpan(p.Now.Sub(a.AsOf)) + " ago"
 	}
 	p.put(`</td><td>{}</td><td class="number">{}</td></tr>`+"\n", age, words.Size(a.Bytes))
+}
+
+// drillText returns what an application's drills have shown. The public file has dates, and no reason.
+func (p *page) drillText(d verdict.Drills) string {
+	if p.isPublic {
+		return d.Text(p.when)
+	}
+	return strings.TrimSuffix(d.Text(verdict.Ago(p.Now))+": "+d.Reason, ": ")
 }
 
 // ownersIn returns the applications with data in the backups, and the sources that belong to none.

@@ -24,7 +24,7 @@ const (
 	Suspect    Kind = "suspect"    // the copy does not continue the last good one
 	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
 	Torn       Kind = "torn"       // the copy is not of one moment
-	Drill      Kind = "drill"      // a database did not start from its copy
+	Drill      Kind = "drill"      // a database or an application did not start from its copy
 	New        Kind = "new"        // the next backup takes the application
 	Untaken    Kind = "untaken"    // no block has an applications block
 	Unmatched  Kind = "unmatched"  // include names no application

@@ -42,8 +42,11 @@ type Application struct {
 	Remedy  string   `json:"remedy,omitempty"` // what to type
 	// IsExpected reports that it is not protected, and that this is no alarm: it is new, or no block has applications.
 	IsExpected bool `json:"expected,omitempty"`
+	// Drills is absent where it has had no drill.
+	Drills Drills `json:"drills,omitzero"`
 
 	isTaken, lacksCopy bool
+	isDeployed         bool // it has a service or a container
 }
 
 // Copy is the last good copy of a source.
@@ -85,6 +88,7 @@ func Judge(in Input) Report {
 		j.block(n, protections)
 	}
 	j.untaken(protections)
+	j.drills()
 	return j.report()
 }
 
@@ -109,6 +113,7 @@ func (j *judge) listApplications() {
 	}
 	for _, a := range j.Cluster.Observed.Swarm.Applications {
 		out := j.application(cmp.Or(a.Stack, a.Name))
+		out.isDeployed = true
 		if a.Excluded {
 			out.LeftOut = append(out.LeftOut, "service."+a.Name)
 		}
@@ -121,7 +126,9 @@ func (j *judge) listApplications() {
 			if !c.IsStandalone() {
 				continue
 			}
-			if out := j.application(c.Application()); !j.takesContainer(c, n.Declared.Name) {
+			out := j.application(c.Application())
+			out.isDeployed = true
+			if !j.takesContainer(c, n.Declared.Name) {
 				out.LeftOut = append(out.LeftOut, state.ContainerID(c.Name, n.Declared.Name))
 			}
 		}

@@ -77,6 +77,7 @@ func (s Screen) statusVerdict(now time.Time, list []verdict.Application, all boo
 		s.applicationColumns(group)
 	}
 	s.printf("\n")
+	s.statusDrills(now, list, all)
 }
 
 // applicationColumns writes names and sizes side by side, in as many columns as fit.

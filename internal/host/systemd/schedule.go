@@ -56,7 +56,10 @@ func (u ScheduleUnits) Files(s Job) map[string][]byte {
 // it: to write below /home and /root, and below what belongs to the system, and to see
 // the machine's own /tmp. Commands of the backup on the host need whatever they need
 // where nobody confines them.
-type ScheduleOpen struct{ Home, System, Tmp, Commands bool }
+type ScheduleOpen struct{ Home, System, Tmp, Commands, Drills bool }
+
+// forDrills lets a run enter the namespaces and the cgroup of a drill's sandbox, and restore files with any mode there.
+var forDrills = strings.NewReplacer("RestrictNamespaces=yes\n", "", "ProtectControlGroups=yes\n", "", "RestrictSUIDSGID=yes\n", "")
 
 // longestRun is how many seconds a run may take beside what the data and copies of its backup may.
 const longestRun = 12 * 3600
@@ -110,6 +113,9 @@ func (u ScheduleUnits) service(s Job) string {
 		tmp = "no"
 	}
 	confined, kills := fmt.Sprintf(confinedText, system, home, tmp), "mixed"
+	if u.Open.Drills {
+		confined = forDrills.Replace(confined)
+	}
 	if u.Open.Commands {
 		// Else systemd would kill at the run's end what a command leaves running, such as a
 		// database that it has started.

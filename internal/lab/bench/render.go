@@ -46,6 +46,9 @@ var about = map[string]struct{ title, method string }{
 	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +
 		"there. Each figure is the peak of the whole host above its idle state: the anonymous memory of all processes, and tmpfs.\n" +
 		"One file changes before the later night. At the peaks restic writes or loads its index; requeen and its helper then hold 30 to 55 MB."},
+	sectionDrills: {"Drills of applications", "An application of the [ordinary server](#recovery-of-an-ordinary-server) is drilled. Then it is deleted with its data and its image, and restored.\n" +
+		"That restore finds the image's base layers on the host, while a drill loads them. The nights are calculated from a scheduled run with two minutes\n" +
+		"for drills. An application that it did not reach counts as the slowest drill, and each night loses one such drill at its end."},
 	sectionStandstill: {"Standstill of an application that writes", "Every 50 ms the application rewrites one file and appends the time to another. Its standstill is the longest gap between\n" +
 		"these times. Its other files have one line each. requeen has the configuration that `requeen init` writes, with a `file://`\n" +
 		"repository, and has to report a copy of one moment. By hand, the container is paused for one run of restic that has a parent snapshot."},
@@ -210,7 +213,7 @@ func (s *Series) middle() string {
 		return fmt.Sprintf("%.1f ms", 1e3*m)
 	case s.Unit == "s":
 		return fmt.Sprintf("%.2f s", m)
-	case s.Unit == "requests":
+	case s.Unit == "requests" || s.Unit == "nights":
 		return fmt.Sprintf("%.0f", m)
 	case s.Unit == "bytes/s":
 		return fmt.Sprintf("%.0f MB/s", m/1e6)

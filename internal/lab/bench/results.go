@@ -16,6 +16,7 @@ const (
 	sectionServerMedia    = "server-media"
 	sectionServerNights   = "server-nights"
 	sectionServerStorage  = "server-storage"
+	sectionDrills         = "drills"
 	sectionNightMemory    = "night-memory"
 	sectionStandstill     = "standstill"
 	sectionWriting        = "writing"
@@ -41,7 +42,7 @@ const (
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
-	sectionMove, sectionRollback, sectionRollbackSmall, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+	sectionMove, sectionRollback, sectionRollbackSmall, sectionDrills, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 
 // Results are what results.json holds.
@@ -73,7 +74,7 @@ type Row struct {
 // Series are the values of one side, one a round.
 type Series struct {
 	Label  string    `json:"label"`
-	Unit   string    `json:"unit"` // "s", "bytes", "bytes/s" or "requests"
+	Unit   string    `json:"unit"` // "s", "bytes", "bytes/s", "requests" or "nights"
 	Values []float64 `json:"values"`
 }
 

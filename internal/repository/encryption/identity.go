@@ -40,6 +40,9 @@ func LoadIdentities(path string) (*Identities, error) {
 			Remedy: "set identity in the repository block to the path of the identity file",
 		}
 	}
+	if key := currentRunKey.Load(); key != nil && path == RunIdentity {
+		return &Identities{file: path, keys: []age.Identity{key.classic, key.hybrid}}, nil
+	}
 	data, err := readIdentity(path)
 	if err != nil {
 		return nil, &repoerr.Error{

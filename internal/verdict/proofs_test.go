@@ -1,0 +1,100 @@
+package verdict_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
+	"github.com/requeen/requeen/schema"
+)
+
+func (s *server) withProofs(proofs []state.Proof) (verdict.Report, *state.State) {
+	st := s.observe()
+	st.Repositories[0].Proofs = proofs
+	c := cluster.Join(s.cfg, st)
+	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now}), st
+}
+
+func TestWhichDrillsAreAlarms(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	block := &s.cfg.Backups[0]
+	results := map[rune]string{'p': state.Proved, 'f': state.ProofFailed, 'F': state.ProofFailed, 'n': state.NotJudged}
+	after := func(days string) verdict.Report { // F is a certain failure
+		var proofs []state.Proof
+		for i, c := range days {
+			proofs = append(proofs, state.Proof{Application: "shop", At: s.now.AddDate(0, 0, i-len(days)-1), Result: results[c], Certain: c == 'F', Took: 14 * time.Second})
+		}
+		r, _ := s.withProofs(proofs)
+		return r
+	}
+	for days, want := range map[string]int{"p": 0, "nnn": 0, "fff": 0, "pf": 0, "pfn": 0, "pfpf": 0, "Fp": 0, "pffp": 0, "F": 1, "Fn": 1, "pff": 1, "pfnf": 1, "pffn": 1} {
+		if got := after(days).Alarms(block.Name); len(got) != want {
+			t.Errorf("%s: %+v", days, got)
+		}
+	}
+	if got := after("pn").Applications[1].Drills.Text(verdict.Ago(s.now)); got != "proved 3 days ago, back in 14 s; not judged 2 days ago" {
+		t.Error(got)
+	}
+	if block.DrillExclude = []string{"shop"}; len(after("F").Alarms(block.Name)) > 0 {
+		t.Error("exclude ends no alarm")
+	}
+}
+
+func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
+	for _, runsPerDay := range []int{1, 8} {
+		s := newServer(t)
+		block := &s.cfg.Backups[0]
+		block.DrillBudget = &schema.DrillBudget{Time: 5 * time.Minute, Gigabytes: 1}
+		for i := range 20 {
+			s.deploy(fmt.Sprintf("app%02d", i), "m1", false, 10, int64(i+1)*10e6)
+		}
+		s.deploy("archive", "m1", false, 10, 2e9) // in the order of their names, as they are observed
+		for _, name := range []string{"broken", "privileged", "slow"} {
+			s.deploy(name, "m1", false, 10, 1e6)
+		}
+		var proofs []state.Proof
+		spent, bytes, proved := map[int]time.Duration{}, map[int]int64{}, map[string]bool{}
+		for range 7 {
+			s.night()
+			for run := range runsPerDay {
+				for now := s.now.Add(time.Duration(run) * time.Hour); ; now = now.Add(time.Second) {
+					r, st := s.withProofs(proofs)
+					turn, found := r.NextTurn(st, block, now, now.Add(time.Hour))
+					if !found {
+						break
+					}
+					p := playDrill(turn, now)
+					spent[now.YearDay()] += p.Spent
+					bytes[now.YearDay()] += p.Bytes
+					if proofs = append(proofs, p); p.Result == state.Proved {
+						proved[p.Application] = true
+					}
+					if spent[now.YearDay()] > 5*time.Minute || bytes[now.YearDay()] > 1e9 || len(proofs) > 200 {
+						t.Fatalf("%d drills took %v and %v bytes", len(proofs), spent, bytes)
+					}
+				}
+			}
+		}
+		if len(proved) != 20 {
+			t.Errorf("a week with %d runs a day proved %v", runsPerDay, proved)
+		}
+	}
+}
+
+func playDrill(turn verdict.Turn, now time.Time) state.Proof {
+	p := state.Proof{Application: turn.Application, At: now, Result: state.Proved, Spent: 45 * time.Second, Bytes: turn.Bytes}
+	switch {
+	case turn.Refusal != "":
+		p.Result, p.Spent, p.Bytes = state.NotJudged, 0, 0
+	case p.Application == "slow" || p.Spent > turn.Limit:
+		p.Result, p.Reason, p.Spent = state.NotJudged, turn.Timeout, turn.Limit
+	case p.Application == "privileged":
+		p.Result = state.NotJudged
+	case p.Application == "broken":
+		p.Result, p.Certain = state.ProofFailed, true
+	}
+	return p
+}
