@@ -1,18 +1,28 @@
 package cli
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
 
 func newBackupDrillCommand(a *app) *cobra.Command {
-	var on string
+	var opts operation.DrillOptions
 	cmd := &cobra.Command{
 		Use:   "drill [ID|latest]",
 		Short: "Test a backup by restoring it in isolation",
-		Long: `Tests a backup by restoring it, and throws the result away. requeen starts a second
-Docker on a host, creates a cluster from the backup, and checks that every service,
-secret, config, network and node is there. Without an ID it tests the latest backup.
+		Long: `Tests a backup by restoring it, and throws the result away. Without an ID it tests the
+latest backup.
 
-The host's own Docker is not affected by that. The second one has no network, starts no
-container, and writes only to memory (about 300 MB plus the size of the swarm state).
+With -only it starts an application, and those that it depends on, in a sandbox on a
+node. The sandbox has its own Docker, no route out, and no access to the host's data.
+The application is proved if it runs steadily, passes its health checks, listens on its
+ports, and has its tables. Otherwise it has failed, or is not judged: it needs
+privileges, the internet, or more room.
+
+Without -only it starts no application. A second Docker without a network creates a
+cluster from the backup, in memory (about 300 MB plus the size of the swarm state).
+requeen checks that every service, secret, config, network and node is there.
 
 Data of volumes and directories is unpacked below /var/tmp on that host, unencrypted,
 and deleted afterwards. If there is too little space, requeen only reads it. If a source
@@ -24,17 +34,19 @@ SQLite files are checked in the same way, if their application's image has a pro
 
 requeen status and requeen backup show tell when the last test was and how long it took.
 
-Exit status: 0 if everything was there; 1 if not, or if the test could not run.`,
-		Example:           "  requeen backup drill -on w1\n  requeen backup drill 20260301T031000Z-0a1b2c",
+Exit status: 0 if everything was proved or there; 1 if not, or if the test could not run.`,
+		Example:           "  requeen backup drill -only=application.shop\n  requeen backup drill 3d -only=application.wiki -keep\n  requeen backup drill -on w1",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.DrillBackup(cmd.Context(), append(args, "latest")[0], on)
+			return a.DrillBackup(cmd.Context(), append(args, "latest")[0], opts)
 		},
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	a.journalFlag(cmd)
-	cmd.Flags().StringVar(&on, "on", "", "run the test on `NODE` (default this machine)")
+	cmd.Flags().StringVar(&opts.On, "on", "", "run the test on `NODE` (default this machine; with -only, the node with the application's data)")
+	cmd.Flags().StringSliceVar(&opts.Only, "only", nil, "start these `APPLICATIONS` from the backup, as application.NAME (* is a wildcard)")
+	cmd.Flags().BoolVar(&opts.Keep, "keep", false, "with -only: leave a test copy running, with its ports on 127.0.0.1, until Ctrl-C")
 	return cmd
 }

@@ -190,6 +190,11 @@ func (w *World) recreations(ctx context.Context, r ports.ContainerRestore) ([]en
 		if err != nil {
 			return nil, err
 		}
+		if w.o.Isolated {
+			for id, d := range definitions {
+				definitions[id], _ = d.Isolated()
+			}
+		}
 		for i, c := range r.List {
 			held := b.Container(c.Source)
 			switch {

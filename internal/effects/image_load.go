@@ -35,7 +35,7 @@ func (w *World) loadImage(ctx context.Context, l ports.ImageLoad, progress func(
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := heldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
+	held, _, err := w.heldData(ctx, repo, ports.DataRestore{Backup: l.Backup, Kind: state.DataImage, Name: l.Name, ObjectSHA256: l.ObjectSHA256})
 	if err != nil {
 		return out, err
 	}

@@ -26,7 +26,7 @@ func (w *World) MakeVolume(ctx context.Context, d ports.DataRestore) error {
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := heldData(ctx, repo, d)
+	held, _, err := w.heldData(ctx, repo, d)
 	if err != nil {
 		return err
 	}

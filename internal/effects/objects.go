@@ -69,6 +69,9 @@ func (w *World) objectsOf(ctx context.Context, name, id string) (*swarmobjects.O
 	if err != nil {
 		return nil, err
 	}
+	if w.o.Isolated {
+		held, _ = engine.IsolateObjects(held)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.held[id] = held

@@ -31,7 +31,7 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 		return err
 	}
 	defer repo.Close()
-	held, stored, err := heldData(ctx, repo, d)
+	held, stored, err := w.heldData(ctx, repo, d)
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		return out, err
 	}
 	defer repo.Close()
-	held, stored, err := heldData(ctx, repo, d)
+	held, stored, err := w.heldData(ctx, repo, d)
 	if err != nil {
 		return out, err
 	}

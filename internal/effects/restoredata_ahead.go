@@ -164,7 +164,7 @@ func (w *World) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports
 		return root, err
 	})
 	for _, d := range list {
-		held, _, err := heldData(ctx, u.repo, d)
+		held, _, err := w.heldData(ctx, u.repo, d)
 		if err != nil {
 			return err
 		}
@@ -227,7 +227,7 @@ func (w *World) adoptCopies(ctx context.Context, repo *repository.Repository, li
 		if !slices.Contains(keys, copyKey(d)) || restores[i].Place == "" {
 			continue
 		}
-		held, stored, err := heldData(ctx, repo, d)
+		held, stored, err := w.heldData(ctx, repo, d)
 		if err == nil && isTree(stored) {
 			u.add(d, restores[i], held)
 		} else if err == nil { // the files beside a stream are of no one moment

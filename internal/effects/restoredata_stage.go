@@ -38,7 +38,7 @@ func (w *World) canStage(ctx context.Context, d ports.DataRestore) bool {
 		return false
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := heldData(ctx, repo, d)
+	held, _, err := w.heldData(ctx, repo, d)
 	return err == nil && volumeAsHeld(d, held).Driver == "local"
 }
 

@@ -72,7 +72,7 @@ func (w *World) UnpackTogether(ctx context.Context, list []ports.DataRestore, pr
 
 // unpacking returns how a source is unpacked. A volume has no place yet.
 func (w *World) unpacking(ctx context.Context, repo *repository.Repository, d ports.DataRestore, progress func(ports.StoreProgress)) (host.Unpacking, state.BackupData, error) {
-	held, stored, err := heldData(ctx, repo, d)
+	held, stored, err := w.heldData(ctx, repo, d)
 	if err != nil {
 		return host.Unpacking{}, held, err
 	}

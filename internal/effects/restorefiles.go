@@ -23,7 +23,7 @@ func (w *World) RestoreFiles(ctx context.Context, d ports.DataRestore, paths []s
 		return out, err
 	}
 	defer func() { _ = repo.Close() }()
-	held, _, err := heldData(ctx, repo, d)
+	held, _, err := w.heldData(ctx, repo, d)
 	if err != nil {
 		return out, err
 	}

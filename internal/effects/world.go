@@ -68,6 +68,8 @@ type Options struct {
 	// configuration; "" where it is none.
 	ScheduledOn string
 	Now         func() time.Time
+	// Isolated is set where Pool enters a sandbox: all definitions and volumes pass the filter of a drill.
+	Isolated bool
 }
 
 // World is the real world behind apply's ports. Its methods may be called at

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Options say how long a look may take. The zero value takes the defaults.
@@ -47,6 +48,8 @@ type Options struct {
 	SeenRepositories string
 	// Manifests is repository.Options.Manifests.
 	Manifests *repository.Manifests
+	// Drilled stands in for the repository's listing, and counts as a backup of the observed swarm: that of a sandbox.
+	Drilled *state.Backup
 	// TryLocks finds out of storages that were never used whether they can hold a lock,
 	// which writes there and leaves nothing behind.
 	TryLocks bool

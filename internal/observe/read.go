@@ -33,6 +33,10 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 		wg.Go(func() { rows[i] = l.row(ctx, n) })
 	}
 	for i, r := range cfg.Repositories {
+		if o.Drilled != nil {
+			s.Repositories[i] = state.Repository{Name: r.Name, Looked: state.Present, Backups: []state.Backup{*o.Drilled}}
+			continue
+		}
 		wg.Go(func() { s.Repositories[i] = l.repository(ctx, r) })
 	}
 	if p.restic != nil {
@@ -44,6 +48,9 @@ func read(ctx context.Context, cfg *schema.Config, p ports, o Options) (*state.S
 	l.remembered(ctx, rows, s.Repositories)
 	slices.SortFunc(rows, byName)
 	s.Swarm, s.SwarmProblem = l.swarm(ctx, rows)
+	if o.Drilled != nil && s.Swarm != nil {
+		s.Repositories[0].Backups[0].SwarmID = s.Swarm.ID
+	}
 	s.Hosts = hostsOf(rows)
 	l.stall(ctx, rows, s)
 	l.containers(ctx, rows, s.Swarm, s.Swarm == nil || o.Containers)

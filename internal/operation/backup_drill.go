@@ -26,22 +26,28 @@ import (
 )
 
 // DrillBackup restores a backup in isolation, on a node or on this machine, and records the result.
-func (s *Session) DrillBackup(ctx context.Context, id, on string) error {
+func (s *Session) DrillBackup(ctx context.Context, id string, o DrillOptions) error {
+	if err := o.check(); err != nil {
+		return err
+	}
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
 	open, err := s.openRepositories(ctx, s.Repository, "")
 	if err != nil {
 		return err
 	}
-	if _, err := drillTarget(s.cfg, on); err != nil {
+	if _, err := drillTarget(s.cfg, o.On); err != nil {
 		return err
+	}
+	if len(o.Only) > 0 {
+		return s.drillApplications(ctx, open, id, o)
 	}
 	copies, err := open.find(ctx, id, true, anyBackup)
 	repo, b, err := open.bestCopy(copies, err, whole)
 	if err != nil {
 		return err
 	}
-	drill, err := s.boots(ctx, on, repo.Name(), b)
+	drill, err := s.boots(ctx, o.On, repo.Name(), b)
 	if err != nil {
 		return err
 	}
@@ -202,7 +208,11 @@ var drillStages = map[string]string{
 
 func (s *Session) showDrill(b state.Backup, d state.Drill, unrecorded string) {
 	if d.Problem == "" {
-		fmt.Fprintf(s.Out, "Backup %s passed the test: Docker %s on %s restored it completely in %s.\n", b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
+		format := "Backup %s passed the test: Docker %s on %s restored it completely in %s.\n"
+		if drillFailed(s.cfg, b, d) != nil {
+			format = "Backup %s did not pass the test of its data. Docker %s on %s restored its swarm in %s.\n"
+		}
+		_, _ = fmt.Fprintf(s.Out, format, b.ID, d.EngineVersion, d.Node, d.Took.Round(time.Second))
 		fmt.Fprintf(s.Out, "  found %s\n", b.Raft.Objects.All())
 	}
 	for _, line := range view.DrilledSources(b, d.Data, false) {

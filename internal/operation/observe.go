@@ -32,6 +32,7 @@ func (s *Session) observeHolders(ctx context.Context) (*state.State, error) {
 func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, error) {
 	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, seenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
 	o.Manifests = &s.manifests
+	o.Drilled = s.drilled
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)
 	if err == nil && s.followMove(ctx, st) {
 		st, err = observe.Read(ctx, s.cfg, s.pool, o)

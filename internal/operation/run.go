@@ -230,6 +230,7 @@ func (s *Session) effects() effects.Options {
 			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)
 		}
 	}
+	o.Isolated = s.drilled != nil
 	o.WithheldKey = schema.WithheldUnlockKey
 	for _, file := range s.cfg.Files {
 		o.Files = append(o.Files, effects.File{Name: file.Name, Bytes: file.Bytes})

@@ -94,6 +94,9 @@ type Session struct {
 	isSide     bool           // it sees one view of a move, whatever becomes of that
 	beforeMove *schema.Config // as it was loaded, where cfg has followed a move
 
+	// drilled is set where pool enters a sandbox. It is the only backup that the session sees.
+	drilled *state.Backup
+
 	interrupted bool // while a plan was run, see mayBegin
 }
 

@@ -66,6 +66,9 @@ func (p *Planner) mountSteps(r Restore, after *Restored, rest []Restored) {
 		}
 		place := &cluster.Source{Kind: state.DataDirectory, Path: e.Path}
 		isMounted := slices.ContainsFunc(r.Containers, func(c Container) bool { return c.Node == e.node && mounts(c.Held.Mounts, place) })
+		isMounted = isMounted || slices.ContainsFunc(r.To.Services, func(a state.Application) bool {
+			return slices.Contains(r.Wait.Services, a.Name) && UsesAsData(&a, place)
+		})
 		return (r.Purpose == Recovery || r.Purpose == Continuation || isMounted) && e.mayBeMissing()
 	})
 }
