@@ -80,7 +80,7 @@ systemd-run --quiet --wait /bin/sh /run/grow $restic`)
 	}
 	leaveMemory(4e9)
 	s.eventually(3*time.Minute, "the run and its clean-up to end", func() (bool, error) {
-		return s.on("m1", "systemctl list-units --no-legend --state=active,activating,deactivating 'requeen-*.service'") == "", nil
+		return s.on("m1", "systemctl list-units --no-legend --state=active,activating,deactivating 'requeen-*.service' | sed /requeen-lab/d") == "", nil
 	})
 
 	t.Log("a reboot interrupts a night")
@@ -97,5 +97,6 @@ systemd-run --quiet --wait /bin/sh /run/grow $restic`)
 	if got := s.on("m1", "sha256sum "+data+"/upload"); got != want {
 		t.Errorf("the backup after the boot has restored %s, want %s", got, want)
 	}
+	s.does("backup", "verify", "latest") // the backup that was test-decrypted is removed
 	s.prints(s.does("status"), "an application's data (95 MiB")
 }
