@@ -303,7 +303,7 @@ func (p *planner) retainedHazard(n *cluster.Need, r *state.Repository, stays []J
 
 // foundRetention is how long the last copy of a found source stays once no application uses it, whatever
 // the keep rules say: a stack may have been removed by mistake.
-const foundRetention = 30 * 24 * time.Hour
+const foundRetention = state.ChangeRetention
 
 // retired returns the found sources in a repository whose last copy need not stay: images that no service
 // uses any more, and data that have been gone for foundRetention.

@@ -29,9 +29,10 @@ type Source struct {
 
 // File is a regular file that a walk has seen.
 type File struct {
-	Path   string // relative to the top; of a single file its name
-	Size   int64
-	Linked FileID // zero where it has one name
+	Path     string // relative to the top; of a single file its name
+	Size     int64
+	Modified time.Time
+	Linked   FileID // zero where it has one name
 }
 
 // FileID is the same for all names of a file.

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -47,7 +48,7 @@ func (s *Size) add(l listing) {
 func (l listing) regularFiles(count func(File)) {
 	for i := range l.files {
 		if st := &l.files[i].stat; isRegular(st) {
-			f := File{Path: path.Join(l.path, l.files[i].name), Size: st.Size}
+			f := File{Path: path.Join(l.path, l.files[i].name), Size: st.Size, Modified: time.Unix(st.Mtim.Unix())}
 			if st.Nlink > 1 {
 				f.Linked = FileID{device(st), st.Ino}
 			}

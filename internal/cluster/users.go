@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -132,4 +134,44 @@ func (c *Cluster) containerNamed(name, node string) (found *state.LocalContainer
 		found = cmp.Or(lists.Pointer(n.Host.Storage.Containers, func(o *state.LocalContainer) bool { return o.Name == name }), found)
 	}
 	return found
+}
+
+// crashSpan is how long after a crash a running task may still be one of a series of failed starts.
+const crashSpan = 2 * time.Minute
+
+// CrashingUsers returns the services and containers of a source that are to run, and have ended with an error.
+func (c *Cluster) CrashingUsers(d *Source) []string {
+	services := lists.Filter(d.Services, func(name string) bool {
+		a := c.Application(name)
+		hasCrashed := a != nil && a.IsToRun() && !a.CrashedAt.IsZero()
+		return hasCrashed && (!a.Ran() || c.Observed.ObservedAt.Sub(a.CrashedAt) < crashSpan)
+	})
+	return slices.Concat(services, lists.Filter(d.Containers, func(name string) bool {
+		container := c.containerNamed(name, d.Node)
+		return container != nil && (container.Restarting || container.Crashed)
+	}))
+}
+
+// IsUnused reports whether a found source is taken only for containers that no longer exist.
+func (c *Cluster) IsUnused(d *Source) bool {
+	n := c.Node(d.Node)
+	isChecked := n != nil && n.Host.Storage != nil
+	hasUser := len(d.Services) > 0 || slices.ContainsFunc(d.Containers, func(name string) bool { return c.containerNamed(name, d.Node) != nil })
+	return isChecked && !hasUser && d.Found && len(d.Containers) > 0
+}
+
+// MovedDatabaseWarnings returns a warning for each database that runs on another node than in the newest backup,
+// while its volume is still there. Only the next backup shows whether its data came along.
+func (c *Cluster) MovedDatabaseWarnings() (list []state.Problem) {
+	for _, d := range lists.Filter(c.Sources, func(d *Source) bool { return len(d.Databases) > 0 && d.Found && !d.Shared }) {
+		for _, old := range c.Sources {
+			isLeftBehind := old.Node != d.Node && old.Volume == d.Volume && old.Path == d.Path && len(old.Databases) == 0
+			if isLeftBehind && len(c.lastCopy(d.ID(), old.Node).Databases) > 0 {
+				list = lists.AppendNew(list, state.Problem{Code: diag.DataLeftBehind,
+					Text:   d.Databases[0].Words() + " has moved from " + old.Node + " to " + d.Node + " since the last backup, and may have started empty.",
+					Remedy: "To compare its data with the last good copy: requeen apply -backup"})
+			}
+		}
+	}
+	return list
 }

@@ -76,6 +76,10 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		manifest.Kind = state.KindQuick
 	}
 	req.Data = markSuspect(req, earlier)
+	if !req.Quick {
+		copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
+		manifest.Changes = state.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt)
+	}
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}

@@ -93,6 +93,9 @@ func localVolume(v *volume.Volume) state.LocalVolume {
 // healthStatus matches the status of a container with a health check. Before API 1.52 a listing has no field for that.
 var healthStatus = regexp.MustCompile(`\((healthy|unhealthy|health: starting)\)$`)
 
+// stoppedStatus matches a container that has ended well, by a signal to stop, or with its host.
+var stoppedStatus = regexp.MustCompile(`^Exited \((0|130|137|143|255)\)`)
+
 // isTemporary returns LocalContainer.Temporary. A listing does not show which containers are removed when they end.
 func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, error) {
 	switch {
@@ -153,6 +156,7 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 	if c.Service == "" {
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
+		c.Crashed = s.State == container.StateExited && !stoppedStatus.MatchString(s.Status)
 		c.ProjectDirectory = s.Labels[composeDirectory]
 		c.ComposeFiles = projectPaths(c.ProjectDirectory, s.Labels[composeFiles])
 		c.ProjectFiles = slices.Concat(c.ComposeFiles, projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env")))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
@@ -14,6 +15,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )
+
+// oldFileAge is the age of the files in state.Lasting.Old. Files that a weekly job makes anew never reach it.
+const oldFileAge = 7*24*time.Hour + 12*time.Hour
 
 // census is what the files of a source show, for the comparison with its last good copy.
 type census struct {
@@ -60,6 +64,9 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 		if !c.linked[f.Linked] { // an archive has its content once, too
 			c.census.Lasting.Files++
 			c.census.Lasting.Bytes += f.Size
+			if time.Since(f.Modified) > oldFileAge {
+				c.census.Lasting.Old++
+			}
 		}
 		if f.Linked != (changes.FileID{}) {
 			c.linked[f.Linked] = true
@@ -70,7 +77,7 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 
 // addEntry counts a regular file of an archive.
 func (c *fileCounter) addEntry(e archive.Entry, content io.Reader) {
-	if c.count(changes.File{Path: e.Name, Size: e.Size}) {
+	if c.count(changes.File{Path: e.Name, Size: e.Size, Modified: e.ModTime}) {
 		c.identify(e.Name, content)
 	}
 }

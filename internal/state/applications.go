@@ -45,6 +45,8 @@ type Application struct {
 	CreatedAt time.Time `json:"-"`
 	// LastTaskAt is when the swarm made the newest task of a service that has finished.
 	LastTaskAt time.Time `json:"-"`
+	// CrashedAt is when its last task ended, if that has failed.
+	CrashedAt time.Time `json:"-"`
 	// Failure is the engine's reason why its newest task that does not run was refused or has ended.
 	// It may repeat anything of the spec, so no file has it.
 	Failure    string `json:"-"`

@@ -147,6 +147,8 @@ type Backup struct {
 	Containers []BackupContainer `json:"containers,omitempty"`
 	// Excluded are the bind mounts that it leaves out on purpose.
 	Excluded []ExcludedPath `json:"excluded,omitempty"`
+	// Changes are the losses of the last 30 days that may be on purpose.
+	Changes []DataChange `json:"changes,omitempty"`
 	// Homeless are the databases that it lacks, because their files were in no volume and no bind mount.
 	Homeless []Database `json:"homeless,omitempty"`
 	// TaskImages are the images that services ran behind their tags.

@@ -80,6 +80,14 @@ type BackupData struct {
 	Suspect string `json:"suspect,omitempty"`
 	// Replaces is the source whose database or data a service has left for this one. It may be this source's own name.
 	Replaces string `json:"replaces,omitempty"`
+	// LostSince is the ID of the backup whose rows, bytes or files a suspect copy has lost.
+	LostSince string `json:"lost_since,omitempty"`
+	// AcceptedAt is the time of the last backup whose loss a person has accepted. No older copy is compared.
+	AcceptedAt time.Time `json:"accepted_at,omitzero"`
+	// Crashing are the services and containers whose database ran on it and can't start.
+	Crashing []string `json:"crashing,omitempty"`
+	// Unused reports that the containers which mounted it no longer exist.
+	Unused bool `json:"unused,omitempty"`
 	// Lasting measures its files without logs and caches. It is absent where they were not measured.
 	Lasting *Lasting `json:"lasting,omitempty"`
 	// MayShrink reports that the whole source is a log or a cache, by the rule, a pattern or a label.

@@ -3,8 +3,9 @@ package state
 // Lasting is the size of a source's regular files on its host, without logs and caches. It does not depend
 // on the method of the copy.
 type Lasting struct {
-	Files int64 `json:"files"` // their number
-	Bytes int64 `json:"bytes"` // the sum of their sizes
+	Files int64 `json:"files"`         // their number
+	Bytes int64 `json:"bytes"`         // the sum of their sizes
+	Old   int64 `json:"old,omitempty"` // the number of those that were not modified for a week
 	// Rule marks the patterns by which logs and caches were recognised. Only measures with the same mark can be compared.
 	Rule string `json:"rule,omitempty"`
 }

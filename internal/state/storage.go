@@ -59,6 +59,7 @@ type LocalContainer struct {
 	// Temporary reports that it is removed when it ends, runs a single command of Compose, or was set aside by a restore.
 	Temporary  bool `json:"temporary,omitempty"`
 	Restarting bool `json:"restarting,omitempty"` // it has ended, and the engine starts it again
+	Crashed    bool `json:"crashed,omitempty"`    // it has ended with an error, and not by a signal to stop
 	Unhealthy  bool `json:"unhealthy,omitempty"`  // its health check has not passed
 	// GuestOf is the ID or name of the container in whose network it runs.
 	GuestOf string `json:"guest_of,omitempty"`

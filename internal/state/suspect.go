@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/lists"
@@ -16,9 +17,14 @@ const (
 	leastFilesLost = 50
 )
 
-// IsSuspect reports whether a copy does not continue the last good one: it has lost most of its data, or holds
-// another database. It stays suspect until the data are back or a person accepts it.
+// IsSuspect reports whether a copy does not continue the last good one: it has lost data, or holds another
+// database or one that can't start. It stays suspect until the data are back or a person accepts it.
 func (d *BackupData) IsSuspect() bool { return d.Suspect != "" || d.ShrunkFrom > 0 }
+
+// IsRuined reports whether a recovery prefers an earlier copy of the same source. A copy that has only shrunk is not ruined.
+func (d *BackupData) IsRuined() bool {
+	return d.Replaces == d.ID() || d.HasLostRows() || d.IsSuspect() && len(d.Crashing) > 0
+}
 
 // SuspectWords returns Suspect, also for a backup that has only ShrunkFrom.
 func (d *BackupData) SuspectWords() string {
@@ -67,18 +73,19 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
 	for i := range marked {
 		d := &marked[i]
-		d.Suspect, d.Replaces, d.ShrunkFrom = "", "", 0
+		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
+		last := h.last(d.ID(), func(*BackupData) bool { return true })
+		crashing := h.crashingDatabase(d, cmp.Or(last, &BackupData{}))
 		if d.Missing || d.Kind == DataImage {
 			continue
 		}
-		if was := h.unaccepted[d.ID()]; was != nil && h.hasSameNewDatabase(d, was) {
+		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
 			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
 			continue
 		}
 		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
 			continue
 		}
-		last := h.last(d.ID(), func(*BackupData) bool { return true })
 		if last == nil {
 			continue
 		}
@@ -89,10 +96,10 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 		if d.MayShrink {
 			continue
 		}
-		was, now := sizesOf(last, d)
-		if d.Suspect = lossWords(was, now); d.Suspect != "" {
-			d.ShrunkFrom = max(last.Bytes, 1)
+		if h.markLoss(d); crashing != nil && !d.HasLostRows() {
+			d.Suspect = "holds " + crashing.Words() + ", which can't start"
 		}
+		was, now := sizesOf(last, d)
 		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
 		if hasMoved(last, d) && isSmaller {
 			d.Suspect = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node)
@@ -104,8 +111,11 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 
 // history holds the copies in a block's backups, by source.
 type history struct {
-	good []map[string]*BackupData // of each backup, the newest first
-	// unaccepted are the newest copies that hold another database, and that nobody has accepted.
+	good       []map[string]*BackupData // of each backup, the newest first
+	copies     map[string][]pastCopy    // the same, by source
+	newest     *Backup
+	acceptedAt map[string]time.Time // see BackupData
+	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
 	unaccepted map[string]*BackupData
 }
 
@@ -115,20 +125,29 @@ func historyOf(block string, earlier []Backup, accepted func(source string) bool
 	})
 	slices.SortStableFunc(list, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	hasNewer := map[string]bool{}
-	h.unaccepted = map[string]*BackupData{}
-	for _, b := range list {
+	h.unaccepted, h.copies, h.acceptedAt = map[string]*BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
+	for at := range list {
+		b := &list[at]
+		h.newest = &list[0]
 		good := map[string]*BackupData{}
 		for i := range b.Data {
 			d := &b.Data[i]
 			if d.Missing {
 				continue
 			}
-			if id := d.ID(); !d.IsSuspect() || !hasNewer[id] && accepted(id) {
-				good[id] = d
-			} else if !hasNewer[id] && d.Replaces != "" {
+			id := d.ID()
+			isAccepted := d.IsSuspect() && !hasNewer[id] && accepted(id)
+			if isAccepted {
+				h.acceptedAt[id] = b.TakenAt
+			} else if !hasNewer[id] {
+				h.acceptedAt[id] = d.AcceptedAt
+			}
+			if !d.IsSuspect() || isAccepted {
+				good[id], h.copies[id] = d, append(h.copies[id], pastCopy{d, b})
+			} else if !hasNewer[id] {
 				h.unaccepted[id] = d
 			}
-			hasNewer[d.ID()] = true
+			hasNewer[id] = true
 		}
 		h.good = append(h.good, good)
 	}
@@ -272,12 +291,11 @@ func sizesOf(last, d *BackupData) (was, now Lasting) {
 }
 
 // lossWords says that a source has lost more than half of its bytes or files, and is empty where it has not.
-func lossWords(was, now Lasting) string {
-	hasLost := func(was, now, least int64) bool { return now*2 < was && was-now >= least }
+func lossWords(was, now Lasting, isReported bool) string {
 	switch {
-	case hasLost(was.Bytes, now.Bytes, leastBytesLost):
+	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported):
 		return shrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
+	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
 	}
 	return ""

@@ -28,14 +28,18 @@ type Table struct {
 	Unknown bool `json:"unknown,omitempty"`
 	// Transient reports that its name is that of sessions, a queue, a cache or a log.
 	Transient bool `json:"transient,omitempty"`
+	// Partition reports that its name has a date or a serial number. Such tables are dropped when they are old.
+	Partition bool `json:"partition,omitempty"`
 }
 
 var transientTable = regexp.MustCompile(`(?i)(session|cache|queue|transient|outbox|nonce)[^.:]*$|(^|[._:])(jobs?|logs?|locks?|tokens?|te?mp)(_[^.:]*)?$`)
 
+var partitionTable = regexp.MustCompile(`(\d{4}|_p?\d+$|_\d+_chunk)[^.:]*$`)
+
 // NewTable returns a table with an exact count.
 func NewTable(name string, rows int64) Table {
 	sum := sha256.Sum256([]byte("requeen table\x00" + name))
-	return Table{Name: name, Mark: base64.RawStdEncoding.EncodeToString(sum[:])[:6], Rows: rows, Transient: transientTable.MatchString(name)}
+	return Table{Name: name, Mark: base64.RawStdEncoding.EncodeToString(sum[:])[:6], Rows: rows, Transient: transientTable.MatchString(name), Partition: partitionTable.MatchString(name)}
 }
 
 // IsExact reports whether all rows were counted.
@@ -61,7 +65,7 @@ type Contents struct {
 	Rows  int64  `json:"rows"`  // of all tables, estimates included
 	// Inexact reports that some table is estimated or unknown. A fall of Rows then proves no loss.
 	Inexact bool `json:"inexact,omitempty"`
-	// Marks has the largest tables in a manifest, each as MARK:ROWS:FLAGS. The flags are e, u and t, for estimated, unknown and transient.
+	// Marks has the largest tables in a manifest, each as MARK:ROWS:FLAGS. The flags are e, u, t and p, for estimated, unknown, transient and partition.
 	Marks string `json:"marks,omitempty"`
 	// Tables are all of them, the largest first. They are in no manifest.
 	Tables []Table `json:"tables,omitempty"`
@@ -86,9 +90,9 @@ func (c Contents) Public() Contents {
 	tables := c.List()
 	for _, t := range tables[:min(len(tables), mostMarks)] {
 		text := t.Mark + ":" + strconv.FormatInt(t.Rows, 10) + ":"
-		for i, isSet := range []bool{t.Estimated, t.Unknown, t.Transient} {
+		for i, isSet := range []bool{t.Estimated, t.Unknown, t.Transient, t.Partition} {
 			if isSet {
-				text += "eut"[i : i+1]
+				text += "eutp"[i : i+1]
 			}
 		}
 		marks = append(marks, strings.TrimSuffix(text, ":"))
@@ -105,7 +109,7 @@ func (c Contents) List() []Table {
 		number, flags, _ := strings.Cut(rest, ":")
 		rows, err := strconv.ParseInt(number, 10, 64)
 		tables = append(tables, Table{Mark: mark, Rows: rows, Estimated: strings.Contains(flags, "e"),
-			Unknown: err != nil || strings.Contains(flags, "u"), Transient: strings.Contains(flags, "t")})
+			Unknown: err != nil || strings.Contains(flags, "u"), Transient: strings.Contains(flags, "t"), Partition: strings.Contains(flags, "p")})
 	}
 	return tables
 }

@@ -47,6 +47,9 @@ func Judge(in Input) (*Report, error) {
 	j.backups()
 	j.protection()
 	j.applications()
+	for _, w := range j.cluster.MovedDatabaseWarnings() {
+		j.find(NeedsHand, w.Code, "", w.Text, w.Remedy)
+	}
 	for _, w := range j.cluster.StartFirstWarnings() {
 		j.find(Note, w.Code, "", w.Text, w.Remedy)
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/swarm"
@@ -26,6 +27,7 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 		if a.Tasks, failed = plannedTasks(byService[services[i].ID]); failed != nil {
 			a.FailedTask, a.Failure = failed.ID, mountPassword.ReplaceAllString(strings.Join(strings.Fields(failed.Status.Err), " "), "$1=(sensitive)")
 		}
+		a.CrashedAt = crashTime(byService[services[i].ID])
 		isScaled := a.Replicas > 0 || a.Mode == state.ModeGlobal
 		a.Finished = isScaled && len(a.Tasks) == 0 && mayFinish(&services[i]) && WorkDone(byService[services[i].ID]) > 0
 		if a.Finished {
@@ -35,6 +37,21 @@ func Applications(services []swarm.Service, tasks []swarm.Task) []state.Applicat
 	}
 	slices.SortFunc(list, func(a, b state.Application) int { return cmp.Compare(a.Name, b.Name) })
 	return list
+}
+
+// crashTime returns when the newest task that has ended did so, if it has failed.
+func crashTime(tasks []swarm.Task) time.Time {
+	var last swarm.Task
+	for _, t := range tasks {
+		hasEnded := slices.Contains([]swarm.TaskState{swarm.TaskStateFailed, swarm.TaskStateComplete, swarm.TaskStateShutdown}, t.Status.State)
+		if hasEnded && t.CreatedAt.After(last.CreatedAt) {
+			last = t
+		}
+	}
+	if last.Status.State != swarm.TaskStateFailed {
+		return time.Time{}
+	}
+	return last.Status.Timestamp
 }
 
 // mayFinish reports whether the swarm leaves a task of the service that has completed.

@@ -20,18 +20,22 @@ import (
 
 // volume is what lies on a node's disk.
 type volume struct {
-	files, bytes, logBytes int64
-	mark                   string // of its database, if it has one
+	files, bytes, logBytes      int64
+	mark                        string // of its database, if it has one
+	oldFiles                    int64
+	orders, customers, sessions int64  // rows
+	renamed                     string // the end of the name of orders
+	crashes                     bool
 	// isIntact reports that these are the data that the application's owner wants.
 	isIntact bool
 }
 
 // application is a stack with one service and one volume.
 type application struct {
-	name, node, volume string
-	isDatabase, isDown bool
-	createdAt          time.Time
-	volumes            map[string]*volume // by node
+	name, node, volume   string
+	isDatabase, isDown   bool
+	createdAt, crashedAt time.Time
+	volumes              map[string]*volume // by node
 }
 
 func (a *application) source() string { return "volume." + a.volume }
@@ -96,6 +100,9 @@ func (s *server) deploy(name, node string, isDatabase bool, files, bytes int64) 
 	a := &application{name: name, node: node, volume: name + "_data", isDatabase: isDatabase, createdAt: s.now, volumes: map[string]*volume{}}
 	v := s.start(a)
 	v.files, v.bytes, v.isIntact = v.files+files, v.bytes+bytes, true
+	if v.oldFiles = files; isDatabase {
+		v.orders, v.customers, v.sessions = 5000, 40, 9000
+	}
 	a.volumes[node], s.applications = v, append(s.applications, a)
 	return a
 }
@@ -142,6 +149,9 @@ func (s *server) observe() *state.State {
 		if !a.isDown {
 			service.Replicas, service.Tasks = 1, []state.PlannedTask{{Slot: 1, NodeID: id, Running: true}}
 		}
+		if service.CrashedAt = a.crashedAt; a.data().crashes {
+			service.CrashedAt = s.now
+		}
 		st.Swarm.Applications = append(st.Swarm.Applications, service)
 		for _, node := range slices.Sorted(maps.Keys(a.volumes)) {
 			if h := st.Host(node); h != nil {
@@ -181,11 +191,17 @@ func (s *server) read(id string, source plan.DataSource) state.BackupData {
 	}
 	a := *lists.Pointer(s.applications, func(a **application) bool { return (*a).volume == source.Volume })
 	v := a.volumes[source.Node]
-	d.Object, d.Files, d.Bytes, d.Lasting = "data", v.files+1, v.bytes+v.logBytes, &state.Lasting{Files: v.files, Bytes: v.bytes}
+	d.Object, d.Files, d.Bytes, d.Lasting = "data", v.files+1, v.bytes+v.logBytes, &state.Lasting{Files: v.files, Bytes: v.bytes, Old: min(v.oldFiles, v.files)}
+	d.TakenAt, d.Crashing = s.now, source.Crashing
 	if v.mark != "" {
 		d.Instances = []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: v.mark}}
 	}
-	if v.mark != "" && v == a.data() && !a.isDown {
+	if v.mark != "" && v == a.data() && !a.isDown && !v.crashes {
+		tables := []state.Table{state.NewTable("orders"+v.renamed, v.orders), state.NewTable("sessions", v.sessions)}
+		if v.customers > 0 {
+			tables = append(tables, state.NewTable("customers", v.customers))
+		}
+		d.Contents = []state.Contents{state.NewContents(state.PostgreSQL, a.name+"_main", tables).Public()}
 		d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: a.name + "_main", Method: state.ByBaseBackup, Directory: "."}}
 	}
 	s.stored[id+d.ID()] = *v
@@ -220,6 +236,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 		}
 	}
 	b.Data = state.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
+	b.Changes = state.DataChanges(b.Data, block, earlier, s.now)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true
@@ -235,7 +252,7 @@ func (s *server) night() verdict.News {
 	s.now = s.now.Add(23 * time.Hour)
 	isMade, block := s.backUp(), s.cfg.Backups[0].Name
 	r, c := s.verdict()
-	night := verdict.Night{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Unjudged: !isMade, Now: s.now}
+	night := verdict.Night{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), Unjudged: !isMade, Now: s.now}
 	if !isMade {
 		f, isUnreached := r.Unreached(c, block)
 		if !isUnreached {

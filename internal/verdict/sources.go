@@ -45,6 +45,9 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if len(s.applications) == 0 && s.newest != nil { // as of a stopped service on a node that is off
 			s.applications = applicationsOf(s.newest.Source(s.id))
 		}
+		if s.live != nil && j.Cluster.IsUnused(s.live) { // an application that is gone is not protected by its volume
+			s.applications = lists.Filter(s.applications, func(name string) bool { return j.applications[name] != nil })
+		}
 		if len(s.applications) == 0 {
 			s.applications = []string{s.id}
 		}
@@ -121,7 +124,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		j.flaws = append(j.flaws, f)
 	}
 	if d.IsSuspect() {
-		add(Flaw{Kind: Suspect, Applications: s.applications, Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d)})
+		add(Flaw{Kind: Suspect, Applications: s.applications, Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d, s.good)})
 	}
 	if s.newest.IsDamaged(s.id) {
 		add(Flaw{Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id}, cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow})
@@ -149,8 +152,17 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	}
 }
 
-func suspectRemedy(d *state.BackupData) string {
-	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=latest -only=" + words.Argument(d.ID())
+func suspectRemedy(d *state.BackupData, good *state.Backup) string {
+	from := "latest"
+	if good != nil && good.ID != cmp.Or(d.LostSince, good.ID) { // the loss began before the last good copy
+		from = d.LostSince
+	}
+	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=" + from + " -only=" + words.Argument(d.ID())
+	if d.HasLostRows() {
+		restore = "To see the tables: requeen backup rows. " + restore
+	} else if len(d.Crashing) > 0 {
+		restore = "The log of " + d.Crashing[0] + " says why. " + restore
+	}
 	if d.Replaces != "" && d.Replaces != d.ID() {
 		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: requeen apply -restore=latest -only=" + words.Argument(d.Replaces)
 	}

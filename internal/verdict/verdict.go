@@ -72,9 +72,10 @@ type Report struct {
 	Applications []Application // by name
 	Flaws        []Flaw        // the gravest first
 
-	byBlock map[string][]string  // the applications that each backup block protects
-	unread  map[string]bool      // the blocks whose repositories can't be read
-	newest  map[string]time.Time // of each block's newest good backup
+	byBlock map[string][]string           // the applications that each backup block protects
+	unread  map[string]bool               // the blocks whose repositories can't be read
+	newest  map[string]time.Time          // of each block's newest good backup
+	changes map[string][]state.DataChange // in that backup
 }
 
 // Judge returns the verdict.
@@ -177,10 +178,11 @@ func (j *judge) report() (r Report) {
 	}
 	j.swarmObjects()
 	r.Flaws, r.byBlock = merged(j.flaws), j.byBlock
+	r.changes = map[string][]state.DataChange{}
 	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {
 		if r.unread[n.Block.Name] = n.Repo == nil; n.Newest != nil {
-			r.newest[n.Block.Name] = n.Newest.TakenAt
+			r.newest[n.Block.Name], r.changes[n.Block.Name] = n.Newest.TakenAt, n.Newest.Changes
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.applications)) {

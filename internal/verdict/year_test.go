@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/seed"
@@ -26,6 +27,9 @@ type year struct {
 	tonight []*application
 	isCured bool
 	counts  map[string]int
+	// warning begins the message that is expected tonight, and retained are the backups that have to stay.
+	warning  string
+	retained map[string]time.Time
 }
 
 // harm is a reason for an alarm.
@@ -48,7 +52,7 @@ var harmless = []event{
 			return false
 		}
 		y.applications = slices.DeleteFunc(y.applications, func(o *application) bool { return o == a })
-		return true
+		return y.expectOnce(a.name + " is gone")
 	}},
 	{"rotation", func(_ *year, a *application) bool {
 		isLarge := a.data().logBytes > a.data().bytes
@@ -56,7 +60,7 @@ var harmless = []event{
 		return isLarge
 	}},
 	{"some data deleted", func(_ *year, a *application) bool {
-		a.data().files, a.data().bytes = a.data().files*9/10, a.data().bytes*9/10
+		a.data().files, a.data().bytes = max(a.data().files*9/10, 1), a.data().bytes*9/10
 		return true
 	}},
 	{"reboot, after which a database stays down", func(_ *year, a *application) bool {
@@ -77,7 +81,7 @@ var harmless = []event{
 var harmful = []event{
 	{"most data deleted", func(y *year, a *application) bool {
 		v := a.data()
-		if v.bytes < 4<<20 {
+		if v.bytes < 4<<20 || a.isDatabase {
 			return false
 		}
 		y.lose(a)
@@ -86,7 +90,7 @@ var harmful = []event{
 	}},
 	{"many small files deleted", func(y *year, a *application) bool {
 		v := a.data()
-		if v.files < 200 || v.bytes > 1<<20 {
+		if v.files < 200 || v.bytes > 1<<20 || a.isDatabase {
 			return false
 		}
 		y.lose(a)
@@ -194,7 +198,7 @@ func (y *year) lose(a *application) *harm {
 func (y *year) cure(a *application) {
 	h := y.harms[a]
 	switch isDeclared := y.cfg.Node(a.node) != nil; {
-	case h.intact != nil && y.random.IntN(2) == 0:
+	case h.intact != nil && (a.data().crashes || y.random.IntN(2) == 0):
 		y.counts["restore"]++
 		a.volumes[a.node] = h.intact
 	case h.intact != nil:
@@ -222,15 +226,17 @@ func (y *year) day() string {
 			a.data().logBytes += 8 << 20
 		case y.random.IntN(12) == 0:
 			y.cure(a)
+		case a.data().orders > 0:
+			a.data().orders += 5 // which ends no alarm
 		}
 	}
 	// An event in the day of a cure could undo it unseen, and nobody approves or restores during a power cut.
 	if len(sound) == 0 || y.isCured {
 		return "a cure"
 	}
-	e := pick(y, harmless)
-	if y.random.IntN(5) == 0 {
-		e = pick(y, harmful)
+	e := pick(y, slices.Concat(harmless, harmlessToData))
+	if y.random.IntN(4) == 0 {
+		e = pick(y, slices.Concat(harmful, harmfulToRows))
 	}
 	if !e.happen(y, pick(y, sound)) {
 		return "nothing"
@@ -261,7 +267,7 @@ func (y *year) checkMessage(news verdict.News) {
 		y.t.Fatalf("the title does not begin with the harmed application:\n%s", text)
 	}
 	isQuiet := len(y.harms) == 0
-	if isQuiet && news.IsDue != y.isCured || news.IsWhole() != isQuiet || y.isCured && len(news.Ended) == 0 {
+	if isQuiet && news.IsDue != (y.isCured || y.warning != "") || news.IsWhole() != isQuiet || y.isCured && len(news.Ended) == 0 {
 		y.t.Fatalf("%d harms, cured %v; due %v, heartbeat %v:\n%s", len(y.harms), y.isCured, news.IsDue, news.IsWhole(), text)
 	}
 	if isQuiet && !y.isCured {
@@ -310,7 +316,7 @@ func TestASimulatedYear(t *testing.T) {
 	counts, when := map[string]int{}, ""
 	defer func() { t.Log(when, counts) }()
 	for round := range 5 {
-		y := &year{server: newServer(t), random: rand.New(rand.NewPCG(uint64(seed.Value()), uint64(round))), harms: map[*application]*harm{}, counts: counts}
+		y := &year{server: newServer(t), random: rand.New(rand.NewPCG(uint64(seed.Value()), uint64(round))), harms: map[*application]*harm{}, counts: counts, retained: map[string]time.Time{}}
 		for range 5 {
 			y.deployOn(pick(y, y.readableNodes()))
 		}
@@ -326,11 +332,12 @@ func TestASimulatedYear(t *testing.T) {
 			if y.checkMessage(news); !news.Unjudged {
 				y.checkCopies(news.Report)
 			}
-			y.tonight = nil
+			y.checkChanges(news)
+			y.tonight, y.warning = nil, ""
 		}
 	}
-	wanted := []string{"restore", "approval", "node add", "a quiet night", "a loss that outlasts keep's days"}
-	for _, name := range append(wanted, lists.Map(slices.Concat(harmless, harmful), func(e event) string { return e.name })...) {
+	wanted := []string{"restore", "approval", "node add", "the backup from before a change is deleted", "a quiet night", "a loss that outlasts keep's days"}
+	for _, name := range append(wanted, lists.Map(slices.Concat(harmless, harmlessToData, harmful, harmfulToRows), func(e event) string { return e.name })...) {
 		if counts[name] == 0 {
 			t.Errorf("never drawn: %s", name)
 		}

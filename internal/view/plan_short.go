@@ -53,10 +53,12 @@ func (s Screen) shortPlan(p *plan.Plan) {
 	s.noSteps(p)
 	s.Steps(p)
 	s.forecast(p)
+	// A suspect copy is a choice too, but an unattended recovery does not wait for it.
+	isChoice := func(h plan.Hazard) bool { return approvalNeeded(p, h) || h.Code == diag.DataShrunk }
 	// requeen init names the pause once.
 	isNote := func(h plan.Hazard) bool {
 		isInSteps := h.Code == diag.NewerBackupUsed && lists.Count(p.Steps, isSourceStep) > fewSteps
-		return !approvalNeeded(p, h) && h.Code != diag.ContainersPaused && !isInSteps
+		return !isChoice(h) && h.Code != diag.ContainersPaused && !isInSteps
 	}
 	if notes := lists.Filter(p.Hazards, isNote); len(notes) > 0 {
 		s.shortHazards("Hazards:", p, notes)
@@ -66,7 +68,7 @@ func (s Screen) shortPlan(p *plan.Plan) {
 		s.partial(p)
 	}
 	s.labelled("", "Summary:", p.Summary)
-	asked := lists.Filter(p.Hazards, func(h plan.Hazard) bool { return approvalNeeded(p, h) })
+	asked := lists.Filter(p.Hazards, isChoice)
 	if len(asked)+len(p.Unmet) > 0 {
 		s.printf("\n")
 	}

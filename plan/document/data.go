@@ -88,6 +88,10 @@ type DataSource struct {
 	MayShrink bool `json:"may_shrink,omitempty"`
 	// MayShrinkFiles are the patterns of the files that are declared as logs or caches.
 	MayShrinkFiles []string `json:"may_shrink_files,omitempty"`
+	// Crashing are its services and containers that are to run, and have ended with an error.
+	Crashing []string `json:"crashing,omitempty"`
+	// Unused reports that the containers which mounted it no longer exist.
+	Unused bool `json:"unused,omitempty"`
 
 	Incremental bool `json:"incremental,omitempty"` // restic stores it
 	Direct      bool `json:"direct,omitempty"`      // its host writes to the storage itself

@@ -69,6 +69,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	}
 	keepApart(items, backups)
 	inUse(items, stored, m.Now)
+	retainBeforeLosses(items, backups, rules.Forget, m.Now)
 	pinned(items, list)
 	lastOfBranch := slices.Collect(maps.Values(kept))
 	for i := range items {

@@ -18,7 +18,7 @@ type watchedServer struct {
 
 // TestVerdicts goes through the events of a year on real engines: each gives its message in that night, or none.
 func TestVerdicts(t *testing.T) {
-	s := newWatchedServer(t)
+	s := newWatchedServer(t, "data_mariadb data_redis data_queue data_sqlite")
 	s.night(0, 1)
 	s.prints(s.does("status"), "Protected as of", " blog ", " data ")
 
@@ -34,12 +34,12 @@ func TestVerdicts(t *testing.T) {
 	s.night(1, 0, "blog, crm, data and 1 more are not backed up: m1 can't be reached (")
 }
 
-func newWatchedServer(t *testing.T) watchedServer {
+func newWatchedServer(t *testing.T, unusedServices string) watchedServer {
 	s := watchedServer{databases: databases{&shop{swarm: newSwarm(t, lab.Options{Name: "verdict", Suite: "sid", Managers: 1}), manager: "m1", worker: "m1"}}}
 	s.phone = notifiedSwarm{swarm: s.swarm, receiver: notifytest.HTTP(t)}
 	_, err := s.lab.DeployDatabases(s.ctx, func(line string) { t.Log(line) })
 	must(t, err)
-	s.on("m1", `docker service rm data_mariadb data_redis data_queue data_sqlite
+	s.on("m1", `docker service rm `+unusedServices+`
 		mkdir -p /srv/blog /srv/spool /srv/uploads && echo page >/srv/blog/index.html
 		head -c 8000000 /dev/urandom >/srv/blog/access.log && head -c 8000000 /dev/urandom >/srv/spool/trace.out
 		for i in $(seq 502); do echo $i >/srv/uploads/$i.jpg; done

@@ -92,7 +92,7 @@ func (p *Planner) dataSource(d *cluster.Source) document.DataSource {
 	s := document.DataSource{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path, Image: d.Image,
 		Found: d.Found, Anonymous: d.IsAnonymous, File: d.File, Shared: d.Shared, Bytes: d.Bytes, Layout: d.Layout,
 		Consistency: d.Consistency, PauseSeconds: seconds(d.Pause), Quiesce: slices.Clone(d.Quiesce),
-		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files),
+		MayShrink: d.Shrinking.IsWhole, MayShrinkFiles: slices.Clone(d.Shrinking.Files), Crashing: p.cluster.CrashingUsers(d), Unused: p.cluster.IsUnused(d),
 		Incremental: d.Incremental, Direct: d.Direct, Exclude: slices.Clone(d.Exclude), TimeoutSeconds: seconds(d.Timeout), Continue: d.IsOptional}
 	if len(d.Applications) > 0 {
 		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // holderOf returns the backup that holds a source of a completed one: its ID and its time.
@@ -48,8 +49,9 @@ func (p *Planner) earlierHazard(r Restore) {
 		}
 		held := group[0].Held
 		if held.PassedOver != "" {
-			p.hazard(diag.OlderHoldsData, 0, "", "In backup %s, %s is suspect: %s. Uses backup %s (%s old) for it. To use the suspect copy: -restore=%[1]s",
-				r.From.Backup.ID, words.Few(ids, 8), held.PassedOver, held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)))
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Remedy: "To use the suspect copy: -restore=" + r.From.Backup.ID,
+				Text: fmt.Sprintf("In backup %s, %s is suspect: %s. Uses backup %s (%s old) for it.",
+					r.From.Backup.ID, words.Few(ids, 8), held.PassedOver, held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)))})
 			continue
 		}
 		p.hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),

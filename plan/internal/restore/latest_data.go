@@ -16,10 +16,10 @@ import (
 )
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
-// down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that a
-// service has started anew, unless the backup is named by its ID.
+// down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that is
+// ruined, unless the backup is named by its ID.
 func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
-	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || p.meansLatest() && d.Replaces == d.ID() }
+	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || p.meansLatest() && d.IsRuined() }
 	repository := p.cluster.Observed.Repository(c.Repository)
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
@@ -45,6 +45,9 @@ func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
 				return false
 			}
 			held := o.Source(d.ID())
+			if d.HasLostRows() && o.ID > d.LostSince { // the loss had begun by then
+				return false
+			}
 			return !held.IsSuspect() || d.Missing && !isLacking(*held)
 		})
 		if earlier == nil {

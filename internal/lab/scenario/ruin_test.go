@@ -1,0 +1,77 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestRuinedData shows that data which can be copied, but are ruined, end in a message.
+func TestRuinedData(t *testing.T) {
+	s := newWatchedServer(t, "data_mariadb data_queue")
+	s.on("m1", `touch -d '1 month ago' /srv/uploads/*
+		docker run -d --name tool --network none -v tool:/data localhost/sqlite:1 sh -c 'echo note >/data/note; exec sleep 9999999'`)
+	s.sql("insert into a(t) select 'order' from generate_series(2, 100000); create table sessions as select generate_series(1, 500000)")
+	s.sql("create table clients as select generate_series(1, 3000); analyze")
+	s.succeeds("m1", s.in("sqlite", `sqlite3 /data/app/main.db 'insert into a select value from generate_series(1, 20000)'`))
+	s.succeeds("m1", s.in("redis", `/ask eval "for i = 1, 20000 do redis.call('set', i, i) end" 0`))
+	s.night(0, 1)
+	s.sql("truncate sessions; alter table clients rename to customers")
+	s.night(0, 1)
+
+	s.losesRows()
+	s.crashesAtEveryStart()
+
+	s.on("m1", "docker rm -f tool")
+	s.night(0, 1, "tool is gone")
+	if r := s.run("status"); strings.Contains(r.stdout, " tool ") {
+		t.Errorf("status has an application that is gone:\n%s", r.both())
+	}
+	s.on("m1", `for file in /srv/uploads/*; do echo xyz >"$file"; done`)
+	s.night(0, 1, "Most old files of directory./srv/uploads were rewritten")
+	s.night(0, 1)
+}
+
+func (s watchedServer) sql(statement string) {
+	s.t.Helper()
+	s.on("m1", s.in("postgres", `/sql "`+statement+`"`))
+}
+
+func (s watchedServer) answers(service, command, want string) {
+	s.t.Helper()
+	s.succeeds("m1", `[ "$(`+s.in(service, command)+`)" = "`+want+`" ]`)
+}
+
+func (s watchedServer) losesRows() {
+	s.sql("truncate a")
+	s.on("m1", s.in("sqlite", "sqlite3 /data/app/main.db 'delete from a'"))
+	s.on("m1", s.in("redis", "/ask flushall"))
+	losses := []string{"volume.data_postgres has", "volume.data_redis has 0 of", "volume.data_sqlite has 0 of"}
+	s.prints(s.night(0, 0, "rows left in PostgreSQL"), losses...)
+	s.sql("insert into a(t) select 'order' from generate_series(1, 500); create table notes as select generate_series(1, 90000)")
+	s.prints(s.night(0, 0), losses...)
+
+	_, choices, _ := strings.Cut(s.does("plan", "-restore=latest").stdout, "To decide:")
+	if s.t.Log(choices); !strings.Contains(choices, "To use the suspect copy: -restore=") {
+		s.t.Error("a recovery offers no choice")
+	}
+	s.applies(0, "-restore=latest", "-only=application.data")
+	s.answers("postgres", "/check", "100000 0")
+	s.answers("sqlite", "/check", "20000 0")
+	s.answers("redis", "/ask dbsize", "20000")
+	s.night(0, 1, "data is protected again")
+}
+
+// crashesAtEveryStart removes the log with the last checkpoint, as two servers on one directory may.
+func (s watchedServer) crashesAtEveryStart() {
+	s.on("m1", "docker service scale -d data_postgres=0")
+	s.succeeds("m1", `[ -z "$(docker ps -q --filter name=data_postgres)" ]`)
+	s.on("m1", "rm /var/lib/docker/volumes/data_postgres/_data/15/docker/pg_wal/0* && docker service scale -d data_postgres=1")
+	s.succeeds("m1", "docker service ps data_postgres | grep -q Failed")
+	s.night(0, 0, "data is at risk: volume.data_postgres holds PostgreSQL of data_postgres, which can't start")
+	s.night(0, 0)
+	s.applies(0, "-restore=latest", "-only=volume.data_postgres")
+	s.answers("postgres", "/check", "100000 0")
+	s.night(0, 1, "data is protected again")
+}

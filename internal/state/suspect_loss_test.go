@@ -1,0 +1,100 @@
+package state
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// describedCopy returns the copy of a PostgreSQL with tables as NAME=ROWS, or NAME=~ROWS for an estimate.
+func describedCopy(text string) BackupData {
+	d := BackupData{Kind: DataVolume, Name: "db", Lasting: &Lasting{Files: 900, Bytes: 100 << 20},
+		Databases: []Database{{Kind: PostgreSQL, Name: "db", Method: ByBaseBackup, Directory: "."}}}
+	var tables []Table
+	for field := range strings.FieldsSeq(text) {
+		name, value, _ := strings.Cut(field, "=")
+		number, _ := strconv.ParseInt(strings.TrimPrefix(value, "~"), 10, 64)
+		switch name {
+		case "ACCEPT":
+		case "MIB":
+			d.Lasting.Bytes = number << 20
+		case "CRASHED":
+			d.Crashing = []string{"db"}
+		case "DOWN":
+			d.Databases = nil
+		case "PAUSED":
+			d.Databases[0].Method = ByPause
+		case "REDIS":
+			d.Databases[0].Kind, d.Databases[0].Name = "redis", value
+		default:
+			t := NewTable(name, number)
+			t.Estimated, t.Unknown = value[0] == '~', value == "?"
+			tables = append(tables, t)
+		}
+	}
+	if tables != nil {
+		d.Contents = []Contents{NewContents(d.Databases[0].Kind, d.Databases[0].Name, tables)}
+	}
+	return d
+}
+
+func TestLossesOverSeveralBackups(t *testing.T) {
+	const day, hour = 24 * time.Hour, time.Hour
+	for name, c := range map[string]struct {
+		interval time.Duration
+		copies   string // the oldest first; a suspect one begins with !
+	}{
+		"truncated, and restored":     {day, "orders=~100000, !orders=0, !orders=6000, !orders=9 other=~100000, !DOWN, orders=~100000"},
+		"just over half again":        {day, "orders=1000, !orders=490, !orders=510, orders=950"},
+		"bytes just over half again":  {day, "MIB=59, !MIB=29, !MIB=31, MIB=58"},
+		"spread over hours":           {hour, "orders=1000, orders=800, orders=600, !orders=450, !orders=700, orders=1000"},
+		"bytes spread over hours":     {hour, "MIB=100, MIB=70, !MIB=45"},
+		"spread over days":            {day, "orders=1000, orders=800, orders=600, orders=450"},
+		"accepted":                    {hour, "orders=5000, !orders=900, ACCEPT orders=900, orders=900, orders=901, !orders=0"},
+		"lost while it was down":      {day, "orders=5000, DOWN, DOWN, !orders=0"},
+		"a small table is emptied":    {day, "a=9000 users=20, a=9000 users=21, a=9000 users=21, a=9000 users=25, !a=9000 users=0, !a=9000 users=3"},
+		"a table is gone":             {day, "a=9000 orders=2000, !a=9000"},
+		"sessions hide no loss":       {day, "orders=500 sessions=9000, !orders=0 sessions=9000"},
+		"sessions":                    {day, "orders=50 sessions=9000, orders=50 sessions=0"},
+		"a burst in a queue":          {day, "a=9000 mail=0, a=9000 mail=2000, a=9000 mail=0"},
+		"a known queue":               {day, "mail=9, mail=0, mail=30, mail=2, mail=5000, mail=0"},
+		"renamed":                     {hour, "orders=5000, purchases=5010, purchases=5020"},
+		"an old partition":            {day, "a=9000 events_2026_01=2000, a=9000"},
+		"compacted":                   {day, "orders=5000, orders=5000 MIB=20"},
+		"statistics are reset":        {day, "orders=~900000, orders=~10000, orders=~900000, orders=~400000"},
+		"most of a large table":       {day, "orders=~900000, !orders=~20000, !orders=~250000"},
+		"locked":                      {day, "orders=5000, orders=?, orders=5000, !orders=0, !orders=?"},
+		"flushed":                     {day, "REDIS=kv db0=5000, !REDIS=kv db0=0"},
+		"a flushed cache":             {day, "REDIS=shop_cache db0=5000, REDIS=shop_cache db0=0"},
+		"crashes, and is stopped":     {day, "a=1, !CRASHED DOWN, !CRASHED PAUSED, !DOWN, a=1, DOWN"},
+		"has crashed once":            {day, "a=1, CRASHED a=1"},
+		"never ran":                   {day, "CRASHED DOWN, CRASHED DOWN"},
+		"an accepted crash, and more": {day, "a=1, !CRASHED DOWN, ACCEPT CRASHED DOWN, CRASHED DOWN, a=1, !CRASHED DOWN"},
+	} {
+		var earlier []Backup
+		for i, text := range strings.Split(c.copies, ", ") {
+			text, want := strings.CutPrefix(text, "!")
+			d := describedCopy(text)
+			d.TakenAt = time.Unix(0, 0).Add(time.Duration(i) * c.interval)
+			d = MarkSuspect([]BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
+			if d.IsSuspect() != want || strings.Contains(d.Suspect, "orders") {
+				t.Errorf("%s: copy %d (%s) has the doubt %q", name, i, text, d.Suspect)
+			}
+			earlier = append(earlier, Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Data: []BackupData{d.Public()}})
+		}
+	}
+}
+
+func TestARewriteOverHoursIsOneChange(t *testing.T) {
+	var earlier []Backup
+	for hour, old := range []int64{700, 500, 300, 100, 0} {
+		at := time.Unix(int64(hour)*3600, 0)
+		copies := []BackupData{{Kind: DataVolume, Name: "uploads", TakenAt: at, Lasting: &Lasting{Files: 700, Bytes: 1 << 20, Old: old}}}
+		earlier = append(earlier, Backup{ID: fmt.Sprint(hour), TakenAt: at, Data: copies, Changes: DataChanges(copies, "", earlier, at)})
+	}
+	if got := earlier[4].Changes; len(got) != 1 || got[0].Before != "0" {
+		t.Errorf("%+v", got)
+	}
+}

@@ -1,0 +1,95 @@
+//go:build slow
+
+package verdict_test
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
+)
+
+// inDatabase returns an event in a running database that has had its rows for some days.
+func inDatabase(name string, isHarm bool, change func(*volume)) event {
+	return event{name, func(y *year, a *application) bool {
+		v := a.data()
+		isFilled := v.orders > 1000 && v.customers > 0 && y.now.Sub(a.createdAt) > 5*24*time.Hour
+		if !isFilled || a.isDown || len(y.backups[0].Source(a.source()).Contents) == 0 {
+			return false
+		}
+		if isHarm {
+			y.lose(a)
+			v.isIntact = false
+		}
+		change(v)
+		return true
+	}}
+}
+
+var harmfulToRows = []event{
+	inDatabase("a database crashes at every start", true, func(v *volume) { v.crashes = true }),
+	inDatabase("most rows deleted", true, func(v *volume) { v.orders /= 20 }),
+	inDatabase("a small table is dropped", true, func(v *volume) { v.customers = 0 }),
+}
+
+var harmlessToData = []event{
+	inDatabase("sessions are purged", false, func(v *volume) { v.sessions = 9000 - v.sessions }),
+	inDatabase("a table is renamed", false, func(v *volume) { v.renamed += "x" }),
+	inDatabase("a database is compacted", false, func(v *volume) { v.bytes = max(v.bytes/3, 22<<20) }),
+	{"a database crashes once", func(y *year, a *application) bool {
+		a.crashedAt = y.now.Add(23 * time.Hour)
+		return a.isDatabase
+	}},
+	{"a volume is renamed with its data", func(y *year, a *application) bool { return y.remount(a, a.data()) }},
+	{"a mount has a new and empty volume", func(y *year, a *application) bool {
+		if a.data().bytes < 1000 || !y.remount(a, &volume{files: 1, bytes: 100, isIntact: true}) {
+			return false
+		}
+		return y.expectOnce(a.name + " has a new or empty volume")
+	}},
+	{"some old files are rewritten", func(_ *year, a *application) bool {
+		a.data().oldFiles -= a.data().oldFiles / 5
+		return true
+	}},
+	{"most old files are rewritten", func(y *year, a *application) bool {
+		v := a.data()
+		if a.isDatabase || min(v.oldFiles, v.files) < 100 {
+			return false
+		}
+		v.oldFiles = 0
+		return y.expectOnce("Most old files of " + a.source())
+	}},
+}
+
+func (y *year) remount(a *application, data *volume) bool {
+	if a.isDatabase || len(a.volumes) > 1 {
+		return false
+	}
+	a.volume, a.volumes[a.node] = a.volume+"x", data
+	return true
+}
+
+// expectOnce notes tonight's message, and that the newest backup has to stay.
+func (y *year) expectOnce(text string) bool {
+	y.warning, y.retained[y.backups[0].ID] = text, y.now.Add(state.ChangeRetention)
+	return true
+}
+
+func (y *year) checkChanges(news verdict.News) {
+	isOther := func(w state.Problem) bool { return !strings.HasPrefix(w.Text, y.warning) }
+	if len(news.Warnings) != min(len(y.warning), 1) || slices.ContainsFunc(news.Warnings, isOther) {
+		y.t.Fatalf("the warnings are %+v, want %q", news.Warnings, y.warning)
+	}
+	for id, until := range y.retained {
+		if slices.ContainsFunc(y.backups, func(b state.Backup) bool { return b.ID == id }) {
+			continue
+		}
+		if y.now.Before(until) {
+			y.t.Fatalf("backup %s was deleted before %s", id, until)
+		}
+		y.counts["the backup from before a change is deleted"]++
+		delete(y.retained, id)
+	}
+}

@@ -1,0 +1,31 @@
+package keeping
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/retention"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// retainBeforeLosses marks the backups from before a recent change of data, and from before a loss whose alarm lasts.
+func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget []string, now time.Time) {
+	reasons, hasNewer := map[string]string{}, map[string]bool{}
+	for _, b := range slices.SortedFunc(slices.Values(backups), func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }) {
+		for _, c := range b.Changes {
+			if now.Before(c.RetainedUntil()) {
+				reasons[c.Before] = "the last before " + c.Source + " was " + c.Kind + ", until " + c.RetainedUntil().Format(time.DateOnly)
+			}
+		}
+		for _, d := range b.Data {
+			if d.LostSince != "" && !hasNewer[d.ID()] && !slices.Contains(forget, d.ID()) {
+				reasons[d.LostSince] = "the last before " + d.ID() + " lost data"
+			}
+			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing
+		}
+	}
+	for i := range items {
+		items[i].InUse = cmp.Or(items[i].InUse, reasons[items[i].ID])
+	}
+}
