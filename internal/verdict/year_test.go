@@ -234,11 +234,13 @@ func (y *year) day() string {
 	if len(sound) == 0 || y.isCured {
 		return "a cure"
 	}
+	y.random.Shuffle(len(sound), func(i, k int) { sound[i], sound[k] = sound[k], sound[i] })
+	candidates := sound[:1]
 	e := pick(y, slices.Concat(harmless, harmlessToData))
 	if y.random.IntN(4) == 0 {
-		e = pick(y, slices.Concat(harmful, harmfulToRows))
+		e, candidates = pick(y, slices.Concat(harmful, harmfulToRows)), sound
 	}
-	if !e.happen(y, pick(y, sound)) {
+	if !slices.ContainsFunc(candidates, func(a *application) bool { return e.happen(y, a) }) {
 		return "nothing"
 	}
 	y.counts[e.name]++
