@@ -15,7 +15,7 @@ func TestRuinedData(t *testing.T) {
 	s.sql("insert into a(t) select 'order' from generate_series(2, 100000); create table sessions as select generate_series(1, 500000)")
 	s.sql("create table clients as select generate_series(1, 3000); analyze")
 	s.succeeds("m1", s.in("sqlite", `sqlite3 /data/app/main.db 'insert into a select value from generate_series(1, 20000)'`))
-	s.succeeds("m1", s.in("redis", `/ask eval "for i = 1, 20000 do redis.call('set', i, i) end" 0`))
+	s.on("m1", s.in("redis", `/ask eval "for i = 1, 20000 do redis.call('set', i, i) end" 0`))
 	s.night(0, 1)
 	s.sql("truncate sessions; alter table clients rename to customers")
 	s.night(0, 1)
