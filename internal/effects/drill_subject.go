@@ -85,6 +85,9 @@ func (w *World) DrillContents(ctx context.Context, repository string, b state.Ba
 		if o := private.Source(d.ID()); o != nil {
 			d.Volume, d.Path = o.Volume, o.Path
 		}
+		if v, isOfService := d.ServiceVolume(); isOfService {
+			d.Volume = v.Named()
+		}
 		return d
 	})
 	return newDrillContents(b, objects, definitions), err

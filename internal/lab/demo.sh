@@ -43,6 +43,9 @@ repository=file://$dir/repository identity=$dir/identity.txt
 run init -name server -from "ssh://root@$(address m1)" -repository "$repository" -identity "$identity"
 run apply -auto-approve
 
+note "Would the wiki come back? A drill starts it from the backup, in a sandbox beside the real one."
+run backup drill -only=application.wiki
+
 note "All hosts are destroyed, and the configuration is lost. The repository and the identity are left."
 run lab break -name "$name" m1 -how destroy
 run lab break -name "$name" w1 -how destroy

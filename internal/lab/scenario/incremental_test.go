@@ -19,6 +19,7 @@ func TestDataIncremental(t *testing.T) {
 	s.hostsHave(containerdStore)
 	s.storesOnlyChanges()
 	s.readsSnapshots()
+	s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
 	s.putsOneFileBack()
 	s.rollsBackTheDifference()
 	s.movesToNewHosts("current")

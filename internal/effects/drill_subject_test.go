@@ -1,0 +1,48 @@
+package effects
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/swarmobjects"
+)
+
+func TestDrillSubject(t *testing.T) {
+	service := func(name, image, rest string) string {
+		return fmt.Sprintf(`{"Spec":{"Name":%q,"Mode":{"Replicated":{"Replicas":1}},"TaskTemplate":{"Networks":[{"Target":"net"}],"ContainerSpec":{"Image":%q%s}}}},`, name, image, rest)
+	}
+	var objects swarmobjects.Objects
+	if err := json.Unmarshal([]byte("["+
+		service("web", "box:1", `,"Env":["DB_HOST=db"],"Mounts":[{"Type":"bind","Source":"/etc/panel/web"},{"Type":"volume","Source":"cache"}]`)+
+		service("db", "box:1", `,"Mounts":[{"Type":"volume","Source":"rows"}]`)+
+		service("agent", "box:1", `,"Mounts":[{"Type":"bind","Source":"/"}]`)+
+		service("unread", "box:1", `,"Mounts":[{"Type":"volume","Source":"unread"}]`)+
+		service("vpn", "box:1", `,"CapabilityAdd":["CAP_NET_ADMIN"]`)+
+		service("pulled", "nginx:1", "")+service("lost", "lost:1", "")+service("built", "localhost/built:1", "")+"{}]"), &objects.Services); err != nil {
+		t.Fatal(err)
+	}
+	contents := newDrillContents(state.Backup{Data: []state.BackupData{
+		{Kind: state.DataImage, Name: "box:1", Image: &state.BackupImage{Reference: "box:1"}},
+		{Kind: state.DataImage, Name: "lost:1", Missing: true},
+		{Kind: state.DataDirectory, Name: "/etc/panel", Application: "panel"},
+		{Kind: state.DataVolume, Name: "declared", Volume: "rows"},
+		{Kind: state.DataVolume, Name: "unread", Missing: true},
+	}}, &objects, nil)
+	for name, want := range map[string]string{
+		"web":    "[image.box:1 volume.declared directory./etc/panel] [] [] [] [web runs without the content of cache]",
+		"agent":  "[image.box:1] [] [] [] [agent runs without /]",
+		"unread": "[image.box:1] [volume.unread] [] [] [unread runs without the content of unread]",
+		"vpn":    "[] [] [] [vpn needs the capability NET_ADMIN] []",
+		"pulled": "[] [] [nginx:1] [] []",
+		"lost":   "[] [the image lost:1] [] [] []",
+		"built":  "[] [the image localhost/built:1] [] [] []",
+	} {
+		s := contents.Subject(name)
+		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.Missing, s.Unstored, s.NotStarted, s.Without); got != want {
+			t.Errorf("%s: %s, want %s", name, got, want)
+		}
+	}
+}
