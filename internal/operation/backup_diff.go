@@ -50,6 +50,9 @@ func (s *Session) DiffBackups(ctx context.Context, args []string) error {
 		return err
 	}
 	list := s.withinPartial(specdiff.Compare(specs[0], specs[1]), backups)
+	if len(backups) == 2 {
+		list = withChangedRows(list, &backups[0], &backups[1])
+	}
 	if s.JSON {
 		return terminal.WriteLines(s.Out, view.BackupDiff{First: ids[0], Second: ids[1], Objects: list, NotChecked: unchecked})
 	}
@@ -62,6 +65,9 @@ func (s *Session) DiffBackups(ctx context.Context, args []string) error {
 	}
 	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return d.Kind == state.DataVolume || d.Kind == state.DataDirectory }) {
 		_, _ = fmt.Fprintln(s.Err, "Files are not compared. To compare them between two backups, add: -in VOLUME")
+	}
+	if slices.ContainsFunc(backup.Data, func(d state.BackupData) bool { return len(d.Databases)+len(d.Contents) > 0 }) {
+		_, _ = fmt.Fprintln(s.Err, "Rows are compared only by their number, and only where two backups have counted them.")
 	}
 	return nil
 }
@@ -101,6 +107,7 @@ func (o opened) specs(ctx context.Context, id string) (state.Backup, []state.Spe
 	list, _, err := effects.Contents(ctx, repo, b, key, nil)
 	if err == nil {
 		list = append(list, dataSpecs(b)...)
+		b, err = effects.WithTableNames(ctx, repo, b)
 	}
 	return b, list, err
 }

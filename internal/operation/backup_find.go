@@ -19,7 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// FindOptions are the options of FindFiles.
+// FindOptions are the options of FindFiles and ShowRows.
 type FindOptions struct {
 	Text   string // a part of a name, or a pattern with *
 	Source string // the one volume or directory to search, "" for all
@@ -29,6 +29,7 @@ type FindOptions struct {
 // searchedBackup is a backup with the repository from which it is read.
 type searchedBackup struct {
 	state.Backup
+	repo   *repository.Repository
 	search *repository.Search
 }
 
@@ -92,7 +93,7 @@ func (o opened) searched(ctx context.Context, accepts func(string) bool) ([]sear
 		search := repo.NewSearch(accepts)
 		for _, b := range list {
 			if earlier, isKnown := byID[b.ID]; !isKnown || !whole(earlier.Backup) && whole(b) {
-				byID[b.ID] = searchedBackup{b, search}
+				byID[b.ID] = searchedBackup{b, repo, search}
 			}
 		}
 	}

@@ -94,6 +94,11 @@ func (s *Session) ShowBackup(ctx context.Context, opts ShowOptions, id string) e
 			return err
 		}
 		shown.Holds, shown.NotOpened, secrets = held(list), why, values
+		if why == "" {
+			if shown.Backup, err = effects.WithTableNames(ctx, repo, b); err != nil {
+				shown.NotOpened = "the names of its tables: " + err.Error()
+			}
+		}
 		if !s.JSON {
 			screen.Backup(b, repo.Name(), s.Now())
 			screen.Contents(list)
@@ -107,6 +112,7 @@ func (s *Session) ShowBackup(ctx context.Context, opts ShowOptions, id string) e
 		}
 		return terminal.WriteLines(s.Out, shown)
 	}
+	screen.Tables(shown.Backup)
 	if shown.NotOpened != "" {
 		fmt.Fprintf(s.Out, "  not decrypted: %s\n", shown.NotOpened)
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
@@ -155,6 +156,15 @@ func (u *uiStore) Find(ctx context.Context, q ui.Query) (found ui.Found, err err
 		err = f.result(len(backups))
 	}
 	return found, err
+}
+
+func (u *uiStore) Contents(ctx context.Context, source ui.Place) ([]state.Contents, error) {
+	repo, b, d, err := u.holder(source)
+	if err != nil {
+		return nil, err
+	}
+	named, err := effects.WithTableNames(ctx, repo, *b)
+	return named.Source(d.ID()).Contents, err
 }
 
 func (u *uiStore) WriteFolder(ctx context.Context, dir ui.Place, to io.Writer) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -40,6 +43,9 @@ func (r *Reader) CountRunning(ctx context.Context, req ports.DataRequest) (conte
 
 // recordContents counts the tables of a source that was copied. A failure is only noted.
 func (r *Reader) recordContents(ctx context.Context, out *ports.StoredData, dir string, list []foundDatabase) {
+	if os.Getenv("RQ_COUNT_ROWS") == "off" {
+		return
+	}
 	var err error
 	if out.Data.Contents, err = r.count(ctx, out.Data, dir, list); err != nil {
 		out.Fallbacks = append(out.Fallbacks, strings.Split(err.Error(), "\n")...)
@@ -65,6 +71,9 @@ func (r *Reader) count(ctx context.Context, d state.BackupData, dir string, list
 		for name, count := range counts {
 			t := state.NewTable(name, count.Rows)
 			t.Estimated, t.Unknown = count.Estimated, count.Unknown
+			if file, _, _ := strings.Cut(strings.ToLower(name), ":"); db.Kind == state.SQLite && !t.Transient {
+				t.Transient = isTransient(file) || state.NewTable(strings.TrimSuffix(path.Base(file), path.Ext(file)), 0).Transient
+			}
 			tables = append(tables, t)
 		}
 		contents = append(contents, state.NewContents(db.Kind, db.Name, tables))
@@ -82,15 +91,19 @@ func (r *Reader) countDatabase(ctx context.Context, d state.BackupData, dir stri
 		login := r.login(ctx, d.Node, db.server, db.started)
 		e.Args, e.Env = login.CountCommand(), login.Env
 	}
+	// A file of another name is found only while it has a log, so its tables would come and go.
+	files := lists.Filter(db.sqlite, func(file string) bool {
+		return slices.Contains(database.SQLiteExtensions, strings.ToLower(path.Ext(file)))
+	})
 	switch {
-	case len(db.sqlite) > mostSQLite:
-		return nil, fmt.Errorf("it has more than %d files", mostSQLite)
+	case db.Kind == state.SQLite && (len(files) == 0 || len(files) > mostSQLite):
+		return nil, fmt.Errorf("that needs 1 to %d files with a usual ending, such as .db", mostSQLite)
 	case db.Kind == state.SQLite:
 		h, err := r.doors.Host(d.Node)
 		if err != nil {
 			return nil, err
 		}
-		return h.CountSQLite(ctx, dir, db.sqlite)
+		return h.CountSQLite(ctx, dir, files)
 	case d.Dump != nil:
 		_, err = r.InService(ctx, d.Node, db.Name, e)
 	default:

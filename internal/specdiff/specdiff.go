@@ -21,11 +21,11 @@ const (
 
 // Object is an object that is not in both alike.
 type Object struct {
-	Kind   string  `json:"kind"` // service, secret, config, network or node; volume, directory, image or container; with -in, file or folder
+	Kind   string  `json:"kind"` // service, secret, config, network or node; volume, directory, image, container or table; with -in, file or folder
 	Name   string  `json:"name"`
 	ID     string  `json:"id"`               // in the second; of what was removed, in the first
 	Change string  `json:"change"`           // added, removed, changed or remade
-	Fields []Field `json:"fields,omitempty"` // what differs; absent of what was added or removed
+	Fields []Field `json:"fields,omitempty"` // what differs; of what was added or removed, only the rows of a table
 }
 
 // Field is a value that is not the same. A hidden one has neither value.

@@ -76,3 +76,14 @@ func matches(pattern, text string) bool {
 	fits, err := path.Match(strings.ReplaceAll(pattern, "/", "\x00"), strings.ReplaceAll(text, "/", "\x00"))
 	return pattern == text || err == nil && fits
 }
+
+// RestoreArguments returns the command that restores one source. A plain name also stands for the copies of other nodes.
+func (b *Backup) RestoreArguments(id string) []string {
+	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
+	for _, other := range b.Data {
+		if strings.HasPrefix(other.ID(), id+"@") {
+			arguments = append(arguments, "-exclude="+other.ID())
+		}
+	}
+	return arguments
+}

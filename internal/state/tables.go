@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/words"
 )
 
 const (
@@ -56,7 +59,7 @@ func (t Table) LeastRows() int64 {
 // HasLostMost reports whether the table certainly has less than half of its earlier rows. Statistics have no part in that.
 func (t Table) HasLostMost(was Table) bool { return t.IsExact() && t.Rows*2 < was.LeastRows() }
 
-// Contents are the tables of one database, counted just before its copy. A database that could not be counted has no
+// Contents are the tables of one database, counted just after its copy. A database that could not be counted has no
 // Contents. An empty one has Contents without tables.
 type Contents struct {
 	Kind  string `json:"kind"`  // such as postgresql
@@ -144,3 +147,32 @@ func (d *BackupData) ContentsLike(other Contents) (found *Contents) {
 // Listening has the TCP ports on which containers accept connections from others, sorted. Its keys are service.NAME
 // and container.NAME.
 type Listening map[string][]int
+
+// RowsWords returns the number of rows, and how sure that is.
+func (t Table) RowsWords() string {
+	number := strconv.FormatInt(t.Rows, 10)
+	switch {
+	case t.Unknown:
+		return "not counted"
+	case t.Estimated && t.Rows <= CountLimit:
+		return number + " or more"
+	case t.Estimated:
+		return "about " + number
+	}
+	return number
+}
+
+// Summary returns the totals, such as "120 rows in 3 tables".
+func (c Contents) Summary() string {
+	if database.Named(c.Kind).IsInMemory() {
+		return words.Count(int(c.Rows), "key that doesn't", "keys that don't") + " expire"
+	}
+	text := words.Count(int(c.Rows), "row", "rows") + " in " + words.Count(c.Count, "table", "tables")
+	if slices.ContainsFunc(c.List(), func(t Table) bool { return t.Unknown }) {
+		return text + ", of which some were not counted"
+	}
+	if c.Inexact {
+		return "about " + text
+	}
+	return text
+}

@@ -104,6 +104,9 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	if hasFiles(d) {
 		p.put(`<a class="button" href="{}">{}</a>`, top.link("files"), open)
 	}
+	for _, c := range d.Contents {
+		p.put(`<a class="button" href="{}">{}</a>`, top.link("tables"), words.Capital(c.Summary()))
+	}
 	if d.Dump != nil {
 		p.dumpButton(b, d.Name, d.Name)
 	}
@@ -121,15 +124,9 @@ func (p *page) source(b *state.Backup, d state.BackupData) {
 	p.put("</section>\n")
 }
 
-// restoreSource writes the command for one source. A plain name also stands for the copies of other nodes.
+// restoreSource writes the command for one source.
 func (p *page) restoreSource(purpose string, b *state.Backup, id string) {
-	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
-	for _, other := range b.Data {
-		if strings.HasPrefix(other.ID(), id+"@") {
-			arguments = append(arguments, "-exclude="+other.ID())
-		}
-	}
-	p.command(purpose, arguments...)
+	p.command(purpose, b.RestoreArguments(id)...)
 }
 
 // warnOfUnassigned says that an application may have more data than a page shows.

@@ -37,6 +37,8 @@ func (r *request) serve(name string) {
 		r.show(http.StatusOK, r.page.applicationPage(r.value("name"), r.value("backup")))
 	case "search":
 		r.search()
+	case "tables":
+		r.tables()
 	case "dump":
 		r.dump()
 	case "files", "file", "versions", "download", "folder":

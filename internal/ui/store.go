@@ -28,6 +28,8 @@ type Store interface {
 	// WriteFile writes a file's content, and WriteFolder a directory as a tar archive.
 	WriteFile(ctx context.Context, file Place, to io.Writer) error
 	WriteFolder(ctx context.Context, dir Place, to io.Writer) error
+	// Contents returns the databases of a source with the names of their tables.
+	Contents(ctx context.Context, source Place) ([]state.Contents, error)
 	// WriteDump writes a database of a backup as requeen backup dump does.
 	WriteDump(ctx context.Context, backup, database string, to io.Writer) error
 }

@@ -41,6 +41,7 @@ var about = map[string]struct{ title, method string }{
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
 		"hundredth file and row is rewritten. A proxy before the S3 server counts the requests, and delays each one by 40 ms where the row says so.\n" +
 		"Each of requeen's backups has to list a good copy of every source."},
+	sectionServerRows: {"Counting rows", "Nights without changes on the [ordinary server](#recovery-of-an-ordinary-server), in turn with and without `RQ_COUNT_ROWS=off`."},
 	sectionServerStorage: {"Images and many sources", "The [ordinary server](#recovery-of-an-ordinary-server) with 2 MB of files. For the first row, `exclude` leaves only the images and the swarm\n" +
 		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
 	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +

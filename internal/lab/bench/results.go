@@ -15,6 +15,7 @@ const (
 	sectionServerRecovery = "server-recovery"
 	sectionServerMedia    = "server-media"
 	sectionServerNights   = "server-nights"
+	sectionServerRows     = "server-rows"
 	sectionServerStorage  = "server-storage"
 	sectionDrills         = "drills"
 	sectionNightMemory    = "night-memory"
@@ -41,7 +42,7 @@ const (
 	sectionArchive        = "archive"
 )
 
-var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
+var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerRows, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
 	sectionMove, sectionRollback, sectionRollbackSmall, sectionDrills, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 

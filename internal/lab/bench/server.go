@@ -206,6 +206,7 @@ func (b *bench) serverSections(ctx context.Context, keep func(Section) error) er
 		measure func(*server, context.Context, *report) error
 	}{
 		{sectionServerNights, (*server).measureNights},
+		{sectionServerRows, (*server).measureCounting},
 		{sectionServerRecovery, (*server).measureRecovery},
 		{sectionServerMedia, (*server).measureMedia}, // the last, since it interrupts a run
 	} {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -133,4 +134,35 @@ func (s *server) idleRequests(ctx context.Context) (float64, error) {
 	}
 	idle, err := s.backUp(ctx, fmt.Sprintf("%d unchanged sources", s.shape.Sources))
 	return idle.requests, err
+}
+
+// measureCounting alternates nights that count rows with nights that don't. No data change: the shortest night shows the count most.
+func (s *server) measureCounting(ctx context.Context, r *report) error {
+	r.notes = append(r.notes, s.describe())
+	if _, err := s.backUp(ctx, "night before the counts"); err != nil {
+		return err
+	}
+	m, err := newestManifest(filepath.Join(s.bucket.dir, "requeen"))
+	if err != nil {
+		return err
+	}
+	for _, d := range m.Data {
+		if len(d.Contents) < len(d.Databases) {
+			return fmt.Errorf("the rows in %s were not counted", d.ID())
+		}
+	}
+	env, seconds := s.env, map[string][]float64{}
+	defer func() { s.env = env }()
+	for range s.rounds(5) {
+		for _, setting := range []string{"on", "off"} {
+			s.env = append(slices.Clone(env), "RQ_COUNT_ROWS="+setting)
+			c, err := s.backUp(ctx, "night with counting "+setting)
+			if err != nil {
+				return err
+			}
+			seconds[setting] = append(seconds[setting], c.seconds)
+		}
+	}
+	r.add(compared("night that counts rows", "s", seconds["on"], "without counting", seconds["off"], &Bound{Max: 1.1}))
+	return nil
 }

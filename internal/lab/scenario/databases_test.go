@@ -35,6 +35,7 @@ func TestDatabases(t *testing.T) {
 		t.Errorf("the drill has left %s", left)
 	}
 	s.restoresRemovedVolumes(acknowledged)
+	s.countsRows()
 
 	s.fallsBackWithoutALogin()
 	s.survivesInterruptions(databaseKinds[0])

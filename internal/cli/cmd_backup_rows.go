@@ -1,0 +1,38 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/operation"
+)
+
+func newBackupRowsCommand(a *app) *cobra.Command {
+	var opts operation.FindOptions
+	cmd := &cobra.Command{
+		Use:   "rows [TABLE]",
+		Short: "Show when a table lost its rows",
+		Long: `Shows the rows of a table or collection in all backups. If it has lost rows, the last line is the
+command that restores the last backup before that. Redis's keys that don't expire count as the table db0.
+
+Without TABLE it shows every table that lacks most of its former rows, except sessions, queues and caches.
+
+Counts below 10,000 are exact. Larger ones are estimates, and never count as a loss.
+The names of tables are encrypted, so this needs the identity.
+
+Exit status: 0 if the counts were read; 1 if no backup has the table, or a backup could not be decrypted.`,
+		Example: `  requeen backup rows orders
+  requeen backup rows -in shop_db`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Text = strings.Join(args, "")
+			return a.ShowRows(cmd.Context(), opts)
+		},
+	}
+	a.repositoryFlags(cmd)
+	cmd.Flags().StringVar(&opts.Source, "in", "", "search only this `VOLUME`, directory or dump")
+	cmd.Flags().BoolVar(&opts.All, "all", false, "show every count, also the older ones")
+	return cmd
+}

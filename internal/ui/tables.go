@@ -1,0 +1,25 @@
+package ui
+
+import "net/http"
+
+// tables shows the tables of a source in one backup, the largest first.
+func (r *request) tables() {
+	p, at, status := r.page, Place{Backup: r.value("backup"), Source: r.value("source")}, http.StatusOK
+	p.begin(at.Source, false)
+	p.put(`<h1>{} <span class="soft">{}</span></h1>`, at.Source, p.whenTaken(at.Backup))
+	contents, err := r.store.Contents(r.Context(), at)
+	if err != nil {
+		p.failure(err)
+		contents, status = nil, http.StatusInternalServerError
+	}
+	for _, c := range contents {
+		p.put(`<h2>{} <span class="soft">{}</span></h2>`, c.Words(), c.Summary())
+		p.table("Table", "Rows#")
+		for _, t := range c.Tables {
+			p.put(`<tr><td>{}</td><td class="number">{}</td></tr>`, t.Name, t.RowsWords())
+		}
+		p.endTable()
+		p.command("Find out when a table lost its rows", "backup", "rows", "-in="+at.Source)
+	}
+	r.show(status, p.end())
+}
