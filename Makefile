@@ -106,11 +106,11 @@ race: go-version restic
 	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
 	CGO_ENABLED=1 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -race -vet=off -count=1 -timeout 60m $(CONCURRENT)
 
-# Tests run the real restic. root gets it installed.
+# Tests run the real restic and sqlite3. root gets them installed.
 restic:
-	@command -v restic >/dev/null || { [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && \
-	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic; }; } || \
-	  { echo "The tests need restic 0.14 or later. Install it: sudo apt-get install restic"; exit 1; }
+	@{ command -v restic && command -v sqlite3; } >/dev/null || { [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && \
+	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic sqlite3; }; } || \
+	  { echo "The tests need restic 0.14 or later, and sqlite3. Install them: sudo apt-get install restic sqlite3"; exit 1; }
 
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...

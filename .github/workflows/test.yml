@@ -28,5 +28,5 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends restic
+      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends restic sqlite3
       - run: make ${{ matrix.target }}

@@ -9,7 +9,8 @@ func newBackupDiffCommand(a *app) *cobra.Command {
 		Short: "Compare two backups, or a backup with the running swarm",
 		Long: `Shows what differs in the second backup: services, secrets, configs, networks and nodes.
 For volumes and directories it says which side has them, and for an image also whether its
-tag stands for another ID. requeen decrypts both backups in memory.
+tag stands for another ID. Of two backups it also lists the tables whose number of rows
+differs. requeen decrypts both backups in memory.
 
 With -in, it compares the files of one volume or directory in two backups instead, by their
 sizes and times.

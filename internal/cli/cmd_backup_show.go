@@ -16,8 +16,8 @@ restore needs. ID may be shortened.
 
 If this machine has the key (identity) and, for an auto-locked swarm, the unlock key,
 requeen decrypts the backup in memory and lists the names of services, secrets, configs,
-networks and nodes. -contents=false skips that. To check that all files of a backup are
-intact, use requeen backup verify.
+networks and nodes, and the tables of databases with their rows. -contents=false skips that.
+To check that all files of a backup are intact, use requeen backup verify.
 
 Secret values are shown only with -reveal. Join tokens and keys are never shown.`,
 		Example:           "  requeen backup show latest\n  requeen backup show -reveal=db_password latest",
@@ -28,7 +28,7 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)
 	cmd.Flags().BoolVar(&opts.Contents, "contents", true, "decrypt the backup and list the names in it, if the keys are available")
-	cmd.Flags().BoolVar(&opts.All, "all", false, "list every volume, directory and image that was found, not only the largest")
+	cmd.Flags().BoolVar(&opts.All, "all", false, "list every volume, directory, image and table, not only the largest")
 	cmd.Flags().BoolVar(&opts.Verbose, "verbose", false, "also show identifiers, raft positions, snapshots and hashes")
 	cmd.Flags().StringArrayVar(&opts.Reveal, "reveal", nil, "show the value of the secret `NAME`; may be repeated")
 	return cmd

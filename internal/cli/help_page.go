@@ -65,6 +65,7 @@ var variables = []variableRow{
 	{"RQ_SSH_CONFIG", "a file for `ssh -F`"},
 	{"RQ_LOG", "a file that gets a line for every command on a host and every call to an engine or a repository; `1` or `-` for the standard error"},
 	{"RQ_INPUT", "`0` or `false` for `-input=false`, also where a command has no such flag: it fails instead of asking"},
+	{"RQ_COUNT_ROWS", "off: this run's backups count no rows"},
 	{"RQ_HELPER", "requeen programs for the hosts, or their directories, listed as in PATH"},
 	{"RQ_RESTIC", "the restic program for incremental backups, if it is not the one in `PATH`; hosts that have none get a copy of it"},
 	{"RQ_CONTAINER", "set by the container image: a repository or a new key that is on no mount is refused"},

@@ -4,14 +4,14 @@ import "net/http"
 
 // tables shows the tables of a source in one backup, the largest first.
 func (r *request) tables() {
-	p, at, status := r.page, Place{Backup: r.value("backup"), Source: r.value("source")}, http.StatusOK
-	p.begin(at.Source, false)
-	p.put(`<h1>{} <span class="soft">{}</span></h1>`, at.Source, p.whenTaken(at.Backup))
+	p, at := r.page, Place{Backup: r.value("backup"), Source: r.value("source")}
 	contents, err := r.store.Contents(r.Context(), at)
 	if err != nil {
-		p.failure(err)
-		contents, status = nil, http.StatusInternalServerError
+		r.fail(http.StatusBadGateway, err)
+		return
 	}
+	p.begin(at.Source, false)
+	p.put(`<h1>{} <span class="soft">{}</span></h1>`, at.Source, p.whenTaken(at.Backup))
 	for _, c := range contents {
 		p.put(`<h2>{} <span class="soft">{}</span></h2>`, c.Words(), c.Summary())
 		p.table("Table", "Rows#")
@@ -21,5 +21,5 @@ func (r *request) tables() {
 		p.endTable()
 		p.command("Find out when a table lost its rows", "backup", "rows", "-in="+at.Source)
 	}
-	r.show(status, p.end())
+	r.show(http.StatusOK, p.end())
 }

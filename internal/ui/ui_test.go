@@ -56,6 +56,10 @@ func (fakeStore) List(_ context.Context, dir Place) ([]File, error) {
 	return files, nil
 }
 
+func (fakeStore) Contents(context.Context, Place) ([]state.Contents, error) {
+	return []state.Contents{state.NewContents(state.PostgreSQL, "db", []state.Table{state.NewTable(hostile, 1)})}, nil
+}
+
 func (fakeStore) WriteFile(_ context.Context, _ Place, to io.Writer) error {
 	_, err := to.Write(make([]byte, 2*heldBytes))
 	return errors.Join(err, errors.New("a blob is damaged"))
@@ -97,7 +101,7 @@ func TestGuards(t *testing.T) {
 
 func TestNamesStayText(t *testing.T) {
 	s, at := NewServer(fakeStore{}), Place{backupOf(0).ID, "volume.uploads", hostile}
-	for _, target := range []string{"", link("application", "name", hostile), at.link("files"), at.link("file")} {
+	for _, target := range []string{"", link("application", "name", hostile), at.link("files"), at.link("file"), at.link("tables")} {
 		if text := get(t, s, "localhost", s.Path()+target).Body.String(); strings.Contains(text, "<img") || !strings.Contains(text, "&lt;img") {
 			t.Errorf("%q does not show the name as text", target)
 		}

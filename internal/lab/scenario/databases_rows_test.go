@@ -14,7 +14,7 @@ func (s databases) countsRows() {
 	}
 	s.on(s.worker, sql("postgres", `create table orders as select generate_series(1, 70); create table "Odd name" as select generate_series(1, 30000);
 		create table held as select 1; create view shown as select 1; analyze`))
-	s.on(s.worker, sql("mariadb", "use shop; create table orders as select * from seq_1_to_71; create table `Odd näme` as select * from seq_1_to_5; create table held as select 1; create view shown as select 1"))
+	s.on(s.worker, sql("mariadb", "set names utf8mb4; create table orders as select * from seq_1_to_71; create table `Odd näme` as select * from seq_1_to_5; create table held as select 1; create view shown as select 1"))
 	s.on(s.worker, sql("sqlite", "create table orders as select value from generate_series(1, 72)"))
 	shown := func() string {
 		s.does("apply", "-auto-approve", "-backup")
