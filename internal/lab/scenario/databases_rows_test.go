@@ -18,7 +18,7 @@ func (s databases) countsRows() {
 	s.on(s.worker, sql("sqlite", "create table orders as select value from generate_series(1, 72)"))
 	shown := func() string {
 		s.does("apply", "-auto-approve", "-backup")
-		return strings.Join(strings.Fields(s.does("backup", "show", "latest", "-all").both()), " ")
+		return strings.Join(strings.Fields(s.does("backup", "show", "latest", "-all").both()), " ") + " "
 	}
 	expect := func(text string, parts ...string) {
 		s.t.Helper()
