@@ -20,6 +20,7 @@ type DrillWorkload struct {
 	engine.Restriction
 	Kind, Owner string // "service" or "container", and the name of its application
 	IsDatabase  bool
+	networks    []string // of the swarm, that a container joins
 }
 
 // ID returns the workload's key in state.Listening.
@@ -36,6 +37,7 @@ type DrillContents struct {
 type DrillSubject struct {
 	Backup    state.Backup    // the manifest, without the data and containers of other applications
 	Workloads []DrillWorkload // that are started, and must stay up
+	Parts     []string        // for -only
 	// The rest are clauses. With the first two nothing is started.
 	Missing    []string // parts that the backup should hold
 	Unstored   []string // images that only a registry has
@@ -98,12 +100,20 @@ func newDrillContents(b state.Backup, objects *swarmobjects.Objects, definitions
 	_, restrictions := engine.IsolateObjects(objects)
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
-		c.workloads = append(c.workloads, DrillWorkload{a, restrictions[a.Name], "service", cmp.Or(a.Stack, a.Name), false})
+		c.workloads = append(c.workloads, DrillWorkload{Application: a, Restriction: restrictions[a.Name], Kind: "service", Owner: cmp.Or(a.Stack, a.Name)})
 	}
 	for _, held := range b.Containers {
 		_, restriction := definitions[held.ID()].Isolated()
 		a := state.Application{Name: held.Name, Image: held.Image, Mounts: held.Mounts, Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting}
-		c.workloads = append(c.workloads, DrillWorkload{a, restriction, state.ContainerPart, held.Application, false})
+		w := DrillWorkload{Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application}
+		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, map[string]engine.Definition{held.ID(): definitions[held.ID()]}) {
+			for _, n := range objects.Networks {
+				if joined.Names[n.Name] != nil {
+					w.networks = append(w.networks, "network."+n.Name)
+				}
+			}
+		}
+		c.workloads = append(c.workloads, w)
 	}
 	return c
 }
@@ -166,6 +176,7 @@ func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 }
 
 func (s *DrillSubject) addDefinition(b *state.Backup, w DrillWorkload) {
+	s.Parts = lists.AppendNew(s.Parts, append([]string{"application." + w.Owner}, w.networks...)...)
 	isNamed := func(c state.BackupContainer) bool { return c.Name == w.Name }
 	if w.Kind == state.ContainerPart && !slices.ContainsFunc(s.Backup.Containers, isNamed) {
 		held := lists.Find(b.Containers, func(c state.BackupContainer) bool { return isNamed(c) && c.Application == w.Owner })

@@ -183,8 +183,7 @@ func (d *drillRun) session() *Session {
 func (d *drillRun) restore(ctx context.Context) *objection {
 	s := d.session()
 	d.world = effects.New(s.effects())
-	only := lists.Map(d.applications(), func(name string) string { return "application." + name })
-	p, err := s.decided(ctx, Request{Restore: d.Backup.ID, Only: only, SkipBackup: true}, true)
+	p, err := s.decided(ctx, Request{Restore: d.Backup.ID, Only: d.subject.Parts, SkipBackup: true}, true)
 	if err == nil && len(p.Unmet) > 0 {
 		err = errors.New(strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Reason }), " "))
 	}

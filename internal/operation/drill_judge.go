@@ -95,21 +95,29 @@ func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 			found = unopened(err)
 		}
 	}
-	found.log = strings.Split(adviceOnLogs.ReplaceAllString(told.Detail, ""), "\n")
+	found.log = strings.Split(dockerAdvice.ReplaceAllString(told.Detail, ""), "\n")
 	return found
 }
 
-// adviceOnLogs would lead to the logs of production.
-var adviceOnLogs = regexp.MustCompile(`[.;] [Tt]o (see why|start one): docker .*`)
+// dockerAdvice matches the commands in a restore's messages, which would act on production.
+var dockerAdvice = regexp.MustCompile(`[.;] [^.;\n]*: (docker|requeen) .*`)
 
-// verifyStored tells a repository that is away from a restore that can't succeed.
+// verifyStored returns an error if the application's data are damaged, or the repository is away.
 func (d *drillRun) verifyStored(ctx context.Context) error {
 	repo, err := repository.Open(ctx, d.outer.effects().Repositories[d.Repository])
 	if err != nil {
 		return err
 	}
 	defer func() { _ = repo.Close() }()
-	_, err = repo.Get(ctx, d.Backup.ID)
+	data := d.subject.Backup.Data
+	err = repo.VerifyWanted(ctx, d.Backup.ID, func(object string) bool {
+		return slices.ContainsFunc(data, func(held state.BackupData) bool { return held.Object == object && held.Folder == "" })
+	})
+	for _, held := range data {
+		if err == nil && held.Folder != "" {
+			err = repo.VerifySource(ctx, d.Backup.ID, held)
+		}
+	}
 	return err
 }
 
