@@ -7,6 +7,11 @@ import (
 // protection takes over the verdict, with a finding for each flaw.
 func (j *judge) protection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
+	for _, n := range j.needs {
+		for _, w := range v.Changes(n.Block.Name) {
+			j.find(Note, w.Code, "", w.Text, w.Remedy)
+		}
+	}
 	j.r.Protection, j.flaws = v.Applications, v.Flaws
 	for _, f := range v.Flaws {
 		severity := NeedsHand

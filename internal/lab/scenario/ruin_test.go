@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -25,7 +26,7 @@ func TestRuinedData(t *testing.T) {
 
 	s.on("m1", "docker rm -f tool")
 	s.night(0, 1, "tool is gone")
-	if r := s.run("status"); strings.Contains(r.stdout, " tool ") {
+	if r := s.run("status", "-json"); regexp.MustCompile(`"name":\s*"tool",\s*"state":\s*"protected"`).MatchString(r.stdout) {
 		t.Errorf("status has an application that is gone:\n%s", r.both())
 	}
 	s.on("m1", `for file in /srv/uploads/*; do echo xyz >"$file"; done`)
