@@ -105,6 +105,9 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	go func() { _ = attend(life, hold) }()
 	go func() {
 		s.err = h.drillRefused(h.Run(life, ssh.Command{Script: scripts.Sandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}))
+		if refusal := new(ssh.Error); errors.As(s.err, &refusal) { // the title of its code rarely fits
+			s.err = errors.New(refusal.Diagnostic.Detail)
+		}
 		_ = stdout.Close()
 		close(s.ended)
 	}()
@@ -143,8 +146,8 @@ func (s *Sandbox) Shortage() (report string) {
 		case <-time.After(sandboxPatience):
 			return "the sandbox does not answer"
 		case <-s.ended:
-			if refusal := new(ssh.Error); errors.As(s.err, &refusal) {
-				return refusal.Diagnostic.Detail
+			if s.err != nil && !errors.As(s.err, new(*ssh.ExitError)) {
+				return s.err.Error()
 			}
 			return "the sandbox was stopped"
 		}

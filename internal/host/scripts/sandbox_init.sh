@@ -20,7 +20,8 @@ groups=/sys/fs/cgroup
 limit=$(cat $groups/memory.max $groups/memory/memory.limit_in_bytes 2>/dev/null) || :
 [ "$limit" = $((memory << 20)) ] || fail "the host's control groups can't limit the memory of a drill" 117
 set +e
-for controller in $(cat $groups/cgroup.controllers 2>/dev/null); do
+controllers=$(cat $groups/cgroup.controllers 2>/dev/null)
+for controller in $controllers; do
 	echo "+$controller" >$groups/cgroup.subtree_control
 done
 
@@ -48,17 +49,16 @@ umask 022
 engine=$!
 wanted &
 held=$!
-while kill -0 "$held" 2>/dev/null; do
-	if ! kill -0 "$engine" 2>/dev/null; then
-		observe
-		fail "${shortage:-the engine of the drill has ended: $(tail -n 1 "$own/log")}" 117
-	elif [ -S "$own/engine.sock" ]; then
+while kill -0 "$engine" 2>/dev/null; do
+	kill -0 "$held" 2>/dev/null || exit 0
+	if [ -S "$own/engine.sock" ]; then
 		observe
 		echo "${pid:-$shortage}"
 		pid=''
 		sleep 0.5
 	else
-		sleep 0.05
+		sleep 0.1
 	fi
 done
-exit 0
+observe
+fail "${shortage:-the engine of the drill has ended: $(tail -n 1 "$own/log")}" 117
