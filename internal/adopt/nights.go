@@ -58,4 +58,8 @@ func (m *maker) schedule(b *schema.Backup) {
 		reached += " and the SFTP server"
 	}
 	m.comment("backup "+b.Name, "schedule puts a timer on "+s.On+". authorize gives it an ssh key for "+reached+".")
+	if b.Incremental { // else the schedule can't open the images that earlier runs have stored
+		b.DrillBudget = &schema.DrillBudget{Time: 5 * time.Minute, Gigabytes: schema.DefaultDrillGigabytes}
+		m.comment("backup "+b.Name, "drill starts a few applications a day from the new backup, in isolation.\nIt downloads their data, which some storages charge for.")
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -22,7 +23,7 @@ const longestAfter = 24 * time.Hour
 func (s *Session) afterRun(ctx context.Context, opts BackupRunOptions) error {
 	began := s.Now()
 	var untold error
-	if opts.After != "exited" {
+	if wasDrilling := os.Remove(s.drillingFile(opts.Name)) == nil; opts.After != "exited" && !wasDrilling {
 		untold = opts.leave(began, began, false)
 		s.failureHook(opts.Name, began, diag.Diagnostic{Severity: diag.Error, Summary: "The scheduled run was killed", Node: opts.On,
 			Detail: "Its process ended before the backup was made, perhaps because the host ran out of memory. requeen now scales up the services that it had scaled to 0.",

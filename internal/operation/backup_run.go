@@ -91,6 +91,7 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	if opts.After != "" {
 		return s.afterRun(ctx, opts)
 	}
+	drill := s.prepareDrills(opts, began)
 	err := s.backupRun(ctx, opts, began)
 	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
 		return err
@@ -102,6 +103,7 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	err = errors.Join(err, opts.record(run))
 	s.notifyRun(opts.Name, began, err)
 	s.leaveMetrics(ctx, opts)
+	drill(ctx, err)
 	return err
 }
 

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/schema"
 )
 
 // Postponed is the reason of a drill for which others had left too little time. The application keeps its turn.
@@ -29,8 +29,8 @@ type Turn struct {
 
 // NextTurn returns the application that a block's schedule drills now, within the budget of now's calendar day and
 // before end. Each is tried once a day at most. Any result ends its turn, so none can hold up the others.
-func (r Report) NextTurn(st *state.State, block *schema.Backup, now, end time.Time) (_ Turn, found bool) {
-	all, budget := proofsIn(st, now), block.DrillBudget
+func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time) (_ Turn, found bool) {
+	all, budget := proofsIn(c.Observed, now), c.Declared.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	timeLeft, bytesLeft := budget.Time, budget.Gigabytes*1e9
 	for _, p := range all {
@@ -39,8 +39,8 @@ func (r Report) NextTurn(st *state.State, block *schema.Backup, now, end time.Ti
 		}
 	}
 	waiting := lists.Filter(r.Applications, func(a Application) bool {
-		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block.Name], a.Name) && (a.State == Protected || a.State == AtRisk)
-		return isInBackup && !isDrillExcluded(block, a.Name) && a.Drills.At.Before(midnight)
+		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block], a.Name) && (a.State == Protected || a.State == AtRisk)
+		return isInBackup && !isDrillExcluded(c, a.Name) && a.Drills.At.Before(midnight)
 	})
 	limit := min(timeLeft, end.Sub(now))
 	if len(waiting) == 0 || limit < shortestDrill {

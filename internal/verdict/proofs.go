@@ -4,11 +4,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/schema"
 )
 
 // Drills is what the drills of an application have shown.
@@ -90,12 +90,13 @@ func (r drillRecord) alarm() string {
 	return ""
 }
 
-func isDrillExcluded(block *schema.Backup, name string) bool {
-	return slices.Contains(block.DrillExclude, name) || slices.Contains(block.DrillExclude, "application."+name)
-}
-
-func (j *judge) isExcludedAnywhere(name string) bool {
-	return slices.ContainsFunc(j.Cluster.Declared.Backups, func(b schema.Backup) bool { return isDrillExcluded(&b, name) })
+func isDrillExcluded(c *cluster.Cluster, name string) bool {
+	for _, b := range c.Declared.Backups {
+		if slices.Contains(b.DrillExclude, name) || slices.Contains(b.DrillExclude, "application."+name) {
+			return true
+		}
+	}
+	return false
 }
 
 // drills enters the results of the applications' drills, and their alarms in each block that takes the application.
@@ -108,7 +109,7 @@ func (j *judge) drills() {
 				continue
 			}
 			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds()}
-			if cause := r.alarm(); cause != "" && !j.isExcludedAnywhere(name) {
+			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster, name) {
 				j.flaws = append(j.flaws, Flaw{Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name}, Block: n.Block.Name, Code: diag.DrillFailed,
 					cause: cause, remedy: "If it can't run in isolation, name it in drill { exclude }. To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" + words.Argument("application."+name)})
 			}

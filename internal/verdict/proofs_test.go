@@ -11,11 +11,11 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-func (s *server) withProofs(proofs []state.Proof) (verdict.Report, *state.State) {
+func (s *server) withProofs(proofs []state.Proof) (verdict.Report, *cluster.Cluster) {
 	st := s.observe()
 	st.Repositories[0].Proofs = proofs
 	c := cluster.Join(s.cfg, st)
-	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now}), st
+	return verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(s.now, nil), Now: s.now}), c
 }
 
 func TestWhichDrillsAreAlarms(t *testing.T) {
@@ -61,8 +61,8 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 			s.night()
 			for run := range runsPerDay {
 				for now := s.now.Add(time.Duration(run) * time.Hour); ; now = now.Add(time.Second) {
-					r, st := s.withProofs(proofs)
-					turn, found := r.NextTurn(st, block, now, now.Add(time.Hour))
+					r, c := s.withProofs(proofs)
+					turn, found := r.NextTurn(c, block.Name, now, now.Add(time.Hour))
 					if !found {
 						break
 					}

@@ -5,6 +5,7 @@ package scenario
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -24,6 +25,10 @@ func TestScheduleAndNewNode(t *testing.T) {
 		return s.does(append([]string{"init", "-from", "ssh://root@" + m1.Address, "-name", s.lab.Name()}, flags...)...)
 	}
 	initWith("-repository", "file://"+shared, "-new-identity", identity, "-schedule", "10m")
+	config := filepath.Join(s.dir, "cluster.rq.hcl")
+	text, err := os.ReadFile(config)
+	must(t, err)
+	must(t, os.WriteFile(config, regexp.MustCompile(`drill \{[^}]*\}`).ReplaceAll(text, nil), 0o600)) // TestScheduleProves waits for drills
 	missing := "sftp://root@" + m1.Address + "/srv/not-yet"
 	if r := initWith("-repository", missing, "-identity", identity, "-out", "early", "-schedule", "10m"); !strings.Contains(r.stdout, "monthly ones (keep)") {
 		t.Error("init writes no keep block for a directory that it has to make")
