@@ -142,14 +142,10 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.helper.close()
 	b.room = min(spoolLimit, (b.helper.free-changes.Reserve)/4)
 	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
-	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
 	each(b.items, func(it *item) {
 		k, err := kindOf(it.req.Source)
 		if it.err = err; err == nil {
 			it.err = k.add(ctx, b, it)
-		}
-		if it.err == nil && !it.isTree {
-			count(it)
 		}
 	})
 	for _, it := range b.good() {
@@ -158,7 +154,12 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 		}
 	}
 	b.addImages(ctx)
-	if err := b.readFiles(ctx); err != nil {
+	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
+	streams := lists.Filter(b.good(), func(it *item) bool { return !it.isTree })
+	var counting sync.WaitGroup // beside restic, and over before any pause
+	counting.Go(func() { each(streams, count) })
+	err = b.readFiles(ctx)
+	if counting.Wait(); err != nil {
 		return nil, err
 	}
 	b.settle(ctx)
