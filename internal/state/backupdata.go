@@ -82,6 +82,8 @@ type BackupData struct {
 	Replaces string `json:"replaces,omitempty"`
 	// LostSince is the ID of the backup whose rows, bytes or files a suspect copy has lost.
 	LostSince string `json:"lost_since,omitempty"`
+	// LostTables are the marks of the tables that only grew and were emptied. The backups that showed their growth may be deleted.
+	LostTables []string `json:"lost_tables,omitempty"`
 	// AcceptedAt is the time of the last backup whose loss a person has accepted. No older copy is compared.
 	AcceptedAt time.Time `json:"accepted_at,omitzero"`
 	// Crashing are the services and containers whose database ran on it and can't start.

@@ -65,6 +65,7 @@ func (h history) markLoss(d *BackupData) {
 	if len(compared) == 0 {
 		compared = h.comparedCopies(d)
 	}
+	d.LostTables = slices.Clone(reported.LostTables)
 	for _, c := range compared {
 		isCounted := len(c.Contents) > 0
 		for _, was := range c.Contents {
@@ -90,6 +91,7 @@ func (h history) markLoss(d *BackupData) {
 			return
 		}
 	}
+	d.LostTables = nil
 }
 
 // HasLostRows reports whether a copy is suspect for the rows of a database.
@@ -132,7 +134,9 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 		had, has = had+old.Rows, has+left
 		isEmptied := left*100 <= old.Rows || isReported && hasLost(old.Rows, left, 0, true) // the application writes on
 		isExpired := isGone && old.Partition
-		if isEmptied && !isExpired && trend.hasOnlyGrown(old) && emptied == "" && unit == "rows" {
+		isWatched := trend.hasOnlyGrown(old) && unit == "rows" || slices.Contains(d.LostTables, old.Mark)
+		if isEmptied && !isExpired && isWatched {
+			d.LostTables = lists.AppendNew(d.LostTables, old.Mark)
 			emptied = fmt.Sprintf("has %d of %d rows left in a table of %s", left, old.Rows, now.Words())
 			if isGone {
 				emptied = fmt.Sprintf("has lost a table with %d rows in %s", old.Rows, now.Words())

@@ -11,11 +11,13 @@ import (
 	"github.com/requeen/requeen/internal/verdict"
 )
 
-// inDatabase returns an event in a running database that has had its rows for some days.
+// inDatabase returns an event in a running database whose rows were counted some days ago.
 func inDatabase(name string, isHarm bool, change func(*volume)) event {
 	return event{name, func(y *year, a *application) bool {
 		v := a.data()
-		isFilled := v.orders > 1000 && v.customers > 0 && y.now.Sub(a.createdAt) > 5*24*time.Hour
+		isFilled := v.orders > 1000 && v.customers > 0 && slices.ContainsFunc(y.backups, func(b state.Backup) bool {
+			return y.now.Sub(b.TakenAt) > 4*24*time.Hour && b.HoldsWhole(a.source()) && len(b.Source(a.source()).Contents) > 0
+		})
 		if !isFilled || a.isDown || len(y.backups[0].Source(a.source()).Contents) == 0 {
 			return false
 		}
