@@ -105,7 +105,9 @@ func (s *Sandbox) start(h *Host, args ...string) <-chan int {
 	go func() { _ = attend(life, hold) }()
 	go func() {
 		s.err = h.drillRefused(h.Run(life, ssh.Command{Script: scripts.Sandbox, Args: args, Stdin: held, Stdout: stdout, Root: true}))
-		if refusal := new(ssh.Error); errors.As(s.err, &refusal) { // the title of its code rarely fits
+		if errors.Is(s.err, ssh.ErrUnreachable) {
+			s.err = fmt.Errorf("the connection to %s was lost", h.Target().Name)
+		} else if refusal := new(ssh.Error); errors.As(s.err, &refusal) { // the title of its code rarely fits
 			s.err = errors.New(refusal.Diagnostic.Detail)
 		}
 		_ = stdout.Close()
