@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
@@ -15,12 +16,27 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
+// mostWritesDropped is how far a recovery goes back by itself for lost rows: three nightly backups.
+const mostWritesDropped = 84 * time.Hour
+
+// hasOutlivedLoss reports whether a database has run on for days since it lost rows, as after a migration whose alarm
+// nobody has accepted. The copy from before would lack all writes since.
+func hasOutlivedLoss(r *state.Repository, d state.BackupData) bool {
+	isRunning := d.Replaces == "" && len(d.Crashing) == 0
+	return d.HasLostRows() && isRunning && !slices.ContainsFunc(r.Backups, func(before state.Backup) bool {
+		return before.ID == d.LostSince && d.TakenAt.Sub(before.TakenAt) <= mostWritesDropped
+	})
+}
+
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
 // down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that is
 // ruined, unless the backup is named by its ID.
 func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
-	isLacking := func(d state.BackupData) bool { return d.Found && d.Missing || p.meansLatest() && d.IsRuined() }
 	repository := p.cluster.Observed.Repository(c.Repository)
+	isLacking := func(d state.BackupData) bool {
+		isPassedOver := p.meansLatest() && d.IsRuined() && !hasOutlivedLoss(repository, d)
+		return d.Found && d.Missing || isPassedOver
+	}
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
 	if repository == nil || !lacksContainer && !slices.ContainsFunc(c.Backup.Data, isLacking) {
 		return c
