@@ -241,7 +241,8 @@ count() { # LIMIT [DIRECTORY]
 	limit=$1 name="replace(concat(table_schema, '.', table_name), '\n', ' ')"
 	tables="information_schema.tables where table_schema not in ('information_schema', 'performance_schema', 'sys', 'mysql')"
 	set -- "$cli" --user="$user" -NBr --binary-mode --skip-reconnect --default-character-set=utf8mb4 --init-command="set sql_mode = '', autocommit = 1,
-		lock_wait_timeout = 0, @deadline = now() + interval 10 second /*M!100108 , max_statement_time = 5 */ /*!50708 , max_execution_time = 5000 */"
+		lock_wait_timeout = 0, @deadline = now() + interval 10 second /*M!100108 , max_statement_time = 5 */ /*!50708 , max_execution_time = 5000 */
+		/*!80003 , information_schema_stats_expiry = 0 */" # else MySQL 8 repeats its estimates for a day
 	"$@" -e "select concat('table 0 0 ', $name) from $tables" || exit
 	"$@" -e "select if(table_type in ('VIEW', 'SEQUENCE') or engine in ('MEMORY', 'BLACKHOLE', 'FEDERATED', 'CONNECT', 'SPIDER'),
 		concat('select ', quote(concat('skip 0 0 ', $name)), ';'),
