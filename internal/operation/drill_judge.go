@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -65,7 +66,7 @@ func unopened(err error) *objection {
 func (d *drillRun) obstacle() *objection {
 	switch s := d.subject; {
 	case len(s.Missing) > 0:
-		return certainFailure("the backup lacks " + words.Some(s.Missing))
+		return certainFailure(verdict.Lacks + words.Some(s.Missing))
 	case len(s.Unstored) > 0:
 		return notJudged(`a drill reaches no registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
 	case slices.Contains(d.applications(), d.Application):

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -64,11 +65,18 @@ type drillRecord struct {
 	failures     []state.Proof // since proved, the newest first
 }
 
+// Lacks begins the reason of a drill that started nothing, because a part is not in the backup. That failure counts
+// only until another backup is drilled: an application that can't be judged has no proof with which to end an alarm.
+const Lacks = "the backup lacks "
+
 func recordOf(all []state.Proof, application string) (r drillRecord) {
 	for _, p := range slices.Backward(all) {
 		if p.Application != application || p.Reason == Postponed {
 			continue
 		}
+		r.failures = slices.DeleteFunc(r.failures, func(f state.Proof) bool {
+			return strings.HasPrefix(f.Reason, Lacks) && f.Backup != p.Backup && !p.Certain
+		})
 		switch r.last = p; p.Result {
 		case state.Proved:
 			r.proved, r.failures = p, nil

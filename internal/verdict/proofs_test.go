@@ -43,6 +43,17 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 	}
 }
 
+func TestALackOfOneBackupIsNoLastingAlarm(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	lack := state.Proof{Application: "shop", Backup: "a", At: s.now.Add(-time.Hour), Result: state.ProofFailed, Certain: true, Reason: verdict.Lacks + "volume.db"}
+	for backup, want := range map[string]int{"a": 1, "b": 0} {
+		r, _ := s.withProofs([]state.Proof{lack, {Application: "shop", Backup: backup, At: s.now, Result: state.NotJudged}})
+		if got := r.Alarms(s.cfg.Backups[0].Name); len(got) != want {
+			t.Errorf("%s: %+v", backup, got)
+		}
+	}
+}
+
 func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 	for _, runsPerDay := range []int{1, 8} {
 		s := newServer(t)
