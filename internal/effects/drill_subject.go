@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -140,6 +141,11 @@ func (c *DrillContents) Subject(application string) *DrillSubject {
 			s.add(&c.backup, w)
 		}
 	}
+	for i, d := range s.Backup.Data { // a shared directory also has the databases of other applications
+		s.Backup.Data[i].Contents = lists.Filter(d.Contents, func(db state.Contents) bool {
+			return !slices.ContainsFunc(c.workloads, func(w DrillWorkload) bool { return w.Name == db.Name && !slices.Contains(names, w.Owner) })
+		})
+	}
 	return s
 }
 
@@ -219,7 +225,11 @@ func (w DrillWorkload) sources(b *state.Backup) []state.BackupData {
 // serves reports whether the workload is the database server of one of its sources. One that crashed left only its files.
 func (w DrillWorkload) serves(d state.BackupData) bool {
 	ran := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Name == w.Name && db.Kind != state.SQLite })
-	return ran || d.Dump != nil || len(d.Databases) == 0 && len(d.Instances) > 0
+	mountsInstance := slices.ContainsFunc(d.Instances, func(i state.Instance) bool {
+		files := state.BackupData{Kind: d.Kind, Path: path.Join(cmp.Or(d.Path, d.Subject()), i.Directory)}
+		return d.Kind != state.DataDirectory || w.uses(files)
+	})
+	return ran || d.Dump != nil || len(d.Databases) == 0 && mountsInstance
 }
 
 func (w DrillWorkload) uses(d state.BackupData) bool {

@@ -46,3 +46,18 @@ func TestDrillSubject(t *testing.T) {
 		}
 	}
 }
+
+func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
+	c := DrillContents{backup: state.Backup{Data: []state.BackupData{{Kind: state.DataDirectory, Name: "/etc/panel",
+		Instances: []state.Instance{{Directory: "./db/data"}}, Contents: []state.Contents{{Name: "db"}}}}}}
+	for _, name := range []string{"web", "db"} {
+		mounts := []state.DataMount{{Type: state.MountBind, Source: "/etc/panel/" + name}}
+		c.workloads = append(c.workloads, DrillWorkload{Owner: name, Application: state.Application{Name: name, Replicas: 1, Mounts: mounts}})
+	}
+	for name, want := range map[string]bool{"web": false, "db": true} {
+		s := c.Subject(name)
+		if isCounted := len(s.Backup.Data[0].Contents) > 0; isCounted != want || s.Workloads[0].IsDatabase != want {
+			t.Errorf("%s: %+v", name, s)
+		}
+	}
+}
