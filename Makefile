@@ -10,7 +10,10 @@ TAGS    := grpcnotrace
 # inlined functions, which keeps the program under its bound.
 GCFLAGS := $(patsubst %,-gcflags=%=-l,github.com/aws/... github.com/Azure/... github.com/AzureAD/... \
   github.com/zmap/... github.com/moby/swarmkit/v2/api go.etcd.io/etcd/api/... github.com/nicholas-fedor/... \
-  $(addprefix github.com/requeen/requeen/,apply/... internal/cli internal/effects internal/engine internal/lab internal/operation internal/view))
+  google.golang.org/... go.opentelemetry.io/... github.com/prometheus/... github.com/docker/... github.com/cloudflare/... github.com/google/... \
+  github.com/spf13/... go.uber.org/... gocloud.dev/... gopkg.in/... \
+  $(addprefix github.com/requeen/requeen/,apply/... internal/cli internal/effects internal/engine internal/host/... internal/lab internal/observe \
+    internal/operation internal/source internal/status internal/ui internal/view plan/internal/restore schema))
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
 # The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
