@@ -74,7 +74,7 @@ func (f *sqliteFile) version() string {
 	if _, isWriting := SQLitePart("-journal", f.head("-journal")); isWriting || err != nil {
 		return ""
 	}
-	return fmt.Sprint(info.ModTime(), info.Size(), f.head(""), f.head("-wal"))
+	return fmt.Sprintf("%v %d %x %x", info.ModTime(), info.Size(), f.head(""), f.head("-wal"))
 }
 
 func (f *sqliteFile) countAtRest() (Counts, error) {
