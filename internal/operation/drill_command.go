@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
 
 // DrillOptions are the flags of backup drill.
@@ -76,6 +77,11 @@ func (s *Session) drillApplications(ctx context.Context, open opened, id string,
 	names := lists.Filter(held, func(name string) bool { return state.Includes(o.Only, name) })
 	if o.Keep && len(names) > 1 {
 		return errKeepsOne
+	}
+	for _, e := range cmp.Or(s.cfg.Backup(b.Backup), &schema.Backup{}).Expect {
+		if !o.Keep && !slices.Contains(held, e.Application) {
+			_, _ = fmt.Fprintf(s.Err, "Warning: expect %q checks nothing, because backup %s has no such application. Use one of: %s\n", e.Application, b.ID, words.Few(held, 50))
+		}
 	}
 	var status error
 	for _, name := range names {

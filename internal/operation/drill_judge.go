@@ -188,6 +188,7 @@ func (d *drillRun) checkPage(ctx context.Context, listening state.Listening) *ob
 		for _, port := range listening[w.ID()] {
 			err := fetchPage(ctx, d.dialer(w.Name, port), d.Path, d.Text)
 			if err == nil {
+				d.progress("  port %d of %s serves the expected page", port, w.Name)
 				return nil
 			}
 			if !w.IsDatabase {
@@ -244,8 +245,11 @@ func fetchPage(ctx context.Context, dial func(context.Context) (net.Conn, error)
 	return err
 }
 
-// weigh adds the logs to a failure, and withdraws one that the sandbox may have caused.
+// weigh adds the logs to a failure, and withdraws one that the sandbox may have caused. Ruined data prove nothing.
 func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
+	if suspect := lists.Pointer(d.subject.Backup.Data, (*state.BackupData).IsSuspect); found == nil && suspect != nil {
+		return notJudged("it starts, but its copy of %s is at risk (%s)", suspect.ID(), diag.DataShrunk)
+	}
 	logs := map[string][]string{}
 	if found != nil {
 		if shortage := d.sandbox.Shortage(); shortage != "" {

@@ -67,3 +67,14 @@ func TestABackupWithUnreadDataHasNotPassed(t *testing.T) {
 		t.Error(out.String())
 	}
 }
+
+func TestRuinedDataProveNothing(t *testing.T) {
+	d := drillRun{subject: &effects.DrillSubject{Backup: state.Backup{Data: []state.BackupData{{Kind: state.DataVolume, Name: "db"}}}}}
+	if got := d.weigh(t.Context(), nil); got != nil {
+		t.Errorf("a good copy: %+v", got)
+	}
+	d.subject.Backup.Data[0].Suspect = "has 0 of 900 rows left"
+	if got := d.weigh(t.Context(), nil); got == nil || got.result != state.NotJudged {
+		t.Errorf("a ruined copy: %+v", got)
+	}
+}

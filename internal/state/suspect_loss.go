@@ -117,7 +117,10 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 	before, after, trends := was.Index(), now.Index(), h.trends(d, good, was)
 	added := lists.Filter(now.List(), func(t Table) bool { old, _ := before(t.Mark); return old.Rows == 0 && !isReported })
 	var had, has int64
-	emptied := ""
+	emptied, about := "", ""
+	if was.Inexact {
+		about = "about "
+	}
 	for _, old := range was.List() {
 		trend := trends[old.Mark]
 		if old.Transient || old.Unknown || trend.isDrained() {
@@ -137,14 +140,14 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 		isWatched := trend.hasOnlyGrown(old) && unit == "rows" || slices.Contains(d.LostTables, old.Mark)
 		if isEmptied && !isExpired && isWatched {
 			d.LostTables = lists.AppendNew(d.LostTables, old.Mark)
-			emptied = fmt.Sprintf("has %d of %d rows left in a table of %s", left, old.Rows, now.Words())
+			emptied = fmt.Sprintf("has %d of %s rows left in a table of %s", left, old.RowsWords(), now.Words())
 			if isGone {
-				emptied = fmt.Sprintf("has lost a table with %d rows in %s", old.Rows, now.Words())
+				emptied = fmt.Sprintf("has lost a table with %s rows in %s", old.RowsWords(), now.Words())
 			}
 		}
 	}
 	if hasLost(had, has, leastRowsLost, isReported) {
-		return fmt.Sprintf("has %d of %d %s left in %s", has, had, unit, now.Words())
+		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
 	return emptied
 }

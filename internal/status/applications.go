@@ -35,6 +35,7 @@ func (j *judge) applications() {
 		j.find(Note, diag.DataUnprotected, "", text, remedy)
 	}
 	j.registryImages()
+	j.expectations()
 	j.pending(a.Pending)
 	j.notChecked(a.NotChecked)
 	for _, n := range j.needs {

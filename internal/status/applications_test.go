@@ -75,6 +75,8 @@ func TestApplications(t *testing.T) {
 		"a removed stack":   {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
 		"excluded since":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
 		"images left out":   {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Images = schema.ImagesNone }}, status.Fine, "", "needs a registry for db:1"},
+		"a misspelt expect": {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "bd"}} }}, status.Fine, "", `expect "bd"`},
+		"a right expect":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "db"}} }}, status.Fine, "", ""},
 		"no image":          {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},
 		"no bind source":    {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
 		"no node":           {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},

@@ -27,6 +27,9 @@ func (j *judge) databases(f plan.Freshness, b *Backup) {
 	for _, d := range f.Newest.Data {
 		for _, db := range d.Databases {
 			started, _, untried := verdict.DrillsOf(j.in.State, b.Name, db)
+			if proved := verdict.ProvedAt(j.in.State, d.Application, j.in.Now); proved.After(started) {
+				started, untried = proved, ""
+			}
 			b.Databases = append(b.Databases, Database{Kind: db.Kind, Name: db.Name, Source: d.ID(), Method: db.Method, StartedAt: started, Untried: untried})
 		}
 	}

@@ -49,3 +49,15 @@ func (j *judge) drills(f plan.Freshness, b *Backup) {
 			"To run one: requeen backup drill -on "+d.On)
 	}
 }
+
+// expectations reports the expect blocks that name no application.
+func (j *judge) expectations() {
+	names := j.cluster.ApplicationNames()
+	for _, block := range j.in.Config.Backups {
+		for _, e := range block.Expect {
+			if !slices.Contains(names, e.Application) {
+				j.find(Note, "", "", fmt.Sprintf("No application has the name in expect %q, so no drill checks that page.", e.Application), "Correct the name, or remove the block.")
+			}
+		}
+	}
+}

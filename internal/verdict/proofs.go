@@ -87,6 +87,11 @@ func recordOf(all []state.Proof, application string) (r drillRecord) {
 	return r
 }
 
+// ProvedAt returns when an application last came back in a drill, or the zero time.
+func ProvedAt(st *state.State, application string, now time.Time) time.Time {
+	return recordOf(proofsIn(st, now), application).proved.At
+}
+
 // alarm returns why the application is at risk, or "". One that has never been proved may just not run in isolation.
 func (r drillRecord) alarm() string {
 	switch {

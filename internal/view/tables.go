@@ -56,7 +56,10 @@ func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
 		if isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows; hasFallen && isLargest {
 			before, after = was, now
 		}
-		isBack = before != nil && now.Rows >= before.Rows-(before.Rows-after.Rows)/10
+		if before != nil {
+			isWithinError := now.Estimated && now.Rows*2 >= before.Rows // as for the end of an alarm
+			isBack = isWithinError || now.Rows >= before.Rows-(before.Rows-after.Rows)/10
+		}
 	}
 	return before, after, isBack
 }
@@ -98,6 +101,6 @@ func (s Screen) TableHistory(h *TableHistory) {
 
 // RestoreBeforeLoss writes the command that restores a table's source from a backup. dir is that of -chdir.
 func (s Screen) RestoreBeforeLoss(h *TableHistory, b state.Backup, dir string) {
-	s.hanging("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows:"))
+	s.hanging("", plain("To restore all of "+h.Source+" as it was before "+h.Spans[0].Name+" lost its rows, without the writes since:"))
 	s.printf("%s\n", plain(Typed(dir, strings.Join(lists.Map(b.RestoreArguments(h.Source), words.Argument), " "))))
 }
