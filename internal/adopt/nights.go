@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,13 +18,16 @@ const runTime = 2 * time.Hour
 
 // nights adds to the backup what it needs while nobody watches: retention, a schedule and notifications.
 func (m *maker) nights(b *schema.Backup) {
-	block := "backup " + b.Name
+	block, hourly := "backup "+b.Name, hourlyRetention(m.in.Schedule)
 	if m.in.IsUnused && !m.in.ForRecovery {
-		b.Keep = &schema.Keep{Last: 3, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
+		b.Keep = &schema.Keep{Last: 3, Hourly: hourly, Daily: 7, Weekly: 4, Monthly: 6, TimeZone: schema.DefaultTimeZone}
 		m.comment(block, "keep says which backups stay. The others are deleted after each new one.")
 	} else {
 		m.comment(block, "The repository may have backups already, or be a disk that is not mounted.\nSo there is no keep block, and none is deleted.\n"+
 			"To limit their number: keep { daily = 30 }")
+		if hourly > 0 {
+			m.comment(block, fmt.Sprintf("Give that block the line hourly = %d too, so that the last day's backups stay.", hourly))
+		}
 	}
 	if m.in.Schedule != nil {
 		m.schedule(b)
@@ -37,6 +41,14 @@ func (m *maker) nights(b *schema.Backup) {
 	if m.in.HasHeartbeat {
 		b.Notify.Heartbeat = schema.UnknownSecret()
 	}
+}
+
+// hourlyRetention returns the hourly rule that keeps a day of a schedule's backups. Losses are measured against them.
+func hourlyRetention(s *schema.Schedule) int {
+	if s == nil || s.Period() >= 24*time.Hour {
+		return 0
+	}
+	return int(math.Ceil(24 / max(s.Period().Hours(), 1)))
 }
 
 func (m *maker) schedule(b *schema.Backup) {

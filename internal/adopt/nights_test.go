@@ -59,3 +59,15 @@ func TestNoRetentionOverExistingBackups(t *testing.T) {
 		}
 	}
 }
+
+// A loss is measured against the backups of the last day, so they have to stay.
+func TestRetentionCoversADayOfRuns(t *testing.T) {
+	for every, want := range map[time.Duration]int{10 * time.Minute: 24, time.Hour: 24, 5 * time.Hour: 5, 24 * time.Hour: 0} {
+		in := observed()
+		in.IsUnused, in.Schedule = true, &schema.Schedule{Every: every}
+		blocks := adopt.Config(in).Config.Backups
+		if b := blocks[0]; len(blocks) != 1 || b.Keep.Hourly != want || every == time.Hour && b.MaxAge != 2*time.Hour {
+			t.Errorf("every %s: max_age %s, keep %+v", every, b.MaxAge, b.Keep)
+		}
+	}
+}

@@ -20,7 +20,7 @@ import (
 type nightFlags struct{ schedule, scheduleOn, notify, heartbeat string }
 
 func (f *nightFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.schedule, "schedule", "", "make a backup by itself at `TIME`, such as 03:10 or \"Sun 03:10\", or every so often, such as 6h")
+	cmd.Flags().StringVar(&f.schedule, "schedule", "", "make a backup by itself at `TIME`, such as 03:10 or \"Sun 03:10\", or every so often, such as hourly or 6h")
 	cmd.Flags().StringVar(&f.scheduleOn, "schedule-on", "", "`NODE` that runs the schedule (default: the manager of -from)")
 	cmd.Flags().StringVar(&f.notify, "notify", "", "report failures to the URL in the environment variable `NAME`")
 	cmd.Flags().StringVar(&f.heartbeat, "heartbeat", "", "after each good backup, request the URL in the environment variable `NAME`")
@@ -35,6 +35,10 @@ func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error)
 		return nil, nil
 	}
 	s := &schema.Schedule{On: f.scheduleOn, Environment: credentialVariables(repository)}
+	if f.schedule == "hourly" {
+		s.Every = time.Hour
+		return s, nil
+	}
 	days := f.schedule[:strings.LastIndex(f.schedule, " ")+1]
 	if at, err := time.Parse("15:04", f.schedule[len(days):]); err == nil {
 		s.At = days + at.Format("15:04")
@@ -46,7 +50,7 @@ func (f nightFlags) plannedSchedule(repository string) (*schema.Schedule, error)
 	}
 	return nil, diag.Diagnostic{Severity: diag.Error, Summary: "-schedule is not a time",
 		Detail: fmt.Sprintf("%q is no time of day, and no duration of a minute or more. Nothing was done.", f.schedule),
-		Remedy: `use -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
+		Remedy: `use -schedule hourly, -schedule 03:10, -schedule "Sun 03:10" or -schedule 6h`}
 }
 
 // credentialVariables returns the variables that are set here and that a schedule needs for a repository.
@@ -93,7 +97,11 @@ func retentionSummary(k *schema.Keep) string {
 	if k == nil {
 		return "The repository may have backups already, or be a disk that is not mounted, so there is no keep block. Until you add one, no backup is deleted."
 	}
-	return fmt.Sprintf("The last %d backups stay, and %d daily, %d weekly and %d monthly ones (keep).", k.Last, k.Daily, k.Weekly, k.Monthly)
+	hourly := ""
+	if k.Hourly > 0 {
+		hourly = fmt.Sprintf("%d hourly, ", k.Hourly)
+	}
+	return fmt.Sprintf("The last %d backups stay, and %s%d daily, %d weekly and %d monthly ones (keep).", k.Last, hourly, k.Daily, k.Weekly, k.Monthly)
 }
 
 // repositoryNote says what the schedule's host needs for a repository that is no bucket.
@@ -116,6 +124,8 @@ func lastingAdvice(cfg *schema.Config, managers int) (advice []string) {
 	if b := cfg.Backups[0]; b.Incremental {
 		advice = append(advice, fmt.Sprintf(`A container whose files change while they are read is paused, for %s at most. To never pause: applications { consistency = "live" }`,
 			words.Span(b.Applications.PauseMax)))
+	} else if b.Schedule != nil && b.Schedule.Period() <= time.Hour {
+		advice = append(advice, "Each backup is a full copy, and the schedule makes 24 or more a day. The comment on the backup block says how to store only changes.")
 	}
 	if managers == 1 {
 		advice = append(advice, "The swarm has one manager. If that host dies, only the backups are left. Three managers survive the loss of one.")

@@ -13,7 +13,7 @@ func TestScheduleFlag(t *testing.T) {
 	for text, want := range map[string]struct {
 		at    string
 		every time.Duration
-	}{"3:10": {at: "03:10"}, "Mon,Thu 23:00": {at: "Mon,Thu 23:00"}, "6h": {every: 6 * time.Hour}} {
+	}{"3:10": {at: "03:10"}, "Mon,Thu 23:00": {at: "Mon,Thu 23:00"}, "hourly": {every: time.Hour}, "6h": {every: 6 * time.Hour}} {
 		s, err := nightFlags{schedule: text}.plannedSchedule("")
 		if err != nil || s.At != want.at || s.Every != want.every {
 			t.Errorf("%q: %+v, %v", text, s, err)

@@ -92,7 +92,9 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		return s.afterRun(ctx, opts)
 	}
 	drill := s.prepareDrills(opts, began)
+	finishUpkeep := s.limitUpkeep(opts, began)
 	err := s.backupRun(ctx, opts, began)
+	finishUpkeep()
 	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
 		return err
 	}

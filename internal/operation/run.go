@@ -221,7 +221,9 @@ func (s *Session) effects() effects.Options {
 	}
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
-		o.Repositories[r.Name] = repositoryOptions(s.cfg, r, s.journal)
+		options := repositoryOptions(s.cfg, r, s.journal)
+		options.SkipsUpkeep = s.skipsUpkeep
+		o.Repositories[r.Name] = options
 	}
 	o.Direct = map[string]bool{}
 	for _, b := range s.cfg.Backups {

@@ -56,6 +56,7 @@ type Session struct {
 	only     string          // the backup block that this command makes a backup of, "" for none
 	// scheduledOn is the node whose schedule this run is, "" where it is none.
 	scheduledOn string
+	skipsUpkeep bool // see limitUpkeep
 
 	firstLook time.Time // when no leader was seen for the first time
 	openings  map[backupAt]*state.Opening

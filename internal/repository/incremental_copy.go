@@ -69,7 +69,7 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	if err := target.Copy(ctx, source, h.object.Snapshot.ID, reads); err != nil {
 		return err
 	}
-	_, err = r.readBack(ctx, target, h.object.Snapshot.ID, sharesOfNight)
+	_, err = r.readBack(ctx, target, h.object.Snapshot.ID, r.dailyShares())
 	return err
 }
 

@@ -122,6 +122,9 @@ func (in *Incremental) IsDamaged(ctx context.Context) bool {
 // ReadShare reads the night's share of the restic repository in which a node has its newest backup, before the next
 // backup builds on it. Damage is recorded, and is no error.
 func (r *Repository) ReadShare(ctx context.Context, node string) error {
+	if r.opts.SkipsUpkeep {
+		return nil
+	}
 	_, o, found := r.newestSnapshot(ctx, func(h holder) bool { return h.node() == node })
 	repo := r.restic(o.Snapshot.Repository, "")
 	if !found || errors.Is(repo.Damage(ctx), restic.ErrDamaged) {

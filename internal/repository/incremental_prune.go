@@ -191,11 +191,14 @@ func (p *pruning) isInUse(name string, c restic.Contents) bool {
 func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents) error {
 	repo, n := p.restic(name, ""), p.needs[name]
 	strays := len(c.Unneeded(n.kept()))
-	if isDue := strays >= strayLimit || p.released && (strays > 0 || c.IsHalfPruned()); !isDue {
+	hasManyStrays := strays >= strayLimit && !p.opts.SkipsUpkeep
+	if isDue := hasManyStrays || p.released && (strays > 0 || c.IsHalfPruned()); !isDue {
 		return nil
 	}
 	err := repo.Release(ctx, c, n.kept())
-	if err != nil {
+	// The day's first run prunes only if it deletes a backup, so the wait needs a limit of its own.
+	mayWait := p.opts.SkipsUpkeep && !c.WasReleasedBefore(p.now.Add(-24*time.Hour))
+	if err != nil || mayWait {
 		return err
 	}
 	if repo.Password = p.anyPassword(ctx, n.holders); repo.Password == "" {

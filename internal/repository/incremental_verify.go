@@ -39,6 +39,14 @@ func sharesOfNight(bytes int64) int64 {
 	return n
 }
 
+// dailyShares returns sharesOfNight, or nil if an earlier run has read the day's share.
+func (r *Repository) dailyShares() func(int64) int64 {
+	if r.opts.SkipsUpkeep {
+		return nil
+	}
+	return sharesOfNight
+}
+
 // SnapshotCheck is what a check has proved of a source that restic holds.
 type SnapshotCheck struct {
 	Source string `json:"source"` // such as volume.pgdata, or "12 sources of m1"
@@ -157,12 +165,12 @@ func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository,
 }
 
 // readBack checks a snapshot's file and the day's share of its restic repository. Damage that was found
-// earlier counts, since it may lie in another share.
+// earlier counts, since it may lie in another share. With nil for shares, no share is read.
 func (r *Repository) readBack(ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64) (share restic.Share, err error) {
 	if err = repo.Damage(ctx); err == nil {
 		err = repo.Holds(ctx, snapshot)
 	}
-	if err == nil {
+	if err == nil && shares != nil {
 		share, err = repo.ReadBack(ctx, r.clock.Now(), shares, r.opts.Reads)
 	}
 	return share, repo.NoteDamage(ctx, err)

@@ -55,6 +55,9 @@ type Options struct {
 	// busy is asked for its list again for half a minute.
 	Patient bool
 
+	// SkipsUpkeep leaves out the daily share of the read-back and restic's prune, which an earlier run has done today.
+	SkipsUpkeep bool
+
 	// Reads is told how much of an object was read so far that is read back or opened: of a
 	// large one that can take hours. nil tells nobody.
 	Reads func(bytes int64)

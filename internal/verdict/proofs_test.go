@@ -55,7 +55,7 @@ func TestALackOfOneBackupIsNoLastingAlarm(t *testing.T) {
 }
 
 func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
-	for _, runsPerDay := range []int{1, 8} {
+	for _, runsPerDay := range []int{1, 24} {
 		s := newServer(t)
 		block := &s.cfg.Backups[0]
 		block.DrillBudget = &schema.DrillBudget{Time: 5 * time.Minute, Gigabytes: 1}

@@ -248,8 +248,11 @@ func (s *server) verdict() (verdict.Report, *cluster.Cluster) {
 }
 
 // night passes the time to the next scheduled run, and returns what that has to say.
-func (s *server) night() verdict.News {
-	s.now = s.now.Add(23 * time.Hour)
+func (s *server) night() verdict.News { return s.runAfter(23 * time.Hour) }
+
+// runAfter plays a scheduled run after a wait, and then passes an hour.
+func (s *server) runAfter(wait time.Duration) verdict.News {
+	s.now = s.now.Add(wait)
 	isMade, block := s.backUp(), s.cfg.Backups[0].Name
 	r, c := s.verdict()
 	night := verdict.Night{Cluster: "prod", Block: block, Report: r, Flaws: r.Alarms(block), Warnings: r.Changes(block), Unjudged: !isMade, Now: s.now}
