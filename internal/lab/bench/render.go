@@ -34,8 +34,8 @@ var about = map[string]struct{ title, method string }{
 		"The host loses every disk, and boots with its old name and address. The clock runs from the first command until each\n" +
 		"application has counted all of its files and rows. Their checksums must then be those of before. requeen runs `plan` and `apply`;\n" +
 		"the new cluster's first backup is not counted. The script restores the data and images, and then the swarm as Docker's guide says, but\nwithout `docker-state.json`: with that file Docker often rejects the tasks.\n" +
-		"requeen shares the two cores with the host, and the data pass through it and ssh. It spends about 3 s on the plan and the swarm, and 18 s on\n" +
-		"the images and data, side by side. The services then take 6 s to answer."},
+		"requeen shares the two cores with the host, and the data pass through it and ssh. It spends about a tenth of its time on the plan and the swarm, and two thirds on\n" +
+		"the images and data, side by side. The rest is the start of the services."},
 	sectionServerMedia: {"Recovery beside a large volume", "The [ordinary server](#recovery-of-an-ordinary-server) gets one more application, whose files don't compress. The clock stops\n" +
 		"when the other 20 answer. Both times are requeen's. The large volume has to come back, too."},
 	sectionServerNights: {"Nights of an ordinary server", "`requeen apply -backup` and the script back up the [ordinary server](#recovery-of-an-ordinary-server). Before a second night every\n" +
