@@ -186,6 +186,8 @@ type Repository struct {
 	SignKeyFile string
 	SignKey     Secret
 	Range       diag.Range
+	// AsOf is set by the flag -as-of, and by no file: the repository is read as it was, and not written to.
+	AsOf string `json:"-"`
 }
 
 // FromFollower as Backup.From leaves the choice of the manager to the planner.

@@ -92,6 +92,8 @@ const (
 	MoveLoses             = "RQ152"
 	MoveUnfit             = "RQ290"
 	MoveUnfinished        = "RQ291"
+	PastUnreadable        = "RQ461"
+	OldVersions           = "RQ294"
 	MoveFailed            = "RQ460"
 	ServicesStop          = "RQ160"
 	DataWhileWritten      = "RQ161"
@@ -280,6 +282,8 @@ var codes = []Code{
 	{MoveLoses, Destructive, "The interrupted cut-over goes on without some data", "The new side has not got all data, or has taken writes that the old side lacks.", "If you can do without them, approve this code. To return to the old side: requeen abandon"},
 	{MoveUnfit, Refusal, "The move can't be made", "Writes would be lost, or the new side is not ready. Nothing was stopped.", "Do what the message says, then: requeen plan -cut-over"},
 	{MoveUnfinished, Refusal, "The swarm is in a move", "A cut-over is at work or was interrupted, or the applications have left this swarm. No other plan runs on it, and no backup is made.", "If no cut-over is at work, finish it with requeen apply -cut-over, or return to the old side: requeen abandon"},
+	{PastUnreadable, Refusal, "A repository can't be read as it was", "-as-of takes a time for an S3 bucket that keeps versions, or a snapshot's path for a directory or an SFTP server. The key must be allowed to list and read versions, and a backup must have existed then.", "Correct -as-of as the message says. To see which time requeen suggests: requeen backup list"},
+	{OldVersions, Hazard, "Lost backups are in the bucket's old versions", "Backups were deleted or overwritten. The bucket keeps their old versions until those expire.", "Add -as-of with the time that the message names: requeen backup list -as-of TIME"},
 	{MoveFailed, Refusal, "The cut-over has failed", "The message says why, and which side runs now.", "Fix the cause, then: requeen apply -cut-over. To return to the old side: requeen abandon"},
 	{BackupsRemoved, Hazard, "Backups are deleted", "Your keep rules no longer cover them. Deleted backups can't be recovered. The newest verified backup always stays.", "Check the list of backups. To keep more of them, raise a number in the keep block and plan again."},
 	{ServicesStop, Hazard, "Services are down while their data is read", "requeen scales the services that use a volume or directory to 0, reads the data, and scales them up again. During that time, each service has its old scale in the label io.requeen.scale. Docker remembers only one earlier version of a service, so docker service rollback does nothing useful after the backup.", "Run the backup at a quiet time. Or declare a before command that makes a consistent copy of the data, and remove quiesce. To go back to an earlier release after a backup, deploy that release again."},

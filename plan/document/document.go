@@ -49,6 +49,8 @@ type Plan struct {
 	FirstBackups []string `json:"first_backups,omitempty"`
 	// LaterSchedules are the schedules that the same apply installs after the steps and the first backups.
 	LaterSchedules []LaterSchedule `json:"later_schedules,omitempty"`
+	// AsOf is the value of -as-of with which the steps read the repositories. Backups and schedules follow without it.
+	AsOf string `json:"as_of,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
