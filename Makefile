@@ -25,7 +25,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-20 torture-29 torture-others torture-live torture-dokploy torture-databases torture-seed browser-test bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version restic
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -158,56 +158,53 @@ lab-others: go-version
 	@mkdir -p bin
 	@$(GO) test -tags lab -p 1 -count=1 -timeout 85m -v -skip '$(RECOVERIES)' ./internal/lab/... >bin/$@.log 2>&1; status=$$?; cat bin/$@.log; exit $$status
 
-# Every scenario and a share of the kill points, two labs side by side, since a lab mostly waits. The seed
+# Every test, and a share of the kill points. LABS parts run side by side, since a lab mostly waits. The seed
 # is drawn, unless RQ_SEED names one. It stands in the report with what passed, so that a run that was
 # interrupted goes on with the same seed; remove the report to begin again.
-torture: go-version
-	@mkdir -p bin && touch bin/torture.report
-	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' bin/torture.report | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
-	  echo "# RQ_SEED=$$RQ_SEED" | tee -a bin/torture.report; \
-	  $(MAKE) --no-print-directory -j 2 -k torture-parts; status=$$?; \
-	  awk '/^(ok|FAIL) /{last[substr($$0,6)]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " passed, " c["FAIL"]+0 " failed"}' bin/torture.report; exit $$status
+LABS   ?= 3
+REPORT := $(CURDIR)/bin/torture.report
+torture: go-version restic
+	@mkdir -p bin && touch $(REPORT)
+	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' $(REPORT) | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
+	  echo "# RQ_SEED=$$RQ_SEED" | tee -a $(REPORT); \
+	  $(MAKE) --no-print-directory -j $(LABS) -k torture-parts; status=$$?; \
+	  awk '/^(ok|FAIL) [^\/]*$$/{last[$$2]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " parts passed, " c["FAIL"]+0 " failed"}' $(REPORT); exit $$status
 
-torture-parts: torture-rest torture-others torture-20 torture-cuts torture-kills torture-29 torture-live torture-dokploy torture-databases torture-seed browser-test
+PART = @internal/lab/torture-part.sh $(REPORT) $@
+TORTURE = $(PART) RQ_TORTURE=1 $(GO) test -count=1 -timeout 8h -v
+SCENARIO = $(TORTURE) -tags $(ALL_TAGS) ./internal/lab/scenario
 
-TORTURE_TEST := RQ_TORTURE=1 RQ_TORTURE_REPORT=$(CURDIR)/bin/torture.report $(GO) test -count=1 -timeout 8h -v
-TORTURE := $(TORTURE_TEST) -tags lab,torture ./internal/lab/scenario
+# Each scenario is a part, such as torture-TestRollback, so a new test needs no entry here.
+# TestEveryTestHasATarget checks that. Some need micromamba, for programs of conda-forge.
+SCENARIOS := $(filter-out TestMain,$(shell grep -Eho '^func Test\w*' internal/lab/scenario/*_test.go | cut -c6-))
+torture-parts: torture-cuts torture-kills torture-actors $(SCENARIOS:%=torture-%) torture-rest torture-scripts torture-seed \
+  torture-emergencies-1 torture-emergencies-2 torture-emergencies-3 browser-test
 
-# Every test with the tag lab or torture, in any package, unless a target below names it. torture-seed runs all
-# others. So a new test needs no entry here. TestEveryTestHasATarget checks that.
-LAB_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build .*(lab|torture)' .)
-NAMED_BELOW := RecoveryOn(20|28|29)|ApplicationsOn29|PageInChromium|RecoveryOfLiveCopies|PanelDokploy|DatabaseKinds|UsualDatabases|Dumps|OneMoment
-torture-rest:
-	@$(TORTURE_TEST) -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip '^Test($(NAMED_BELOW))$$' $(sort $(dir $(LAB_FILES)))
-
+torture-Test%:
+	$(SCENARIO) -run '^Test$*$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
 torture-kills:
-	RQ_LAB_SUFFIX=k $(TORTURE) -run 'TestRecoveryOn28$$/^killed_in'
+	$(SCENARIO) -run 'TestRecoveryOn28$$/^killed_in'
 torture-cuts:
-	RQ_LAB_SUFFIX=c $(TORTURE) -run 'TestRecoveryOn28$$/^cut_off'
-torture-29:
-	RQ_LAB_SUFFIX=n $(TORTURE) -run 'Test(Recovery|Applications)On29$$'
-torture-20:
-	$(TORTURE) -run 'TestRecoveryOn20$$'
-torture-others:
-	RQ_TORTURE=1 $(GO) test -tags slow -count=1 -timeout 1h -run 'CutAnywhere|TestForgetData' ./internal/host
-	RQ_TORTURE=1 GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h -run 'TestEveryActorWithApplications' ./internal/others
-	RQ_LAB_SUFFIX=o $(TORTURE) -run 'TestRecoveryOn28$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
+	$(SCENARIO) -run 'TestRecoveryOn28$$/^cut_off'
+# The tests with the tag lab or torture in all other packages.
+LAB_FILES = $(shell grep -rlE --include='*_test.go' --exclude-dir=scenario '^//go:build .*(lab|torture)' .)
+torture-rest:
+	$(TORTURE) -tags $(ALL_TAGS) -p 1 -run '$(call tests_in,$(LAB_FILES))' -skip TestPageInChromium $(sort $(dir $(LAB_FILES)))
+torture-scripts:
+	$(TORTURE) -tags slow -run 'CutAnywhere|TestForgetData' ./internal/host
+torture-actors: export GOGC = 400
+torture-actors:
+	$(TORTURE) -tags slow -run 'TestEveryActorWithApplications' ./internal/others
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
-# Four seeds in a row draw every kind of cluster in TestEveryEmergency.
 torture-seed:
-	GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
-	for n in 1 2 3; do RQ_SEED=$$(($${RQ_SEED:-0} + n)) $(GO) test -tags slow -count=1 -timeout 1h -run 'TestEveryEmergency$$' ./plan || exit; done
+	$(PART) GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
+# Four seeds in a row draw every kind of cluster in TestEveryEmergency.
+torture-emergencies-%:
+	$(PART) GOGC=400 RQ_SEED=$$(($${RQ_SEED:-0} + $*)) $(GO) test -tags slow -count=1 -timeout 1h -run 'TestEveryEmergency$$' ./plan
 # The page of requeen ui in Debian's Chromium.
 browser-test: go-version restic
 	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
 	$(GO) test -tags torture -count=1 -run 'TestPageInChromium' ./internal/operation
-torture-live:
-	$(TORTURE) -run 'TestRecoveryOfLiveCopies$$'
-# These need micromamba: Traefik, Compose, MySQL, MongoDB and Valkey are conda-forge's.
-torture-dokploy:
-	$(TORTURE) -run 'TestPanelDokploy$$'
-torture-databases:
-	$(TORTURE) -run 'TestDatabaseKinds$$|TestUsualDatabases$$|TestDumps$$|TestOneMoment$$'
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/reference/performance.md

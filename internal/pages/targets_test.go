@@ -64,7 +64,7 @@ func TestEveryTestHasATarget(t *testing.T) {
 		text, err := os.ReadFile(path.Join(moduleRoot, file))
 		compiling := slices.DeleteFunc(slices.Clone(commands), func(c testCommand) bool { return !c.compiles(file) })
 		for _, found := range declaration.FindAllStringSubmatch(string(text), -1) {
-			if count++; !slices.ContainsFunc(compiling, func(c testCommand) bool { return c.selects(found[1]) }) {
+			if count++; found[1] != "TestMain" && !slices.ContainsFunc(compiling, func(c testCommand) bool { return c.selects(found[1]) }) {
 				t.Errorf("no target of the Makefile runs %s of %s", found[1], file)
 			}
 		}

@@ -73,7 +73,9 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 		t.Cleanup(cancel)
 	}
 	o.Install = true
-	o.Name += os.Getenv("RQ_LAB_SUFFIX")             // so that two runs of one test can go side by side
+	const longestName = 8
+	suffix := os.Getenv("RQ_LAB_SUFFIX") // so that two runs of one test can go side by side
+	o.Name = o.Name[:min(len(o.Name), longestName-len(suffix))] + suffix
 	_, err := lab.Down(ctx, o.Name, func(string) {}) // of a run that was killed
 	must(t, err)
 	begin := time.Now()
