@@ -41,14 +41,6 @@ type nights struct {
 	firstMemory, laterMemory, restoreMemory int64
 }
 
-// incrementals measures incremental storage at both sizes.
-func (b *bench) incrementals(ctx context.Context, keep func(Section) error) error {
-	if err := b.incremental(ctx, sectionIncremental, b.sizeOr(archiveSize), b.rounds(3), keep); err != nil {
-		return err
-	}
-	return b.incremental(ctx, sectionLarge, b.sizeOr(largeBytes), b.rounds(1), keep)
-}
-
 // sizeOr returns the size that the flags ask for, or a section's own.
 func (b *bench) sizeOr(own int64) int64 {
 	switch {
@@ -74,10 +66,11 @@ func (b *bench) upForRestic(ctx context.Context, size int64, packages map[string
 	return s, needRoom(s.dir, size*5/2)
 }
 
-func (b *bench) incremental(ctx context.Context, section string, size int64, rounds int, keep func(Section) error) error {
-	if !b.wants(section) {
+func (b *bench) incremental(ctx context.Context, keep func(Section) error) error {
+	if !b.wants(sectionIncremental) {
 		return nil
 	}
+	size, rounds := b.sizeOr(archiveSize), b.rounds(3)
 	s, err := b.upForRestic(ctx, size, map[string]string{})
 	if s != nil {
 		defer s.down()
@@ -96,14 +89,14 @@ func (b *bench) incremental(ctx context.Context, section string, size int64, rou
 		return err
 	}
 	if err := n.measure(ctx, rounds); err != nil {
-		return fmt.Errorf("%s: %w", section, err)
+		return fmt.Errorf("%s: %w", sectionIncremental, err)
 	}
 	version, err := s.lab.Run(ctx, "m1", "restic version")
 	if err != nil {
 		return err
 	}
 	note := fmt.Sprintf("The volume had %s. Version: %s.", gigabytes(size), strings.TrimSpace(version))
-	return keep(s.section(section, s.engine, []string{note}, n.rows(section == sectionLarge)))
+	return keep(s.section(sectionIncremental, s.engine, []string{note}, n.rows(size > archiveSize)))
 }
 
 // withIncremental is withoutImages, with incremental storage, and a pause that is measured however long it takes.
@@ -263,7 +256,7 @@ func (n *nights) restores(ctx context.Context) error {
 	return nil
 }
 
-// rows returns the comparisons. Memory has no aim at the large size.
+// rows returns the comparisons. Memory has no aim above the usual size.
 func (n *nights) rows(isLarge bool) []Row {
 	memoryAim := &Bound{Max: 1, Below: true}
 	if isLarge {

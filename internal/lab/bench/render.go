@@ -106,8 +106,6 @@ of their own would answer sooner. Most of requeen's and ssh's own work is ssh's 
 		"disk through `sftp:`. A restore goes into the emptied volume.\n\n" +
 		"The application is unavailable for the longest gap in a file to which it writes every 50 ms. Memory is the sum of requeen\n" +
 		"and the restic that it starts on its own machine, sampled every 20 ms."},
-	sectionLarge: {"Incremental storage of a large volume", "The same with more data, in 277,000 files. It needs 2.5 times their size on the disk.\n" +
-		"The night with a writing application follows the restore, so it reads all files again." + ofFormat3},
 	sectionSnapshots: {"Pause on btrfs and XFS", "The application of [Incremental storage](#incremental-storage), with its data in a directory of a file system on a loop device."},
 	sectionFinding: {"Time of a plan that finds the applications' data", `` + "`" + `requeen plan` + "`" + ` on one manager and three workers. With ` + "`" + `applications {}` + "`" + ` it asks every node for its volumes,
 containers and images, and measures the sources that no backup lists.`},
@@ -226,6 +224,3 @@ func (s *Series) middle() string {
 		return fmt.Sprintf("%.0f KB", m/1e3)
 	}
 }
-
-// ofFormat3 marks the sections whose stored results are older than the storage by node. Remove it where one is measured again.
-const ofFormat3 = "\n**These figures are of backup format 3**, whose pause read the changes by restic or from a clone."

@@ -27,7 +27,6 @@ const (
 	sectionApplications   = "applications"
 	sectionDatabase       = "database"
 	sectionIncremental    = "incremental"
-	sectionLarge          = "incremental-large"
 	sectionSnapshots      = "snapshots"
 	sectionDowntime       = "downtime"
 	sectionLive           = "live"
@@ -43,7 +42,7 @@ const (
 )
 
 var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerRows, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
-	sectionMove, sectionRollback, sectionRollbackSmall, sectionDrills, sectionApplications, sectionDatabase, sectionIncremental, sectionLarge, sectionSnapshots,
+	sectionMove, sectionRollback, sectionRollbackSmall, sectionDrills, sectionApplications, sectionDatabase, sectionIncremental, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 
 // Results are what results.json holds.

@@ -75,7 +75,7 @@ func TestMissedAimIsShown(t *testing.T) {
 
 func TestMissingSectionIsShown(t *testing.T) {
 	r := Results{Sections: []Section{{Name: sectionIncremental}}}
-	if page := r.text(); !strings.Contains(page, "not measured yet: `-only incremental-large`") || strings.Contains(page, "`-only incremental`") {
+	if page := r.text(); !strings.Contains(page, "not measured yet: `-only snapshots`") || strings.Contains(page, "`-only incremental`") {
 		t.Errorf("the page does not say which sections are missing:\n%s", page)
 	}
 }
