@@ -35,6 +35,8 @@ type HostSchedule struct {
 	Helpers []string `json:"helpers,omitempty"`
 	// Last is the newest run; absent where there was none.
 	Last *ScheduledRun `json:"last,omitempty"`
+	// Safety is what its own credentials can destroy, by a digest of each bucket's URL.
+	Safety map[string]Safety `json:"safety,omitempty"`
 	// Prints tell the values apart, by name: a random salt and the value's HMAC under it.
 	// They are compared where the look was made, and are in no file.
 	Prints map[string]string `json:"-"`
