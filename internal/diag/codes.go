@@ -131,6 +131,7 @@ const (
 	NewerBackupUsed       = "RQ153"
 	ReadElsewhere         = "RQ187"
 	DataLeftBehind        = "RQ188"
+	BackupsVanished       = "RQ189"
 	RecoveryLeft          = "RQ180"
 	WrittenSince          = "RQ193"
 	QuorumWouldBeLost     = "RQ201"
@@ -183,6 +184,7 @@ const (
 	BackupPartial         = "RQ283"
 	DataNotFresh          = "RQ285"
 	RestoreOvertaken      = "RQ293"
+	ClockMayBeAhead       = "RQ466"
 	IncompleteCopy        = "RQ296"
 	HostUnreachable       = "RQ301"
 	HostKeyUnknown        = "RQ302"
@@ -399,6 +401,7 @@ var codes = []Code{
 	{KeptForData, Notice, "An old backup is kept for its data", "Your keep rules no longer cover this backup, but it is the newest with this volume or directory.", "Fix what prevents newer backups of this data. If you no longer need the data, name it in keep { forget }."},
 	{ReadElsewhere, Notice, "Another backup has the data of another node", "Each node has its own volume of a name. The copy that is restored was read on one node. An older or newer one was read on another node, where the service may have worked.", "To use that one instead, name its ID in -restore."},
 	{DataLeftBehind, Hazard, "A service may start without its data", "A local volume stays on its node. If the swarm starts the service on another node, the service begins there with an empty volume.", "Tie the service to the node that has its data: docker service update --constraint-add node.hostname==NODE SERVICE. If a stack deploys it, write the constraint into the stack's file too."},
+	{BackupsVanished, Hazard, "Backups have vanished", "An earlier run saw backups that are now gone or destroyed, and requeen did not remove them. New backups are made. No heartbeat is sent until the old ones are back, or you accept the loss.", "If you did not delete them, read docs/how-to/break-in.md. To accept the loss: requeen apply -backup -approve=RQ189"},
 	{NewerBackupUsed, Notice, "An application comes from a newer backup", "An hourly or a quick backup holds this application, and is newer than the last backup of all applications. Its data, images, containers and specs come from there.", "To take everything from one backup, name it: -restore=ID"},
 	{OlderHoldsData, Notice, "Check which backup is used", "You asked for the latest backup. But the newest one lacks a part, has a copy that may be damaged, or is from another branch of the swarm. The message says which backup is used, and what is not restored.", "Check that this is the backup that you want. To use another backup, name its ID in -restore."},
 	{ServiceReplaced, Destructive, "A service goes back to an earlier version", "The service exists, but differs from the backup. It is updated to the version in the backup, and its tasks restart. The current version is lost, except for what docker service rollback can bring back.", "Approve it, or leave it out with -exclude=service.NAME."},
@@ -417,6 +420,7 @@ var codes = []Code{
 	{WrittenSince, Destructive, "Newer data is set aside", "A service was started again before its data was restored, for instance by docker stack deploy, and began with empty data. requeen still restores the backup's data. What the service has written meanwhile is moved to a directory beside it and stays there until you delete it.", "Approve it. To keep the current data instead: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan. To list afterwards what was set aside: requeen status"},
 	{RestoreOvertaken, Refusal, "Services run without their restored data", "A data restore was interrupted, and its services were started again before it had finished, for instance by docker stack deploy. Their current data may be worth more than the backup, so requeen changes nothing until you choose.", "To restore the backup: requeen plan -restore=ID -only=volume.NAME. To keep the current data: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan"},
 	{IncompleteCopy, Refusal, "An incomplete copy would replace data", "The backup is damaged, and no repository has some of the files. The volume or directory holds data now, perhaps these very files. It was left as it is.", "Use another backup. Or restore the other files: repeat the command, with RQ296 among the codes of -approve."},
+	{ClockMayBeAhead, Notice, "The clock may have jumped ahead", "By the clock, no backup was made for an unusually long time. A wrong date looks the same. So for 30 days that time does not count towards the age of older backups. New backups are made as usual.", "Check the date on this machine. If it is right, nothing needs doing. To delete a backup sooner: requeen backup remove ID"},
 	{DataUsed, Refusal, "The data is in use", "A container uses the volume or directory that should be replaced. It would continue to write to the old data. A restore stops the services and containers that its plan names, but no job and no container that was started with --rm.", "Stop the container (docker stop NAME), or let the job end. Then: requeen apply"},
 	{DataNotRead, Refusal, "Application data could not be read", "requeen could not stop the application, or could not read and store all of its data. The services are scaled up again. No backup was made.", "Fix what the message names, then: requeen apply. Or set on_error = \"continue\" for this data."},
 	{ServicesNotResumed, Refusal, "Services are still scaled to 0", "requeen scaled them down to read their data and could not scale them up again. Each service has its old scale in the label io.requeen.scale.", "To scale them up again: requeen apply. Or by hand, with the N that docker service inspect shows in io.requeen.scale: docker service scale SERVICE=N, then docker service update --label-rm io.requeen.scale SERVICE"},

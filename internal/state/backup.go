@@ -25,6 +25,10 @@ type Repository struct {
 	Usage *Usage `json:"-"`
 	// Proofs are the results of the applications' drills. They are in no file either.
 	Proofs []Proof `json:"-"`
+	// Absences are its notes on backups that it no longer has.
+	Absences []Absence `json:"-"`
+	// Lost are the backups that have vanished, by those notes and by what this machine saw earlier.
+	Lost []Absence `json:"-"`
 }
 
 // Usage is what the storage of a repository holds for one cluster.
@@ -149,6 +153,10 @@ type Backup struct {
 	Excluded []ExcludedPath `json:"excluded,omitempty"`
 	// Changes are the losses of the last 30 days that may be on purpose.
 	Changes []DataChange `json:"changes,omitempty"`
+	// Gaps are the recent times without a backup of its block. Each may be a jump of the clock.
+	Gaps []Gap `json:"gaps,omitempty"`
+	// Misdated are the IDs of the backups that were found dated in the future.
+	Misdated []string `json:"misdated,omitempty"`
 	// Homeless are the databases that it lacks, because their files were in no volume and no bind mount.
 	Homeless []Database `json:"homeless,omitempty"`
 	// TaskImages are the images that services ran behind their tags.

@@ -33,12 +33,14 @@ func (c DataChange) RetainedUntil() time.Time { return c.At.Add(ChangeRetention)
 
 // DataChanges returns the changes that the marked copies of a new backup show, after the earlier ones that still
 // retain a backup. Each manifest repeats those, since retention may delete the one that had them first.
-func DataChanges(copies []BackupData, block string, earlier []Backup, now time.Time) []DataChange {
+func DataChanges(copies []BackupData, block string, earlier []Backup, now time.Time, gaps ...Gap) []DataChange {
 	h := historyOf(block, earlier, func(string) bool { return false })
 	if h.newest == nil {
 		return nil
 	}
-	list := lists.Filter(h.newest.Changes, func(c DataChange) bool { return now.Before(c.RetainedUntil()) })
+	list := lists.Filter(h.newest.Changes, func(c DataChange) bool {
+		return WithoutGaps(now, gaps, 0).Sub(WithoutGaps(c.At, gaps, 0)) < ChangeRetention
+	})
 	add := func(kind string, c pastCopy) {
 		isKnown := slices.ContainsFunc(list, func(o DataChange) bool {
 			isOngoing := kind == FilesRewritten && now.Sub(o.At) < comparedSpan
