@@ -15,6 +15,7 @@ type Guide struct {
 var Guides = []Guide{
 	{"recovery", "Bring back a swarm that is down, has no leader, or lost managers", recovery},
 	{"new-hosts", "Bring applications back on hosts that replace lost ones", newHosts},
+	{"break-in", "Recover after an intruder has deleted or changed the backups", breakIn},
 	{"bring-back", "Bring back a deleted service, secret or stack", bringBack},
 	{"restore-data", "Restore a volume, a directory or a database", restoreData},
 	{"roll-back", "Roll an application back after a bad release", rollBack},
@@ -43,6 +44,8 @@ var (
 	recovery string
 	//go:embed how-to/new-hosts.md
 	newHosts string
+	//go:embed how-to/break-in.md
+	breakIn string
 	//go:embed how-to/bring-back.md
 	bringBack string
 	//go:embed how-to/restore-data.md

@@ -50,6 +50,8 @@ type Input struct {
 	// is written to a repository then, and nothing that another run may be storing
 	// is removed from a host.
 	NoLock bool
+	// AsOf is set where the repositories were observed as they once were (-as-of). No step writes to one.
+	AsOf string
 	// Prune plans the removal of backups that no rule keeps, and nothing else
 	// (backup prune).
 	Prune bool
@@ -110,7 +112,7 @@ func Build(in Input) (*Plan, error) {
 	p := &planner{in: in, cluster: c, sim: simulation.Begin(c), plan: &Plan{
 		FormatVersion: FormatVersion, ToolVersion: in.ToolVersion,
 		Cluster: in.Config.Cluster.Name, SwarmID: c.Identity.ID, ConfigSHA256: in.Config.SHA256,
-		PlannedAt: in.Now.UTC().Round(0), Condition: c.Condition, Targets: in.Targets,
+		PlannedAt: in.Now.UTC().Round(0), Condition: c.Condition, Targets: in.Targets, AsOf: in.AsOf,
 		Steps: make([]Step, 0, 16), Unmet: []Unmet{}, Hazards: []Hazard{},
 	}}
 	p.beginRestores()
@@ -206,6 +208,8 @@ func (p *planner) decide() []*cluster.Need {
 		}
 		if n.Repo == nil {
 			p.unmetNeed(n, p.cluster.UnusableRepository(n))
+		} else if p.in.AsOf != "" {
+			n.Due = false // only the present shows whether it is
 		} else if n.Unsure != nil {
 			p.unmetNeed(n, unsureNeed(n))
 		} else if n.Suspect != nil {
@@ -215,7 +219,9 @@ func (p *planner) decide() []*cluster.Need {
 		}
 	}
 	p.resumeLeft()
-	p.leftovers(needs)
+	if p.in.AsOf == "" {
+		p.leftovers(needs)
+	}
 	recovery := &recovering{p}
 	switch {
 	case p.partial(): // recoveries are planned as a whole
@@ -239,6 +245,10 @@ func (p *planner) decide() []*cluster.Need {
 		p.restores.FinishRecovery(needs)
 	}
 	p.startAway()
+	if p.in.AsOf != "" {
+		p.endFromPast(needs)
+		return needs
+	}
 	p.dataBack(needs)
 	p.checks()
 	p.freshBackups(needs)
@@ -263,6 +273,27 @@ func (p *planner) decide() []*cluster.Need {
 	p.copies(needs)
 	p.prune(needs)
 	return needs
+}
+
+// endFromPast ends a plan that can't write to the repositories. Backups and schedules follow in plans of their own.
+func (p *planner) endFromPast(needs []*cluster.Need) {
+	p.checks()
+	if p.shapeWaits().Reason == "" {
+		p.restores.PlanRefill(needs, nil)
+	}
+	p.notHealthy(nil)
+	p.shape()
+	p.awaitHomes()
+	if !p.defersSchedules() {
+		return
+	}
+	p.plan.FirstBackups = nil
+	for _, n := range needs {
+		if !n.Unmet && !p.in.NoLock && !p.leavesDataOut(n.Block) {
+			p.plan.FirstBackups = append(p.plan.FirstBackups, n.Block.Name)
+		}
+	}
+	p.schedules()
 }
 
 // mayStore says of a backup that is due where nothing can be stored for it.

@@ -71,6 +71,10 @@ func (p *recovering) rungForce(list []*cluster.Node) {
 // that others see.
 func (p *recovering) saveStep(n *cluster.Node) {
 	r := p.plan.Recovery
+	if p.in.AsOf != "" {
+		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "The repositories are only read (-as-of), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
+		return
+	}
 	if p.in.NoLock {
 		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository is locked (-lock=false), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
 		return

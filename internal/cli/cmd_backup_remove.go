@@ -5,10 +5,11 @@ import "github.com/spf13/cobra"
 func newBackupRemoveCommand(a *app) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use:   "remove ID",
+		Use:   "remove ID...",
 		Short: "Remove one backup for good",
 		Long: `Removes one backup from each declared repository that holds it, or with -repository from
-that one alone. It shows what goes, and asks first. ID may be shortened.
+that one alone. It shows what goes, and asks first. ID may be shortened. Several
+backups are removed one after the other.
 
 These backups are refused:
 
@@ -25,8 +26,15 @@ to answer.
 Exit status: 0 if the backup is removed wherever it was; 1 after an error, after any other
 answer, or if a repository can't be reached.`,
 		Example: "  requeen backup remove 20250310T030001Z-5f0c9a\n  requeen backup remove -repository=offsite 20250310T030001Z-5f0c9a",
-		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.RemoveBackup(cmd.Context(), args[0], force) },
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			for _, id := range args {
+				if err := a.RemoveBackup(cmd.Context(), id, force); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
 	}
 	a.repositoryFlags(cmd)
 	a.lockTimeoutFlag(cmd)

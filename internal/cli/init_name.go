@@ -27,7 +27,7 @@ const nameLookupTime = time.Minute
 func (a *app) nameCluster(ctx context.Context, in *adopt.Input) {
 	ctx, cancel := context.WithTimeout(ctx, nameLookupTime)
 	defer cancel()
-	stored, _ := operation.StoredClusters(ctx, cmp.Or(in.Repository, adopt.DefaultRepository)) // adoptWithRepository reports a failure
+	stored, _ := operation.StoredClusters(ctx, cmp.Or(in.Repository, adopt.DefaultRepository), "") // adoptWithRepository reports a failure
 	in.Name, in.IsUnused = clusterName(*in, adopt.Config(*in).Config.Cluster.ID, stored)
 	if !in.IsUnused {
 		return

@@ -80,6 +80,7 @@ func (a *app) execute(root *cobra.Command, args []string) error {
 	if err := checkKeys(root, args); err != nil {
 		return err
 	}
+	a.Arguments = args
 	root.SetArgs(normalizeArgs(root, args))
 	return root.ExecuteContext(context.Background())
 }
@@ -102,6 +103,9 @@ If the swarm is lost: requeen explain recovery`,
 		if err := errors.Join(checkEmpty(cmd, args), checkPaths(cmd), checkEnvironment()); err != nil {
 			return err
 		}
+		if cmd.Flags().Lookup("as-of") == nil || a.AsOf != "" {
+			a.Arguments = nil
+		}
 		if err := a.enter(); err != nil {
 			return err
 		}
@@ -114,6 +118,7 @@ If the swarm is lost: requeen explain recovery`,
 	root.SetFlagErrorFunc(flagError)
 	root.AddCommand(newInitCommand(a), newPlanCommand(a), newApplyCommand(a), newAbandonCommand(a), newShowCommand(a), newGraphCommand(a), newObserveCommand(a), newStatusCommand(a), newUICommand(a), newBackupCommand(a), newNotifyCommand(a), newNodeCommand(a), newHostCommand(a),
 		newForceUnlockCommand(a), newValidateCommand(a), newFmtCommand(a), newConsoleCommand(a), newSchemaCommand(a), newLabCommand(), newKeygenCommand(a), newExplainCommand(a), newManCommand(a), newCompletionCommand(a), newVersionCommand(a))
+	a.asOfFlags(root)
 	finishHelp(root)
 	finishCompletion(root)
 	return root
@@ -142,6 +147,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	if flag, unknown := strings.CutPrefix(err.Error(), "unknown flag: --"); unknown {
 		if what := elsewhere[cmd.Name()+" -"+flag]; what != "" {
 			remedy = what
+		} else if flag == "as-of" {
+			remedy = "leave it out: -as-of is only for commands that read or restore backups"
 		}
 	}
 	return diag.Diagnostic{

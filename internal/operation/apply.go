@@ -48,6 +48,9 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if err := s.fits(p); err != nil {
 		return err
 	}
+	if s.AsOf != "" && s.AsOf != p.AsOf {
+		return asOfError("The plan was not made with this -as-of", "leave the flag out, since a plan file has its own. Or plan again with it")
+	}
 	if p.Move != nil && p.Move.Stage != "" {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself", Remedy: "requeen apply -cut-over"}
 	}

@@ -88,9 +88,9 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	for _, change := range changes {
 		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
 	}
-	next := "status"
+	next := "status" + asOfFlag(s.AsOf)
 	if len(opts.Hosts) > 0 {
-		next = "apply    # shows the recovery, and asks before it changes anything"
+		next = "apply" + asOfFlag(s.AsOf) + "    # shows the recovery, and asks before it changes anything"
 	}
 	_, _ = fmt.Fprintf(s.Out, "Next: requeen -chdir=%s %s\n", opts.Out, next)
 	return nil
@@ -174,7 +174,10 @@ func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error)
 	if opts.URL == "" {
 		return s.openToRead(ctx, s.Repository)
 	}
-	clusters, err := repository.Clusters(ctx, opts.URL)
+	if err := s.resolveAsOf([]schema.Repository{{URL: opts.URL}}); err != nil {
+		return opened{}, err
+	}
+	clusters, err := repository.Clusters(ctx, opts.URL, s.AsOf)
 	if err != nil {
 		return opened{}, err
 	}
@@ -183,10 +186,11 @@ func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error)
 	case name == "" && len(clusters) == 1:
 		name = clusters[0]
 	case len(clusters) == 0:
+		s.suggestAsOf("of -url", repository.TimeBeforeEmptied(ctx, opts.URL))
 		return opened{}, diag.Diagnostic{Severity: diag.Error, Summary: "There is no backup at " + opts.URL,
 			Detail: "requeen found no cluster there. Perhaps a disk or share is not mounted.", Remedy: "check the URL, and that the disk or share is mounted"}
 	case name == "":
-		stored, err := StoredClusters(ctx, opts.URL)
+		stored, err := StoredClusters(ctx, opts.URL, s.AsOf)
 		if err == nil {
 			name, err = chooseCluster(stored, opts.Hosts)
 		}
@@ -194,7 +198,10 @@ func (s *Session) placesOf(ctx context.Context, opts GetOptions) (opened, error)
 			return opened{}, err
 		}
 	}
-	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	repo, err := repository.Open(ctx, repository.Options{Name: "of -url", URL: opts.URL, AsOf: s.AsOf, Cluster: name, IdentityFile: opts.Identity, VerifyKeys: opts.VerifyKeys, NoNewBackups: true})
+	if err == nil {
+		s.suggestAsOf(repo.Name(), repo.TimeBeforeLoss(ctx))
+	}
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: name}, Repositories: []schema.Repository{{Name: opts.URL}}}
 	return opened{cfg: cfg, repositories: map[string]*repository.Repository{opts.URL: repo}, now: s.Now, notes: s.Err}, err
 }

@@ -42,6 +42,9 @@ func (s *Session) ListBackups(ctx context.Context, verbose bool) error {
 		}
 		list = append(list, seen)
 	}
+	if len(unlisted) == 0 {
+		defer s.suggestAsOfOnce(ctx)
+	}
 	state.ShareDrills(list)
 	if s.JSON {
 		return errors.Join(terminal.WriteLines(s.Out, list), errors.Join(unlisted...))

@@ -50,7 +50,7 @@ func (s *Session) VerifyBackup(ctx context.Context, id, level, on string, readAl
 		done.Snapshots, err = repo.VerifySnapshots(ctx, b.ID, opens, readAll)
 	}
 	if err != nil {
-		if unnoted := noteDamage(ctx, repo, b, s.Now(), err); unnoted != nil && !errors.Is(unnoted, fs.ErrNotExist) { // else somebody has removed it meanwhile
+		if unnoted := noteDamage(ctx, repo, b, s.Now(), err); unnoted != nil && s.AsOf == "" && !errors.Is(unnoted, fs.ErrNotExist) { // else somebody has removed it meanwhile
 			return append(diag.From(err), diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " still counts as good, because the damage could not be recorded",
 				Detail: words.Sentence(unnoted.Error()) + " Older backups may be removed for this one.",
 				Remedy: "make a new backup, or run this where requeen may write to the repository: requeen backup verify " + b.ID})

@@ -22,15 +22,15 @@ type StoredCluster struct {
 }
 
 // StoredClusters returns the clusters at a URL, the one with the newest backup first.
-func StoredClusters(ctx context.Context, url string) ([]StoredCluster, error) {
-	names, err := repository.Clusters(ctx, url)
-	list := lists.Map(names, func(name string) StoredCluster { return StoredCluster{name, newestStored(ctx, url, name)} })
+func StoredClusters(ctx context.Context, url, asOf string) ([]StoredCluster, error) {
+	names, err := repository.Clusters(ctx, url, asOf)
+	list := lists.Map(names, func(name string) StoredCluster { return StoredCluster{name, newestStored(ctx, url, asOf, name)} })
 	slices.SortStableFunc(list, func(a, b StoredCluster) int { return b.Newest.TakenAt.Compare(a.Newest.TakenAt) })
 	return list, err
 }
 
-func newestStored(ctx context.Context, url, cluster string) (newest state.Backup) {
-	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, Cluster: cluster, NoNewBackups: true})
+func newestStored(ctx context.Context, url, asOf, cluster string) (newest state.Backup) {
+	repo, err := repository.Open(ctx, repository.Options{Name: cluster, URL: url, AsOf: asOf, Cluster: cluster, NoNewBackups: true})
 	if err != nil {
 		return newest
 	}

@@ -57,7 +57,9 @@ func (s *Session) withServer(ctx context.Context, st *state.State, label string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTime)
 	defer cancel()
-	r, err := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(label), ""))
+	options := repositoryOptions(s.cfg, *s.cfg.Repository(label), "")
+	options.AsOf = "" // schedules log in to the present
+	r, err := repository.Open(ctx, options)
 	if err != nil {
 		return // the observation has opened it
 	}
@@ -149,9 +151,9 @@ func (s *Session) shareLacks(ctx context.Context, b *schema.Backup) (lacks []pla
 
 // tryStores returns why this machine can't write to the repositories that have backups, by their labels.
 func (s *Session) tryStores(ctx context.Context, st *state.State) map[string]string {
-	causes := map[string]string{}
+	causes, onlyReads := map[string]string{}, s.NoLock || s.AsOf != ""
 	for _, declared := range s.cfg.Repositories {
-		if seen := st.Repository(declared.Name); s.NoLock || seen == nil || len(seen.Backups) == 0 {
+		if seen := st.Repository(declared.Name); onlyReads || seen == nil || len(seen.Backups) == 0 {
 			continue
 		}
 		r, err := repository.Open(ctx, repositoryOptions(s.cfg, declared, ""))

@@ -58,6 +58,10 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 				s.roots[h.Name] = h.Engine.DataRoot
 			}
 		}
+		isLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, func(h state.Host) bool { return h.Looked == state.Present && h.Fresh() })
+		if isLost || slices.ContainsFunc(st.Repositories, looksEmptied) {
+			s.suggestAsOfOnce(ctx)
+		}
 		s.compareValues(st)
 		s.locateOldSchedules(ctx, st)
 		s.compareLogins(ctx, st)

@@ -69,7 +69,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	case opts.Out != "":
 		s.Reasons = s.Review(p, digest, opts.Out).Reasons()
 	case !opts.IsSet() && !s.NoLock && s.State == "" && len(s.Inputs) == 0: // else it would plan something else
-		s.Reasons = view.Typed(s.Chdir, "plan -json")
+		s.Reasons = view.Typed(s.Chdir, "plan -json"+asOfFlag(s.AsOf))
 	}
 	if err := s.printPlan(p, digest); err != nil {
 		return err
@@ -177,6 +177,9 @@ const planSizeTime = 100 * time.Millisecond
 
 // decided is the plan of what is there, or of what a file says was there.
 func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
+	if isNoRestore := w.Backup || w.CutOver || len(w.Targets) > 0; s.AsOf != "" && (isNoRestore || s.recorded != nil) {
+		return nil, asOfError("-as-of can't be used with -backup, -cut-over, -target or -state", "leave out -as-of")
+	}
 	if s.recorded != nil {
 		return s.planOfFile(w)
 	}
@@ -187,6 +190,13 @@ func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Pla
 		w.move.Arriving = s.observeArriving(ctx).Hosts
 	}
 	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime}, quiet)
+	if err == nil && s.AsOf != "" && s.restoresNothing(w, p) {
+		if !s.hasContinued {
+			return nil, asOfError("The swarm runs, and nothing is to be restored", "to restore all the same, add -restore=latest. For new backups and the schedule, leave out -as-of")
+		}
+		s.readAsOf("")
+		return s.decided(ctx, w, quiet)
+	}
 	return p, err
 }
 
@@ -262,6 +272,6 @@ func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan
 	return plan.Build(plan.Input{
 		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
 		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
-		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.move,
+		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.move, AsOf: s.AsOf,
 	})
 }

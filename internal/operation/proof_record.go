@@ -11,6 +11,9 @@ import (
 // recordProof stores the result of a drill by hand. That of an older backup says nothing about the application as
 // it is now, so it is left out. A repository that takes none is a warning.
 func (s *Session) recordProof(ctx context.Context, repo *repository.Repository, p state.Proof) {
+	if s.AsOf != "" {
+		return
+	}
 	backups, err := repo.List(ctx)
 	isOutdated := slices.ContainsFunc(backups, func(b state.Backup) bool {
 		isGood := b.Kind == state.KindRegular && b.Problem == nil && len(b.Suspect) == 0

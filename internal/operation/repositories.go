@@ -24,7 +24,8 @@ type opened struct {
 	cfg          *schema.Config
 	repositories map[string]*repository.Repository
 	now          func() time.Time
-	notes        io.Writer // for the backups that "latest" passes over
+	notes        io.Writer             // for the backups that "latest" passes over
+	onLoss       func(context.Context) // called if a repository looks emptied; may be nil
 
 	readsOneSource bool // latest may then be a backup of some applications
 }
@@ -36,7 +37,7 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 	if err != nil {
 		return opened{}, err
 	}
-	o := opened{cfg: s.cfg, repositories: map[string]*repository.Repository{}, now: s.Now, notes: s.Err}
+	o := opened{cfg: s.cfg, repositories: map[string]*repository.Repository{}, now: s.Now, notes: s.Err, onLoss: s.suggestAsOfOnce}
 	var names []string
 	for _, r := range s.cfg.Repositories {
 		names = append(names, r.Name)
@@ -45,6 +46,9 @@ func (s *Session) openRepositories(ctx context.Context, only, into string) (open
 		}
 		options := repositoryOptions(s.cfg, r, s.journal)
 		options.NoNewBackups, options.HostPasswords = r.Name != into, s.hostPasswords
+		if r.Name == into {
+			options.AsOf = ""
+		}
 		if o.repositories[r.Name], err = repository.Open(ctx, options); err != nil {
 			return opened{}, err
 		}
@@ -94,7 +98,7 @@ func (o opened) all() (list []*repository.Repository) {
 // repositoryOptions say how a declared repository is opened; journal is where this machine
 // keeps the journals of runs, and what it has seen of repositories.
 func repositoryOptions(cfg *schema.Config, r schema.Repository, journal string) repository.Options {
-	return repository.Options{Name: r.Name, URL: r.URL, Cluster: cfg.Cluster.Name,
+	return repository.Options{Name: r.Name, URL: r.URL, AsOf: r.AsOf, Cluster: cfg.Cluster.Name,
 		Recipients: r.Recipients, Plaintext: r.Plaintext, IdentityFile: r.Identity,
 		VerifyKeys: r.VerifyKeys, SignKey: signKey(r), Seen: seenRepositories(journal)}
 }

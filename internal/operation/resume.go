@@ -123,6 +123,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c cutRun) error {
 	err := s.runPlan(ctx, opts, c.plan, c.digest, c.PlanBytes, true)
 	opts.atWork = false
 	if err == nil {
+		s.hasContinued = true
 		s.restored = s.restored || meant.RestoredBy(c.cut(), since)
 		s.finished = append(s.finished, meant.BackedUpBy(c.cut(), s.made, since)...)
 	}
@@ -156,6 +157,7 @@ func (s *Session) goOn(ctx context.Context, opts ApplyOptions, c cutRun) error {
 // begun to, needs an approval as a new plan does; where its plan is too old or does not
 // fit any more it is given up, and so it is if another restore is asked for.
 func (s *Session) stillGood(ctx context.Context, opts ApplyOptions, c cutRun) (bool, error) {
+	defer s.readFor(c.plan)()
 	fate, err := opts.meant().Fate(c.cut(), func() (bool, error) {
 		st, err := s.Observe(ctx)
 		return err == nil && c.plan.Stands(st), err

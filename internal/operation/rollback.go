@@ -31,6 +31,7 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed}); err != nil {
 		return err
 	}
+	defer s.readAsOf("")()
 	runs, err := s.cutRuns()
 	hasBegun := slices.ContainsFunc(runs, func(c cutRun) bool { return c.digest == digest })
 	if err != nil || hasBegun || s.Now().After(p.BegunUntil()) && !p.BegunUntil().IsZero() {

@@ -26,7 +26,9 @@ import (
 
 // runPlan runs a plan and shows what happens. The first backups and the schedules that it announces follow.
 func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+	defer s.readFor(p)()
 	result, err := s.runSteps(ctx, opts, p, digest, raw, typed)
+	s.leavePast(ctx, p, isBack(p, err))
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
 	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
 		err = s.firstBackups(ctx, opts, p)
@@ -62,6 +64,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 
 // abandon closes a run that can't be finished any more.
 func (s *Session) abandon(ctx context.Context, opts ApplyOptions, c cutRun) error {
+	defer s.readFor(c.plan)()
 	interrupt, stop := s.interrupts(c.plan)
 	defer stop()
 	return apply.Abandon(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
@@ -70,6 +73,7 @@ func (s *Session) abandon(ctx context.Context, opts ApplyOptions, c cutRun) erro
 // giveUp undoes what a run has done that has replaced nothing, and closes it. The error
 // of one that has gone further is a *apply.NotGivenUpError.
 func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error {
+	defer s.readFor(c.plan)()
 	if c.plan.Recovery != nil {
 		st, err := s.Observe(ctx)
 		if err != nil {
@@ -228,7 +232,7 @@ func (s *Session) effects() effects.Options {
 	o.Direct = map[string]bool{}
 	for _, b := range s.cfg.Backups {
 		isDirect, isKnown := o.Direct[b.Repository]
-		if b.Incremental {
+		if b.Incremental && s.AsOf == "" { // a host would read the present
 			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)
 		}
 	}

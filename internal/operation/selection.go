@@ -90,6 +90,9 @@ func (o opened) find(ctx context.Context, id string, checks bool, wants ...linea
 			lists, unlisted = append(lists, state.Repository{Name: r.Name, Backups: backups}), errors.Join(unlisted, err)
 		}
 	}
+	if o.onLoss != nil && unlisted == nil && slices.ContainsFunc(lists, looksEmptied) {
+		o.onLoss(ctx)
+	}
 	state.ShareDrills(lists)
 	if typed := id; isChosen {
 		if id, err = o.latest(lists, before, checks, wants); err != nil {

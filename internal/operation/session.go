@@ -26,10 +26,13 @@ type Options struct {
 	Now     func() time.Time
 	Version string // of this program
 	Chdir   string // the value of -chdir, for the commands that messages suggest
+	// Arguments are those of a command that takes -as-of and was typed without it, until it was suggested.
+	Arguments []string
 
 	Inputs      []schema.Input // -var and -var-file, in their order
 	State       string         // a file with an observation, which stands in for hosts and repositories
 	Repository  string         // the one repository to work on; "" for all
+	AsOf        string         // the time or the snapshot at which repositories are read; see readAsOf
 	Journal     string         // the directory of journals; "" for the default
 	Timeout     time.Duration  // for every host; 0 leaves it as declared
 	LockTimeout time.Duration  // how long another run is waited for
@@ -98,7 +101,8 @@ type Session struct {
 	// drilled is set where pool enters a sandbox. It is the only backup that the session sees.
 	drilled *state.Backup
 
-	interrupted bool // while a plan was run, see mayBegin
+	hasContinued bool // an interrupted run was finished
+	interrupted  bool // while a plan was run, see mayBegin
 }
 
 // load reads the configuration, unless that is done, and shows its warnings. environ adds to the environment.
@@ -111,6 +115,9 @@ func (s *Session) load(environ ...string) error {
 		return ds
 	}
 	if err := s.patient(cfg); err != nil {
+		return err
+	}
+	if err := s.resolveAsOf(cfg.Repositories); err != nil {
 		return err
 	}
 	s.Screen(s.Err).Diagnostics(append(ds, CheckNotify(cfg, diag.Warning)...))

@@ -71,6 +71,7 @@ func (u *uiStore) Overview(ctx context.Context, mayRenew bool) ui.Overview {
 		if s.Chdir != "" { // the command may be pasted in any directory
 			u.overview.Program = strings.TrimSpace(view.Typed(s.cfg.Dir, ""))
 		}
+		u.overview.Program += asOfFlag(s.AsOf)
 		u.checked, u.renewAt, u.browsing = make(chan struct{}), time.Time{}, map[*repository.Repository]*repository.Search{}
 		go u.check()
 	}

@@ -126,7 +126,7 @@ func (p *pruning) readNeeds(ctx context.Context) (known bool, _ error) {
 	sortNewestFirst(list)
 	for i, b := range list {
 		if isUnknown := len(b.Stored) == 0 || b.Problem != nil && b.Problem.Code == diag.BackupNotSigned; isUnknown {
-			p.notef("no incremental data are removed from %s while backup %s may need any: %s", p.name, b.ID, b.Problem.Text)
+			p.notef("no incremental data are removed from %s while backup %s may need any: %s%s", p.name, b.ID, b.Problem.Text, p.removalAdvice(list))
 			return false, ctx.Err()
 		}
 		for _, o := range b.Stored {

@@ -109,12 +109,12 @@ func TestListOrderAndProblems(t *testing.T) {
 	if err := errors.Join(os.Mkdir(filepath.Join(root, "photos"), 0o700), os.WriteFile(filepath.Join(root, "notes.txt"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	if clusters, err := Clusters(ctx, "file://"+root); err != nil || strings.Join(clusters, " ") != "prod" {
+	if clusters, err := Clusters(ctx, "file://"+root, ""); err != nil || strings.Join(clusters, " ") != "prod" {
 		t.Errorf("%v, %v", clusters, err)
 	}
 	for _, within := range []string{"/prod", "/prod/", "/prod/" + dayID(1)} {
 		var e *repoerr.Error
-		if _, err := Clusters(ctx, "file://"+root+within); !errors.As(err, &e) || e.Remedy != "use file://"+root {
+		if _, err := Clusters(ctx, "file://"+root+within, ""); !errors.As(err, &e) || e.Remedy != "use file://"+root {
 			t.Errorf("%s within a repository: %v", within, err)
 		}
 		inner, err := Open(ctx, Options{Name: "inner", URL: "file://" + root + within, Cluster: "prod", Plaintext: true})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sort"
+	"strings"
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -24,6 +25,8 @@ type Options struct {
 	Name    string // the repository block's label, for messages
 	URL     string // file:///…, sftp://…, s3://…, gs://… or azblob://…
 	Cluster string // the cluster block's label
+	// AsOf opens the repository as it was, only to read: a time in RFC 3339, a snapshot's absolute path, or LeftOut.
+	AsOf string
 
 	// Recipients are whom new backups are encrypted to; Plaintext instead of
 	// them stores backups in clear. Neither is needed to list and read.
@@ -108,6 +111,7 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: o.Outage.Around(store.Logged(s, o.Name)),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
+	r.opts.URL = o.viewURL()
 	if err := layout.CheckCluster(o.Cluster); err != nil {
 		return nil, r.refuse(repoerr.ErrURL, err.Error(), "The label is the backups' place in the repository", "rename the cluster block", nil)
 	}
@@ -168,8 +172,9 @@ func (r *Repository) Close() error { return r.store.Close() }
 
 // Clusters tells the labels that have a place in a repository, for when there
 // is a URL and nothing else.
-func Clusters(ctx context.Context, raw string) ([]string, error) {
-	s, err := openStore(Options{URL: raw, NoNewBackups: true})
+func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
+	o := Options{URL: raw, AsOf: asOf, NoNewBackups: true}
+	s, err := openStore(o)
 	if err != nil {
 		return nil, err
 	}
@@ -184,7 +189,7 @@ func Clusters(ctx context.Context, raw string) ([]string, error) {
 	}
 	var list []string
 	for _, label := range all {
-		if layout.CheckCluster(label) == nil {
+		if layout.CheckCluster(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix) {
 			list = append(list, label)
 		}
 	}
@@ -193,6 +198,9 @@ func Clusters(ctx context.Context, raw string) ([]string, error) {
 			inside, err := s.Names(ctx, label+"/")
 			return errors.Is(err, syscall.ENOTDIR) || err == nil && !slices.ContainsFunc(inside, layout.IsBackup)
 		})
+	}
+	if len(list) == 0 {
+		return nil, o.emptyPast()
 	}
 	sort.Strings(list)
 	return list, nil

@@ -28,6 +28,9 @@ var errOtherForm = errors.New("it was written by another version of requeen, and
 // write it, and looks for notes afterwards: where there is a new one it writes again, with
 // what that tells.
 func (r *Repository) record(ctx context.Context, id string, change func(*state.Backup) bool) error {
+	if r.opts.AsOf != "" {
+		return errPast
+	}
 	w := recorder{repo: r, id: id, change: change}
 	again, err := w.begin(ctx)
 	for again && err == nil {

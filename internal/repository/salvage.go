@@ -46,7 +46,7 @@ func (r *Repository) otherCopies(ctx context.Context) (list []*Repository) {
 		return nil
 	}
 	for _, o := range r.opts.Salvage.Copies {
-		if o.URL == r.opts.URL {
+		if o.viewURL() == r.opts.URL {
 			continue
 		}
 		if other, err := r.opts.Salvage.open(ctx, o); err == nil { // a plan reports the others

@@ -32,7 +32,14 @@ func openStore(o Options) (store.Store, error) {
 				Why: "Backups can be neither stored there nor found", Remedy: p.Remedy}
 		}
 	}
-	return storages[u.Scheme](store.Options{URL: u, Shown: redact(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient}), nil
+	if strings.HasPrefix(o.AsOf, "/") {
+		u.Path, u.RawPath, o.Seen, o.NoNewBackups = o.AsOf, "", "", true
+	}
+	s := storages[u.Scheme](store.Options{URL: u, Shown: redact(o.URL), Seen: o.Seen, NoNewBackups: o.NoNewBackups, Patient: o.Patient})
+	if o.AsOf != "" {
+		s = openPast(s, o)
+	}
+	return s, nil
 }
 
 // redact takes credentials out of a URL: the password, and parameters, which

@@ -57,6 +57,9 @@ func forecastOf(p *plan.Plan) (f forecast) {
 // afterSteps says what the same apply does after the steps, "" for nothing.
 func afterSteps(p *plan.Plan) string {
 	text := firstBackups(p)
+	if p.AsOf != "" {
+		text = plain("The steps read the backups as of "+p.AsOf+".") + " " + text
+	}
 	for _, l := range p.LaterSchedules {
 		text += " " + plain(l.Text)
 	}

@@ -28,7 +28,7 @@ systemctl restart ssh`
 const nasKeys = "/var/lib/nas/.ssh/authorized_keys"
 
 // TestFirstHourAndWorstDayWithANAS types the manual's commands for a panel, with a sudo login and a NAS. The
-// recovery has one host for two nodes.
+// recovery has one host for two nodes, and reads a snapshot, since the backups were deleted.
 func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "nas", Suite: "sid", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployPanel(s.ctx, func(line string) { t.Log(line) }))
@@ -59,11 +59,15 @@ func TestFirstHourAndWorstDayWithANAS(t *testing.T) {
 	}
 	server, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "manager", Suite: "sid"})
 	must(t, err)
+	const snapshot = "/#snapshot/monday/swarm" // root's, so the login can only read it
+	s.on(nas.Name, "cd /var/lib/nas && mkdir -p '#snapshot' && cp -r backups '#snapshot/monday' && chmod -R a+rX '#snapshot' && rm -r backups/swarm/*")
+	s.does("backup", "get", "-config", "-out", t.TempDir(), "-identity", filepath.Join(home, "requeen-identity.txt"), "-url", "sftp://"+login+"/%23snapshot/monday/swarm")
+	s.refuses([]string{"holds no backup"}, "backup", "list", "-as-of=/#snapshot/monday")
 	newHome := t.TempDir()
 	must(t, os.Rename(filepath.Join(home, "requeen-identity.txt"), filepath.Join(newHome, "requeen-identity.txt")))
 	must(t, os.RemoveAll(s.journal))
 	s.typesBlock("how-to/new-hosts.md", "worst day", 2, newHome, "backup@nas", login, "ubuntu@10.0.0.21", "ops@"+server.Address,
-		"ssh://ubuntu@10.0.0.22", "m1", "prod apply", "prod apply -auto-approve -approve=RQ121,RQ125")
+		"ssh://ubuntu@10.0.0.22", "m1 -as-of="+snapshot, "prod apply", "prod apply -as-of="+snapshot+" -auto-approve -approve=RQ121,RQ125")
 	if have, err := s.lab.WaitPanel(s.ctx, server.Name, lab.PanelRows); err != nil || have != notes {
 		t.Errorf("the notes were %q and are %q: %v", notes, have, err)
 	}

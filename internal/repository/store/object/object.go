@@ -48,6 +48,8 @@ type Store struct {
 	Parts func(ctx context.Context, b *blob.Bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
 	// GivesAll reports whether a ranged read got the object from its beginning; nil where that is an error.
 	GivesAll func(*blob.Reader) bool
+	// ListVersions returns the versions below a prefix, the newest of each key first; nil where none can be read.
+	ListVersions func(ctx context.Context, b *blob.Bucket, bucket, prefix string) ([]store.Version, error)
 	// Restic is ResticSettings for a directory of the bucket.
 	Restic func(ctx context.Context, dir string) (map[string]string, error)
 

@@ -48,6 +48,7 @@ func Open(o store.Options) store.Store {
 		}
 		return s3.NewFromConfig(cfg, func(o *s3.Options) {
 			o.UsePathStyle, o.UseAccelerate = pathStyle, accelerate
+			o.APIOptions = append(o.APIOptions, readByVersion)
 			if endpoint != "" {
 				o.BaseEndpoint = aws.String(endpoint)
 			}
@@ -63,7 +64,7 @@ func Open(o store.Options) store.Store {
 	}
 	return &object.Store{
 		Service: object.Service{Bucket: "bucket " + p.Name, Login: s3Login, Gentle: true, Answered: s3Answer, IsOutOfParts: s3OutOfParts},
-		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll,
+		Place:   p, Dial: dial, Before: s3Listing, Writing: s3Upload, GivesAll: givesAll, ListVersions: listVersions,
 		MaxParts: func(ctx context.Context, b *blob.Bucket, key string) int64 {
 			begin := &s3.CreateMultipartUploadInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
 			if options.KMSEncryptionID != "" {

@@ -1,0 +1,160 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+func asOfError(summary, remedy string) error {
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.PastUnreadable, Summary: summary, Detail: "Nothing was done.", Remedy: remedy}
+}
+
+// splitAsOf divides [NAME=]TIME or [NAME=]PATH. The prefix includes its "=".
+func splitAsOf(value string) (prefix, past string) {
+	if name, rest, found := strings.Cut(value, "="); found && schema.IsName(name) {
+		return name + "=", rest
+	}
+	return "", value
+}
+
+// pastOf returns repository.Options.AsOf for a value of -as-of.
+func pastOf(r schema.Repository, value string) string {
+	prefix, past := splitAsOf(value)
+	scheme, _, _ := strings.Cut(strings.ToLower(r.URL), ":")
+	fits := scheme == "s3"
+	if path.IsAbs(past) {
+		fits = scheme == "file" || scheme == "sftp"
+	}
+	if isMeant := prefix == "" || prefix == r.Name+"="; value == "" || fits && isMeant {
+		return past
+	}
+	return repository.LeftOut
+}
+
+// resolveAsOf checks the option AsOf, makes its time absolute, and applies it to repositories.
+func (s *Session) resolveAsOf(repositories []schema.Repository) error {
+	if s.AsOf == "" {
+		return nil
+	}
+	prefix, past := splitAsOf(s.AsOf)
+	switch at, isTime := state.TimeNamed(past, s.Now().Local()); {
+	case isTime && at.After(s.Now()):
+		return asOfError("-as-of is in the future: "+words.LocalTime(at), "name an earlier time. A day without a time of day stands for its end")
+	case isTime:
+		past = at.UTC().Format(time.RFC3339)
+	case !path.IsAbs(past):
+		return asOfError(fmt.Sprintf("-as-of %q is neither a time nor an absolute path", past), `write yesterday, 12h, 3d, 2026-03-10, "2026-03-10 14:00", or a snapshot's path`)
+	}
+	s.AsOf = prefix + past
+	var read []string
+	leftOut := ""
+	for i, r := range repositories {
+		if repositories[i].AsOf = pastOf(r, s.AsOf); repositories[i].AsOf == past {
+			read = append(read, r.Name)
+		} else {
+			leftOut += " Repository " + r.Name + " is left out."
+		}
+	}
+	switch {
+	case len(read) == 0:
+		return asOfError("No repository can be read as of "+s.AsOf, "give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. For other storages, bring the old versions back with the provider's tools")
+	case len(read) > 1 && path.IsAbs(past):
+		return asOfError("The snapshot may belong to "+strings.Join(read, " or "), "name its repository: -as-of "+words.Argument(read[0]+"="+past))
+	}
+	_, _ = fmt.Fprintf(s.Err, "Reading the backups as of %s.%s Other commands that read them need%s too.\n", past, leftOut, asOfFlag(s.AsOf))
+	return nil
+}
+
+// asOfFlag returns the flag for a suggested command, with a space before it, or "".
+func asOfFlag(value string) string {
+	if value == "" {
+		return ""
+	}
+	return " -as-of=" + words.Argument(value)
+}
+
+// readAsOf turns the session to a resolved value of -as-of, or to the present for "". back turns it back.
+func (s *Session) readAsOf(value string) (back func()) {
+	before := s.AsOf
+	if value != before {
+		s.AsOf, s.openings, s.world, s.inventoried = value, nil, nil, nil
+		for i, r := range s.cfg.Repositories {
+			s.cfg.Repositories[i].AsOf = pastOf(r, value)
+		}
+	}
+	return func() { s.readAsOf(before) }
+}
+
+// readFor is readAsOf for the steps of a plan. A restore that began without -as-of may be continued with it.
+func (s *Session) readFor(p *plan.Plan) (back func()) {
+	if p.AsOf == "" && len(restoredBy(p)) > 0 && !slices.ContainsFunc(p.Steps, plan.Step.Writes) {
+		return s.readAsOf(s.AsOf)
+	}
+	return s.readAsOf(p.AsOf)
+}
+
+// restoresNothing reports whether a plan for a running swarm needs no backup.
+func (s *Session) restoresNothing(w Request, p *plan.Plan) bool {
+	isIdle := p.Recovery == nil && len(restoredBy(p)) == 0 && (len(p.Unmet) == 0 || s.hasContinued)
+	return isIdle && w.Restore == "" && s.seen.Swarm != nil
+}
+
+// leavePast turns to the present once the steps of a plan have run. New backups build on nothing that is there.
+func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) {
+	if s.AsOf == "" {
+		return
+	}
+	if s.readAsOf(""); p.Rollback != nil {
+		_, _ = s.Observe(ctx) // showUndo looks for its backup
+	}
+	if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; !isRecovery || !isBack || s.NoLock {
+		return
+	}
+	open, err := s.openRepositories(ctx, "", "")
+	for _, repo := range open.repositories {
+		err = errors.Join(err, repo.Distrust(ctx), repo.Close())
+	}
+	if err != nil {
+		s.warnOf("New backups may build on files that an intruder has changed", err)
+	}
+}
+
+// suggestAsOf warns of a repository that has lost backups, with the command that reads them. at may be "".
+func (s *Session) suggestAsOf(name, at string) {
+	if at != "" {
+		command := strings.Join(lists.Map(s.Arguments, words.Argument), " ")
+		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions, Summary: "Repository " + name + " has lost backups, but its bucket has their old versions",
+			Detail: "The last backup before the loss was stored at " + at + ". After a break-in, see: requeen explain break-in", Remedy: "to read the bucket as it was then:\n  requeen " + command + asOfFlag(at)}})
+	}
+}
+
+// suggestAsOfOnce looks for lost backups in the declared repositories, if the command takes -as-of.
+func (s *Session) suggestAsOfOnce(ctx context.Context) {
+	if len(s.Arguments) == 0 || s.isSide {
+		return
+	}
+	open, _ := s.openRepositories(ctx, s.Repository, "") // the command reports that failure
+	for name, repo := range open.repositories {
+		s.suggestAsOf(name, repo.TimeBeforeLoss(ctx))
+		_ = repo.Close()
+	}
+	s.Arguments = nil
+}
+
+// looksEmptied reports whether a repository that could be listed has no backup, or a damaged one.
+func looksEmptied(r state.Repository) bool {
+	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil }))
+}
