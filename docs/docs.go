@@ -25,6 +25,7 @@ var Guides = []Guide{
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
 	{"data-by-hand", "Restore data and images where requeen can't run", dataByHand},
+	{"protect-bucket", "Keep an intruder from deleting the backups", protectBucket},
 	{"codes", "What each RQ code means, and what to do", codes},
 	{"language", "The configuration language: blocks, attributes and functions", language},
 }
@@ -64,6 +65,8 @@ var (
 	restoreByHand string
 	//go:embed how-to/data-by-hand.md
 	dataByHand string
+	//go:embed how-to/protect-bucket.md
+	protectBucket string
 	//go:embed reference/codes.md
 	codes string
 	//go:embed reference/language.md

@@ -141,7 +141,7 @@ func (a *app) init(cmd *cobra.Command, f initFlags) error {
 		return err
 	}
 	terminal.ScreenOf(a.Err).Diagnostics(made.Diagnostics)
-	a.saidInit(made, in, f, used)
+	a.saidInit(ctx, made, in, f, used)
 	return nil
 }
 
@@ -304,7 +304,7 @@ func writeNew(dir string, text []byte) error {
 	return nil
 }
 
-func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *status.Applications) {
+func (a *app) saidInit(ctx context.Context, made adopt.Adopted, in adopt.Input, f initFlags, used *status.Applications) {
 	managers := 0
 	for _, n := range made.Config.Nodes {
 		if n.Role == schema.RoleManager {
@@ -316,6 +316,8 @@ func (a *app) saidInit(made adopt.Adopted, in adopt.Input, f initFlags, used *st
 	if !in.ForRecovery {
 		terminal.WideScreen(a.Out).FirstSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
+		name := made.Config.Backups[0].Repository
+		notes = append(notes, safetyFromHere(name, a.ProbeSafety(ctx, made.Config, name)))
 		_, _ = fmt.Fprintf(a.Out, "%s\n\n", strings.Join(notes, "\n"))
 	}
 	chdir := ""

@@ -10,6 +10,8 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
@@ -25,6 +27,8 @@ and how to fix it. It warns of keys that are not on this machine. No host is con
 
 With -repository, it also checks the repositories: can they be read and written, is the
 disk or share of a file:// repository mounted, and does the storage support the lock.
+In an S3 bucket it tries to destroy a tiny file of its own with this machine's key, and
+reads the expiry rules. The result does not change the exit status.
 
 Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		Example: "  requeen validate\n  requeen validate -repository\n  requeen -chdir=clusters/prod validate -json",
@@ -39,6 +43,12 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 				ctx, stop := terminal.Interruptible(cmd.Context())
 				defer stop()
 				found = a.CheckRepositories(ctx, cfg)
+				for i, r := range found {
+					if r.Usable {
+						safety := a.ProbeSafety(ctx, cfg, r.Name)
+						found[i].Safety = &safety
+					}
+				}
 				if ctx.Err() != nil {
 					return ctx.Err()
 				}
@@ -73,12 +83,26 @@ func (a *app) sayRepositories(found []operation.RepositoryCheck) error {
 			continue
 		}
 		fmt.Fprintln(a.Out, r.Summary())
+		if r.Safety != nil {
+			_, _ = fmt.Fprintln(a.Out, safetyFromHere(r.Name, *r.Safety))
+		}
+		if r.Safety != nil && !r.Safety.CheckedAt.IsZero() {
+			_, _ = fmt.Fprintln(a.Out, "Not tried: changing the bucket's settings, and other keys on the server. For the schedule's own key: requeen status")
+		}
 		terminal.ScreenOf(a.Err).Diagnostics(ds)
 	}
 	if len(broken) > 0 {
 		return broken
 	}
 	return nil
+}
+
+// safetyFromHere returns the line on a repository, and says whose key a probe has used.
+func safetyFromHere(name string, s state.Safety) string {
+	if s.CheckedAt.IsZero() {
+		return status.SafetyLine(name, s, "")
+	}
+	return status.SafetyLine(name, s, ", if the server has this machine's key")
 }
 
 func (a *app) validateJSON(ds diag.Diagnostics, found []operation.RepositoryCheck) error {

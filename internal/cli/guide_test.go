@@ -83,6 +83,7 @@ first
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
 .BR requeen\-data\-by\-hand (1),
+.BR requeen\-protect\-bucket (1),
 .BR requeen\-codes (1),
 .BR requeen\-language (1)
 `

@@ -183,7 +183,7 @@ func TestSafetyRules(t *testing.T) {
 
 // setUp are first words of lines that no test runs: they make or enter what a
 // reader brings along.
-var setUp = map[string]bool{"git": true, "cd": true, "echo": true, "export": true, "age-keygen": true, "source": true, "gunzip": true, "man": true, "ssh": true, "ssh-keyscan": true, "apt": true}
+var setUp = map[string]bool{"git": true, "cd": true, "echo": true, "export": true, "age-keygen": true, "source": true, "gunzip": true, "man": true, "ssh": true, "ssh-keyscan": true, "apt": true, "aws": true, "b2": true}
 
 // shellBlock parses the lines of a block as far as this repository knows their
 // words: requeen, make and go.

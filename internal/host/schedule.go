@@ -228,6 +228,10 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Seen = append(s.Seen, value)
 		case "last":
 			s.Last = scheduledRun(value)
+		case "safety":
+			if json.Unmarshal([]byte(value), &s.Safety) != nil {
+				s.Safety = nil
+			}
 		case "print":
 			name, print, _ := strings.Cut(value, " ")
 			if s.Prints == nil {

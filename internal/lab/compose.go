@@ -5,6 +5,12 @@ import (
 	"path/filepath"
 )
 
+// MinIOPrograms returns the directory with minio and mc on this machine. It needs micromamba.
+func MinIOPrograms(ctx context.Context) (string, error) {
+	conda, err := condaPrograms(ctx, map[string]string{"minio": "minio-server minio-client"})
+	return filepath.Join(conda, "minio", "bin"), err
+}
+
 // ComposeProgram returns the path of the real Compose on this machine. It needs micromamba.
 func ComposeProgram(ctx context.Context) (string, error) {
 	conda, err := condaPrograms(ctx, map[string]string{"compose": "docker-compose"})

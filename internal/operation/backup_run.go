@@ -103,6 +103,9 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 		run.BackupID, run.BackupAt = s.backupOfRun(opts.Name)
 	}
 	err = errors.Join(err, opts.record(run))
+	if opts.Last != "" && (err == nil || s.hasMade(opts.Name)) {
+		s.probeDaily(ctx, opts.Name)
+	}
 	s.notifyRun(opts.Name, began, err)
 	s.leaveMetrics(ctx, opts)
 	drill(ctx, err)

@@ -39,7 +39,7 @@ func (s *Session) runReport(e hookEvent) (r verdict.Night) {
 		return r
 	}
 	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.cfg.Backup(e.Backup).Applications != nil && !v.cluster.Usable()
-	r.Warnings = append(v.Changes(e.Backup), v.cluster.StartFirstWarnings()...)
+	r.Warnings = slices.Concat(s.safetyWarnings, v.Changes(e.Backup), v.cluster.StartFirstWarnings())
 	isExplained := e.Code == diag.SourcesFailed && !r.IsWhole()
 	if e.Event == eventFailed && !isExplained {
 		r.Flaws = append(r.Flaws, verdict.Other("run "+e.Code, e.Backup, "the backup was made, but its run failed: "+failureCause(e), nextStep(e.Remedy)))

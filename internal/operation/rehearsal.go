@@ -57,7 +57,7 @@ func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
 }
 
 // rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
-// runs no hook, and leaves no record.
+// runs no hook, and records only the probe of its buckets.
 func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	verdict, asked, err := host.ReadRehearsal(opts.Given)
 	if err != nil {
@@ -80,6 +80,9 @@ func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
 	failures := tryEach(asked.Repositories, func(label string) error { return s.tryRepository(ctx, b, label, asked.Probe) })
+	if errors.Join(failures...) == nil {
+		s.probeDaily(ctx, b.Name)
+	}
 	wg.Wait()
 	result.Elsewhere = isElsewhere(failures)
 	for i, err := range failures {

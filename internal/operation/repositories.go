@@ -130,6 +130,8 @@ type RepositoryCheck struct {
 	Problem             *state.Problem  `json:"problem,omitempty"`
 	FirstUse            *state.FirstUse `json:"first_use,omitempty"`
 	NoConditionalWrites bool            `json:"no_conditional_writes,omitempty"`
+	// Safety is what the credentials of this machine can destroy. A schedule may have others.
+	Safety *state.Safety `json:"safety_from_here,omitempty"`
 }
 
 // CheckRepositories finds out whether the declared repositories can be used, and whether

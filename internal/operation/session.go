@@ -61,6 +61,8 @@ type Session struct {
 	scheduledOn string
 	skipsUpkeep bool // see limitUpkeep
 
+	safetyWarnings []state.Problem // see probeDaily
+
 	firstLook time.Time // when no leader was seen for the first time
 	openings  map[backupAt]*state.Opening
 	specs     map[backupAt][]state.Spec // what the backups that were opened hold

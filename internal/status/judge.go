@@ -264,7 +264,7 @@ func (j *judge) lock(which string, l *state.Lock) {
 
 func (j *judge) repositories() {
 	for _, r := range j.in.State.Repositories {
-		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock}
+		out := Repository{Name: r.Name, URL: r.URL, Looked: r.Looked == state.Present, Lock: r.Lock, Safety: j.safety(r.Name)}
 		if u := r.Usage; u != nil {
 			out.Bytes, out.RecentBytes = &u.Bytes, u.RecentBytes
 		}

@@ -182,6 +182,8 @@ type Repository struct {
 	RecentBytes int64 `json:"recent_bytes,omitempty"`
 	// FreeBytes is the free space of its file system. It is absent where that is unknown, as for a bucket.
 	FreeBytes *int64 `json:"free_bytes,omitempty"`
+	// Safety says whether its backups outlive their deletion with the credentials of a schedule.
+	Safety *state.Safety `json:"safety,omitempty"`
 }
 
 // Finding is one thing to know, with what to type.

@@ -46,6 +46,11 @@ func (p *page) headline() {
 	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
 	p.put(`<h1>{} <span class="badge {}">{}</span></h1><p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`, name, class, text, strconv.Itoa(len(protected)),
 		words.Count(len(p.Report.Protection), "application", "applications"), string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
+	for _, r := range p.Report.Repositories {
+		if r.Safety != nil && !p.isPublic { // strangers are not to learn that a break-in would pay
+			p.put(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
+		}
+	}
 	goodFor := 24 * time.Hour
 	for _, b := range p.Config.Backups {
 		goodFor = max(goodFor, b.MaxAge)

@@ -12,6 +12,9 @@ import (
 func (s Screen) statusStorage(r *status.Report) {
 	for _, repository := range r.Repositories {
 		s.hanging("", fmt.Sprintf("Repository %q: %s", repository.Name, usageWords(repository)))
+		if repository.Safety != nil {
+			s.hanging("", status.SafetyLine(repository.Name, *repository.Safety, ""))
+		}
 	}
 	for _, b := range r.Backups {
 		s.hanging("", fmt.Sprintf("Backup %q: %s%s", b.Name, keptWords(r, b), nextRunWords(r, b)))

@@ -51,7 +51,7 @@ sync "$base/new/sums" "$base/new/paths"
 [ ! -f "$base/new/rehearsal" ] || { sync "$base/new/rehearsal" && mv -f "$base/new/rehearsal" "$base/rehearsal"; } ||
 	refuse 104 "$base/rehearsal can't be written"
 old=$(textfile_of "$base")
-rm -rf "$base/old"
+rm -rf "$base/old" "$base/journal/.safety" # the probe's results are those of the old credentials
 [ ! -d "$base/files" ] || mv -T "$base/files" "$base/old"
 mv -T "$base/new" "$base/files" && rm -rf "$base/old" || refuse 104 "$base/files can't be replaced"
 drop_textfile "$old"

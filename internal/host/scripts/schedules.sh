@@ -54,6 +54,7 @@ list_schedules() {
 			head -c 4096 "$r/last" | tr -d '\n'
 			echo
 		fi
+		[ ! -f "$r/journal/.safety" ] || printf 'schedule.safety=%s\n' "$(head -c 8192 "$r/journal/.safety" | tr -d '\n')"
 		for f in "$r"/files/requeen-linux-*; do
 			[ ! -f "$f" ] || printf 'schedule.helper=%s\n' "${f##*-}"
 		done

@@ -40,7 +40,7 @@ func TestFirstHour(t *testing.T) {
 	}
 	_, _ = <-messages, <-messages
 
-	s.does("status")
+	s.prints(s.does("status"), "can be deleted from the server (the bucket keeps no versions)")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
 	s.on("m1", startNight)
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})

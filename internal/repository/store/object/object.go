@@ -24,6 +24,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // Store keeps objects in a bucket of an object storage. What it holds
@@ -36,6 +37,8 @@ type Store struct {
 	// Dial gives the bucket; it may read the credentials' usual places, and
 	// contacts nothing that it can put off.
 	Dial func(context.Context) (*blob.Bucket, error)
+	// Probe is ProbeSafety with the bucket's own keys; nil where the service has no probe.
+	Probe func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety
 	// Before is called by listings, to see what the server answered.
 	Before func(as func(any) bool) error
 	// Writing gives what sets up the library's upload; nil where nothing has to be.

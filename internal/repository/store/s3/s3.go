@@ -31,6 +31,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/object"
+	"github.com/requeen/requeen/internal/state"
 )
 
 const s3Login = "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile (AWS_PROFILE or ?profile=…), or the machine's role"
@@ -71,6 +72,13 @@ func Open(o store.Options) store.Store {
 				begin.SSEKMSKeyId = &options.KMSEncryptionID
 			}
 			return s3PartLimit(ctx, b, begin)
+		},
+		Probe: func(ctx context.Context, b *blob.Bucket, key string, dirs []string) state.Safety {
+			put := s3.PutObjectInput{Bucket: &p.Name, Key: &key, ServerSideEncryption: options.EncryptionType}
+			if options.KMSEncryptionID != "" {
+				put.SSEKMSKeyId = &options.KMSEncryptionID
+			}
+			return probeSafety(ctx, b, put, dirs)
 		},
 		Restic: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {

@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/requeen/requeen/internal/bucketpolicy"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repourl"
+)
+
+func newBackupPolicyCommand(a *app) *cobra.Command {
+	var principal string
+	var expiry bool
+	cmd := &cobra.Command{
+		Use:   "policy URL",
+		Short: "Print the policy that keeps a bucket's backups safe from the server",
+		Long: `Prints the policy for the server's key as JSON, or the bucket's expiry rule. With both,
+deleted backups can be read for 30 more days. URL is the repository's, s3://BUCKET/PATH.
+No configuration is needed, and nothing is contacted.
+
+As the bucket's administrator, and not on the server: turn on versioning, set the expiry
+rule, and make a key with the policy. Export that key, check it with requeen validate
+-repository, and give it to the schedule with requeen apply.
+The steps for each provider: requeen explain protect-bucket
+
+Exit status: 0 if the text was printed; 1 after an error.`,
+		Example: "  requeen backup policy s3://backups/swarm > policy.json\n  requeen backup policy -expiry s3://backups/swarm > expiry.json",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			refuse := func(summary, remedy string) error {
+				return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: "Nothing was printed.", Remedy: remedy}
+			}
+			u, problems := repourl.Parse(args[0])
+			switch {
+			case !strings.HasPrefix(args[0], "s3://"):
+				return refuse("A policy needs the URL of an S3 bucket", "use the repository's url, such as: requeen backup policy s3://BUCKET/PATH")
+			case len(problems) > 0:
+				return refuse(problems[0].Text, problems[0].Remedy)
+			case strings.ContainsAny(u.Path, "*?$"):
+				return refuse("A policy would take *, ? or $ in the path for a pattern", "use a path without them")
+			case cmd.Flags().Changed("principal") && (principal == "" || principal == "*" || expiry):
+				return refuse("-principal names one user, and only for the policy", "give the ARN of the server's key, without -expiry")
+			}
+			prefix := strings.TrimPrefix(strings.Trim(u.Path, "/")+"/", "/")
+			text := bucketpolicy.Policy(u.Host, prefix, principal)
+			if expiry {
+				text = bucketpolicy.Expiry(prefix)
+			}
+			_, err := fmt.Fprint(a.Out, text)
+			return err
+		},
+	}
+	cmd.Flags().BoolVar(&expiry, "expiry", false, "print the bucket's expiry rule")
+	cmd.Flags().StringVar(&principal, "principal", "", "print a bucket policy for the user `ARN` (default: a policy to attach to a user)")
+	return cmd
+}
