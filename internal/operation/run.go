@@ -244,11 +244,17 @@ func (s *Session) effects() effects.Options {
 	return o
 }
 
+// showsEachStep is set only by the lab's build.
+var showsEachStep bool
+
 // sink shows events as lines of JSON or for people.
 func (s *Session) sink(p *plan.Plan) apply.Sink {
 	if s.JSON {
 		_ = terminal.WriteLines(s.Out, view.NewVersionLine("apply", s.Version, s.Now()))
 		return sinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
+	}
+	if !s.Verbose && !showsEachStep {
+		return sinkFunc(view.NewShortRun(terminal.ScreenOf(s.Out), p).Event)
 	}
 	run := &view.Run{Screen: terminal.ScreenOf(s.Out), Steps: len(p.Steps)}
 	run.Kinds, run.Nodes = view.StepWidths(p)

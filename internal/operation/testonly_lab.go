@@ -29,6 +29,9 @@ func init() {
 	}
 }
 
+// With the build tag lab, RQ_TESTONLY_EACH_STEP=1 makes a run print the lines of -verbose, and leaves its plan short.
+func init() { showsEachStep = os.Getenv("RQ_TESTONLY_EACH_STEP") != "" }
+
 // With the build tag lab, RQ_TESTONLY_PAUSE_IN_DRILL=1 makes backup drill wait once the second engine
 // leads, until its standard input is closed. That engine lives for less than a second otherwise.
 func init() {

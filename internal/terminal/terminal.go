@@ -31,7 +31,7 @@ type Terminal struct {
 	Out, Err io.Writer
 	NoInput  bool // questions fail and are not asked
 	Compact  bool // warnings and hazards take a line each
-	Verbose  bool // a plan lists each step
+	Verbose  bool // a plan and a run list each step
 	// Reasons is the command that shows the very plan that is shown, with the reason for each backup;
 	// "" where none would, since it would plan anew, and otherwise.
 	Reasons string

@@ -18,6 +18,7 @@ type Run struct {
 	// 0 is that of a plan of backups.
 	Kinds, Nodes int
 
+	isShort   bool      // progress stands below a line of ShortRun, and does not name its step
 	started   time.Time // of the current step
 	stage     string
 	stageFrom time.Time
@@ -58,6 +59,9 @@ func (r *Run) Event(e ports.Event) {
 }
 
 func (r *Run) head(e ports.Event) string {
+	if r.isShort && (e.Type == ports.StepProgress || e.Type == ports.StepStarted) {
+		return "   "
+	}
 	return fmt.Sprintf("[%d/%d] %-*s %-*s", e.Step, r.Steps, max(leastKind, r.Kinds), e.Kind, max(leastNode, r.Nodes), e.Node)
 }
 
@@ -122,6 +126,8 @@ func (r *Run) overall(e ports.Event) {
 	r.pace.add(e.At, o.Moved)
 	head := r.head(e)
 	switch {
+	case o.Total > 0 && r.Screen.Live && r.isShort:
+		head += " " + bar(o, r.Screen.Width)
 	case o.Total > 0 && r.Screen.Live:
 		head = fmt.Sprintf("[%d/%d] %s", e.Step, r.Steps, bar(o, r.Screen.Width))
 	case o.Total > 0:

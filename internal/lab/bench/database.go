@@ -57,7 +57,7 @@ func (b *bench) database(ctx context.Context, keep func(Section) error) error {
 	}
 	ways := []*databaseWay{
 		{what: "backup by requeen", run: func() error {
-			e, err := s.requeen(ctx, dir, nil, "apply", "-auto-approve", "-backup")
+			e, err := s.requeen(ctx, dir, nil, "apply", "-auto-approve", "-verbose", "-backup")
 			if err == nil && e.memory == 0 {
 				err = fmt.Errorf("its memory can't be told from the %s of this program", megabytes(ownPeak()))
 			}
@@ -68,7 +68,7 @@ func (b *bench) database(ctx context.Context, keep func(Section) error) error {
 			return s.script(ctx, dir, "on m1 '"+inPostgres+" /tool pg_dump -Fc -Z0 postgres' </dev/null | zstd -qf -o dump.zst; sync dump.zst")
 		}},
 		{what: "restore by requeen", run: func() error {
-			if restore, err = s.requeen(ctx, dir, nil, "apply", "-auto-approve", "-approve=RQ135", "-restore=latest", "-only=database.data_postgres"); err != nil {
+			if restore, err = s.requeen(ctx, dir, nil, "apply", "-auto-approve", "-verbose", "-approve=RQ135", "-restore=latest", "-only=database.data_postgres"); err != nil {
 				return err
 			}
 			return counted("postgres")

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +27,7 @@ const startNight = `systemctl start "requeen-schedule-$(ls /var/lib/requeen/sche
 func TestFirstHour(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "hour", Suite: "bookworm", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployShop(s.ctx, lab.Shop{}, func(line string) { t.Log(line) }))
+	s.env = append(s.env, "RQ_TESTONLY_EACH_STEP=")
 	s.hostsHave("Docker 20.10.", "restic 0.14.")
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	here, err := s.lab.Operator()
@@ -43,6 +45,9 @@ func TestFirstHour(t *testing.T) {
 	s.prints(s.does("status"), "can be deleted from the server (the bucket keeps no versions)")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
 	s.on("m1", startNight)
+	night := s.on("m1", "journalctl --sync; journalctl -o cat -u 'requeen-schedule-*'")
+	t.Log(night)
+	s.reportsByPhase(night, "Back up:", "reading the data of notes and shop", "the backup "+s.backups()[0].ID+" is in")
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.prints(s.does("backup", "verify", "latest"), "restic")
 	s.does("status")
@@ -50,7 +55,8 @@ func TestFirstHour(t *testing.T) {
 		t.Errorf("a good night has sent a message:\n%s", <-messages)
 	}
 	s.on("m1", "rm "+shopUploads+"/file-*0")
-	s.applies(0, "-restore=latest", "-only=volume.shop_uploads")
+	s.reportsByPhase(s.applies(0, "-restore=latest", "-only=volume.shop_uploads").stdout,
+		"Bring the applications back:\n  stopping", "restoring data\n", "shop: restored 1 volume\n", "waiting until the applications run")
 	must(t, s.lab.WaitPage(s.ctx, "m1", lab.ShopPort, lab.Shop{}.Page()))
 
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID)
@@ -83,6 +89,22 @@ func (s *shop) types(placeholders *strings.Replacer) {
 	out, err := shell.CombinedOutput()
 	s.t.Logf("%s", out)
 	must(s.t, err)
+	s.reportsByPhase(string(out), "Back up:\n  reading the data of notes and shop", "copying the swarm's state on m1\n  checking", "installing the schedule on m1")
+}
+
+var verboseLine = regexp.MustCompile(`(?m)^\[\d+/\d+\].*|^ *…$|read and stored|no task is left`)
+
+// reportsByPhase checks the output of a successful run without -verbose.
+func (s *shop) reportsByPhase(out string, texts ...string) {
+	s.t.Helper()
+	for _, text := range append(texts, "all steps are done") {
+		if !strings.Contains(out, text) {
+			s.t.Errorf("the run does not print %q", text)
+		}
+	}
+	if line := verboseLine.FindString(out); line != "" {
+		s.t.Errorf("the run prints %q without -verbose", line)
+	}
 }
 
 // phoneAt starts a receiver at an address of this machine, and returns its port with the messages that arrive.

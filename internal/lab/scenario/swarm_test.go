@@ -139,7 +139,8 @@ func (s *swarm) fresh(t *testing.T) *swarm {
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(s.dir, "unlock-key"), []byte(key+"\n"), 0o600))
 	}
-	s.env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+s.journal, "NO_COLOR=1")
+	// Scenarios wait for single steps and read their outcomes. TestFirstHour checks what a run prints by default.
+	s.env = append(os.Environ(), "RQ_TESTONLY_EACH_STEP=1", "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+s.journal, "NO_COLOR=1")
 	return s
 }
 
