@@ -74,6 +74,7 @@ first
 .BR requeen (1),
 .BR requeen\-recovery (1),
 .BR requeen\-new\-hosts (1),
+.BR requeen\-break\-in (1),
 .BR requeen\-bring\-back (1),
 .BR requeen\-restore\-data (1),
 .BR requeen\-roll\-back (1),
