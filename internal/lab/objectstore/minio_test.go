@@ -44,7 +44,7 @@ func TestMinIO(t *testing.T) {
 	}
 	page, err := pages.Read("../../../docs/how-to/protect-bucket.md")
 	must(err)
-	steps, err := page.Marked("minio")
+	steps, err := page.Marked("minio: run by TestMinIO")
 	must(err)
 	setUp := func(bucket string, changes ...string) (string, Key) {
 		shell(strings.NewReplacer(append(changes, "YOUR-BUCKET", bucket, "backup-server", bucket)...).Replace(steps.Text))
