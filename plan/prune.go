@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/keeping"
-	"github.com/requeen/requeen/schema"
 )
 
 const pruneTimeout = 3600 * time.Second
@@ -23,9 +21,11 @@ const pruneTimeout = 3600 * time.Second
 // newBackup is what a plan calls the backup that it makes itself.
 const newBackup = "backup that this plan makes"
 
-func keepRules(k *schema.Keep) KeepRules {
-	return KeepRules{Last: k.Last, Hourly: k.Hourly, Daily: k.Daily, Weekly: k.Weekly, Monthly: k.Monthly, Yearly: k.Yearly,
-		WithinSeconds: int64(k.Within / time.Second), TimeZone: cmp.Or(k.TimeZone, schema.DefaultTimeZone), Forget: slices.Clone(k.Forget)}
+// keepRules returns a block's rules, with the sources that have retired from its backups.
+func keepRules(n *cluster.Need, backups []state.Backup, now time.Time) KeepRules {
+	rules := keeping.Rules(n.Block.Keep)
+	rules.Forget = append(rules.Forget, retired(n, backups, now)...)
+	return rules
 }
 
 // prune plans what goes of each block's backups, after everything else: a backup that
@@ -144,8 +144,7 @@ func (p *planner) willHold(n *cluster.Need, forget []string) []string {
 }
 
 func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
-	rules := keepRules(n.Block.Keep)
-	rules.Forget = append(rules.Forget, p.retired(n, r)...)
+	rules := keepRules(n, r.Backups, p.in.Now)
 	m, made := p.cluster.Measure(n.Block.Name, p.in.Now), p.added(n, r)
 	m.Restoring = p.in.Here.Restoring
 	if best, _, _ := m.Newest(r.Backups); best == nil {
@@ -158,6 +157,7 @@ func (p *planner) pruneOne(n *cluster.Need, r *state.Repository) {
 		}
 		return
 	}
+	p.retainAcrossGaps(n, r, m, made, verdicts)
 	list, retained := Prune{Rules: rules, Remove: []Judged{}, Keep: []Judged{}}, p.retained(r)
 	var stays []Judged
 	for _, v := range verdicts {
@@ -307,15 +307,15 @@ const foundRetention = state.ChangeRetention
 
 // retired returns the found sources in a repository whose last copy need not stay: images that no service
 // uses any more, and data that have been gone for foundRetention.
-func (p *planner) retired(n *cluster.Need, r *state.Repository) (ids []string) {
+func retired(n *cluster.Need, backups []state.Backup, now time.Time) (ids []string) {
 	stays := map[string]bool{}
 	for _, d := range n.Sources {
 		stays[d.ID()] = true
 	}
-	for _, b := range r.Backups {
+	for _, b := range backups {
 		for _, d := range b.Data {
 			if b.Backup == n.Block.Name {
-				isRecent := d.Kind != state.DataImage && p.in.Now.Sub(b.TakenAt) < foundRetention
+				isRecent := d.Kind != state.DataImage && now.Sub(b.TakenAt) < foundRetention
 				stays[d.ID()] = stays[d.ID()] || !d.Found || isRecent
 				if d.Replaces != "" && isRecent { // nobody has accepted the new database yet
 					stays[d.Replaces] = true

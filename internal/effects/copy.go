@@ -39,6 +39,9 @@ func (w *World) Copy(ctx context.Context, q ports.CopyRequest, progress func(por
 	b, err = to.Copy(ctx, from, q.ID, func(p repository.CopyProgress) {
 		progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: p.Bytes, Total: p.Total})
 	})
+	if err == nil {
+		w.reportStored(to, &b)
+	}
 	if err == nil && b.OpenedAt.IsZero() {
 		key, _ := w.o.ConfiguredKey()
 		w.openBack(ctx, to, &b, []byte(key), progress)

@@ -47,6 +47,7 @@ func (w *World) Remove(ctx context.Context, q ports.Removal) (bool, error) {
 		return false, nil
 	}
 	err = repo.Remove(ctx, q.ID)
+	repo.NoteRemoval(ctx, q.ID, state.AbsencePruned, err)
 	var kept *repository.RetainedError
 	if errors.As(err, &kept) {
 		return false, &ports.RetainedError{ID: q.ID, Until: kept.Until, Err: err}

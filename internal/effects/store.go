@@ -67,6 +67,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 		return state.Backup{}, err
 	}
 	manifest := w.manifest(req, report, key)
+	manifest.Gaps, manifest.Misdated = state.Gaps(req.Run.Backup, w.o.MaxAges[req.Run.Backup], earlier, manifest.TakenAt), state.Misdated(earlier, w.o.Now())
 	earlier = lineage.PastOf(manifest, takenBefore(earlier, manifest.TakenAt, w.o.Now()))
 	manifest.Suspect = raftdir.Suspect(report, earlier, req.Emptied)
 	manifest.Nodes, manifest.Omitted, manifest.Containers = req.Nodes, req.Omitted, req.Containers
@@ -78,17 +79,25 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	req.Data = markSuspect(req, earlier)
 	if !req.Quick {
 		copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
-		manifest.Changes = state.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt)
+		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
+		manifest.Changes = state.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
 	}
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
 	}
 	stored, err := w.put(ctx, repo, copied, manifest, key, req.Data, progress)
 	if err == nil {
+		w.reportStored(repo, &stored)
 		w.openBack(ctx, repo, &stored, key, progress)
 		w.noteDisks(ctx, req.DataRoots)
 	}
 	return stored, err
+}
+
+func (w *World) reportStored(repo *repository.Repository, b *state.Backup) {
+	if w.o.OnStored != nil {
+		w.o.OnStored(repo.Name(), b)
+	}
 }
 
 // markSuspect returns a request's data with those marked that do not continue their last good copies.

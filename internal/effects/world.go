@@ -68,6 +68,10 @@ type Options struct {
 	// configuration; "" where it is none.
 	ScheduledOn string
 	Now         func() time.Time
+	// MaxAges has the max_age of each backup block.
+	MaxAges map[string]time.Duration
+	// OnStored is called with each backup that was made in a repository, or copied into it. It may be nil.
+	OnStored func(repository string, b *state.Backup)
 	// Isolated is set where Pool enters a sandbox: all definitions and volumes pass the filter of a drill.
 	Isolated bool
 }

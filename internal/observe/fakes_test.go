@@ -275,6 +275,11 @@ type fakeRepository struct {
 
 func (r *fakeRepository) URL() string { return "file:///shown" }
 
+func (r *fakeRepository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
+	list, err := r.List(ctx)
+	return list, nil, err
+}
+
 func (r *fakeRepository) List(ctx context.Context) ([]state.Backup, error) {
 	if r.list != nil {
 		if err := r.list(ctx); err != nil {

@@ -89,7 +89,7 @@ type engineAPI interface {
 // repositoryAPI is one cluster's part of a repository.
 type repositoryAPI interface {
 	URL() string // without credentials
-	List(ctx context.Context) ([]state.Backup, error)
+	ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error)
 	Proofs(ctx context.Context) ([]state.Proof, error)
 	ReadLock(ctx context.Context) (*state.Lock, error)
 	// FirstUse tells where a file:// repository would begin that was never used.

@@ -24,6 +24,7 @@ func (l *look) repository(parent context.Context, d schema.Repository) state.Rep
 		r.URL = got.URL
 	}
 	if got.Looked == state.Present {
+		r.Absences = got.Absences
 		r.Looked, r.Backups, r.Lock, r.Proofs = got.Looked, got.Backups, got.Lock, got.Proofs
 		r.FirstUse, r.NoConditionalWrites, r.Room = got.FirstUse, got.NoConditionalWrites, got.Room
 	}
@@ -71,7 +72,7 @@ func (l *look) list(ctx context.Context, d schema.Repository) (r state.Repositor
 	}
 	defer func() { err = errors.Join(err, repository.Close()) }()
 	r.URL = repository.URL()
-	if r.Backups, err = repository.List(ctx); err != nil {
+	if r.Backups, r.Absences, err = repository.ListWithAbsences(ctx); err != nil {
 		return r, err
 	}
 	r.Looked = state.Present

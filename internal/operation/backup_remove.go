@@ -88,9 +88,13 @@ func (s *Session) removeFrom(ctx context.Context, r *removal, repo *repository.R
 			return err
 		}
 		if full {
-			return s.removeWithoutRoom(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
+			err := s.removeWithoutRoom(ctx, repo, &r.backup, lock.Options{Run: run, FindDead: true})
+			repo.NoteRemoval(ctx, id, state.AbsenceRemoved, err)
+			return err
 		}
-		if err := repo.Remove(ctx, id); err != nil {
+		err := repo.Remove(ctx, id)
+		repo.NoteRemoval(ctx, id, state.AbsenceRemoved, err)
+		if err != nil {
 			return err
 		}
 		s.pruneSnapshots(ctx, repo)

@@ -95,7 +95,8 @@ func (s *Session) RunBackup(ctx context.Context, opts BackupRunOptions) error {
 	finishUpkeep := s.limitUpkeep(opts, began)
 	err := s.backupRun(ctx, opts, began)
 	finishUpkeep()
-	if len(opts.Only) > 0 { // it is not the block's run, of which messages, heartbeats and metrics report
+	s.recordCensus(ctx, false) // of a run that has made no backup
+	if len(opts.Only) > 0 {    // it is not the block's run, of which messages, heartbeats and metrics report
 		return err
 	}
 	run := endedRun(began, s.Now(), err == nil)

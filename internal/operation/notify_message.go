@@ -36,6 +36,7 @@ func (s *Session) runReport(e hookEvent) (r verdict.Night) {
 			failure.Code, failure.Node = e.Code, e.where
 		}
 		r.Flaws, r.Unjudged = append([]verdict.Flaw{failure}, s.storages.flaws(e.Backup, false)...), true
+		r.Flaws = append(r.Flaws, lists.Filter(v.Alarms(e.Backup), func(f verdict.Flaw) bool { return f.Kind == verdict.Vanished })...)
 		return r
 	}
 	r.Flaws, r.Unjudged = v.Alarms(e.Backup), s.cfg.Backup(e.Backup).Applications != nil && !v.cluster.Usable()

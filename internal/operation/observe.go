@@ -33,6 +33,7 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, seenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
 	o.Manifests = &s.manifests
 	o.Drilled = s.drilled
+	earlier := s.readCensus()
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)
 	if err == nil && s.followMove(ctx, st) {
 		st, err = observe.Read(ctx, s.cfg, s.pool, o)
@@ -62,6 +63,7 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 		if isLost || slices.ContainsFunc(st.Repositories, looksEmptied) {
 			s.suggestAsOfOnce(ctx)
 		}
+		s.takeCensus(earlier, st.Repositories)
 		s.compareValues(st)
 		s.locateOldSchedules(ctx, st)
 		s.compareLogins(ctx, st)

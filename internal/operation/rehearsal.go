@@ -57,7 +57,7 @@ func neededNodes(cfg *schema.Config, b *schema.Backup) (names []string) {
 }
 
 // rehearse tries on a schedule's host what its runs need, and writes a host.RehearsalResult. It takes no lock,
-// runs no hook, and records only the probe of its buckets.
+// runs no hook, and records only the probe of its buckets and which backups exist.
 func (s *Session) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	verdict, asked, err := host.ReadRehearsal(opts.Given)
 	if err != nil {
@@ -143,7 +143,11 @@ func (s *Session) tryRepository(ctx context.Context, b *schema.Backup, label, pr
 		return err
 	}
 	defer r.Close()
-	return r.TryStore(ctx)
+	if err := r.TryStore(ctx); err != nil {
+		return err
+	}
+	s.beginCensus(ctx, r)
+	return nil
 }
 
 // finding is something that a schedule lacks. The remedy is a sentence or more.

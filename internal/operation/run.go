@@ -49,6 +49,9 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 		s.inventoried = nil
 	}
 	result, err := apply.Start(ctx, s.ports(p), request)
+	if len(result.Backups) > 0 {
+		s.recordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
+	}
 	if result.IsRolledBack {
 		s.rollback = p.Rollback
 	}
@@ -229,8 +232,9 @@ func (s *Session) effects() effects.Options {
 		options.SkipsUpkeep = s.skipsUpkeep
 		o.Repositories[r.Name] = options
 	}
-	o.Direct = map[string]bool{}
+	o.Direct, o.MaxAges, o.OnStored = map[string]bool{}, map[string]time.Duration{}, s.countStored
 	for _, b := range s.cfg.Backups {
+		o.MaxAges[b.Name] = b.MaxAge
 		isDirect, isKnown := o.Direct[b.Repository]
 		if b.Incremental && s.AsOf == "" { // a host would read the present
 			o.Direct[b.Repository] = b.Direct && (isDirect || !isKnown)

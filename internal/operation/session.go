@@ -89,6 +89,7 @@ type Session struct {
 	inventoried *state.State
 
 	manifests repository.Manifests
+	censuses  censuses
 	storages  storageTrouble
 
 	triedLogins bool // see tryNewHosts

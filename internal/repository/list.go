@@ -27,13 +27,19 @@ const manifestLimit = 8 << 20
 // did not give the manifest, the Problem's code is diag.BackupUnread: nothing is known of
 // such a backup but its ID. A place without a manifest is no backup and is left out.
 func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
+	list, _, err := r.ListWithAbsences(ctx)
+	return list, err
+}
+
+// ListWithAbsences is List, and also returns the notes on absent backups.
+func (r *Repository) ListWithAbsences(ctx context.Context) ([]state.Backup, []state.Absence, error) {
 	objects, err := r.store.List(ctx, r.clusterPrefix())
 	if err != nil {
-		return nil, repoerr.Failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
+		return nil, nil, repoerr.Failed(r.url, "it can't be listed", "Which backups there are is unknown, which is not the same as none", "fix what the message names", err)
 	}
 	if len(objects) == 0 {
 		if err := store.CheckRoot(ctx, r.store, r.url); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	places, shared := r.byPlace(objects)
@@ -42,10 +48,10 @@ func (r *Repository) List(ctx context.Context) ([]state.Backup, error) {
 	list := r.readEach(call, places, shared)
 	r.noteLost(ctx, list)
 	if ctx.Err() != nil {
-		return nil, ctx.Err()
+		return nil, nil, ctx.Err()
 	}
 	sortNewestFirst(list)
-	return list, nil
+	return list, r.absencesIn(objects), nil
 }
 
 // byPlace divides the cluster's objects into those under each backup's ID, and the shared ones.

@@ -11,6 +11,9 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
+// QuickKept is how long a quick backup stays. It is measured up to the newest regular backup, so none goes while those fail.
+const QuickKept = 14 * 24 * time.Hour
+
 // KeepRules say how many backups stay. Each rule keeps by itself: what one of them keeps
 // stays, whatever the others say.
 type KeepRules struct {

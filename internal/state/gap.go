@@ -14,6 +14,7 @@ type Gap struct {
 }
 
 const (
+	clockSkew   = 5 * time.Minute
 	shortestGap = 36 * time.Hour
 	mostGaps    = 3 // so that retention also works where every interval is a gap
 )
@@ -56,7 +57,7 @@ func Misdated(backups []Backup, now time.Time) (ids []string) {
 		named = lists.AppendNew(named, backups[i].Misdated...)
 	}
 	for i := range backups {
-		if b := &backups[i]; b.TakenAt.Sub(now) > time.Hour || slices.Contains(named, b.ID) {
+		if b := &backups[i]; b.TakenAt.Sub(now) > clockSkew || slices.Contains(named, b.ID) {
 			ids = append(ids, b.ID)
 		}
 	}

@@ -48,6 +48,7 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	slices.Sort(names)
 	j.byBlock[n.Block.Name] = names
 	j.overdue(n, names)
+	j.vanished(n)
 	j.repositories(n)
 }
 

@@ -29,6 +29,7 @@ const (
 	Untaken    Kind = "untaken"    // no block has an applications block
 	Unmatched  Kind = "unmatched"  // include names no application
 	Room       Kind = "room"       // the storage is filling up
+	Vanished   Kind = "vanished"   // backups are gone that requeen did not remove
 	Retention  Kind = "retention"  // the block has no keep
 )
 

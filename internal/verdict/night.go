@@ -32,9 +32,9 @@ func Unloaded(cluster, block, cause, remedy string, now time.Time) Night {
 	return Night{Cluster: cluster, Block: block, Report: r, Flaws: []Flaw{r.Failed(block, cause, remedy)}, Unjudged: true, Now: now}
 }
 
-// IsWhole reports whether no application has a flaw. Only then is the heartbeat sent.
+// IsWhole reports whether no application has a flaw and no backup has vanished. Only then is the heartbeat sent.
 func (n Night) IsWhole() bool {
-	return !n.Unjudged && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" })
+	return !n.Unjudged && !slices.ContainsFunc(n.Flaws, func(f Flaw) bool { return f.State != "" || f.Kind == Vanished })
 }
 
 // History is what the runs of a block on one machine leave for the next one.

@@ -10,7 +10,7 @@ import (
 )
 
 // retainBeforeLosses marks the backups from before a recent change of data, and from before a loss whose alarm lasts.
-func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget []string, now time.Time) {
+func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
 	reasons, hasNewer := map[string]string{}, map[string]bool{}
 	for _, b := range slices.SortedFunc(slices.Values(backups), func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }) {
 		for _, c := range b.Changes {
@@ -22,7 +22,7 @@ func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget 
 			if d.LostSince != "" && !hasNewer[d.ID()] && !slices.Contains(forget, d.ID()) {
 				reasons[d.LostSince] = "the last before " + d.ID() + " lost data"
 			}
-			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing
+			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing && !slices.Contains(misdated, b.ID)
 		}
 	}
 	for i := range items {

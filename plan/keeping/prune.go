@@ -42,7 +42,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	var items []retention.Item
 	var backups []*state.Backup // of each item
 	stored := map[string]time.Time{}
-	l, kept := lineageOf(m, list), map[string]string{}
+	l, kept, misdated := lineageOf(m, list), map[string]string{}, state.Misdated(list, m.Now)
 	for _, c := range made {
 		items, stored[c.ID] = append(items, c.Item), c.Stored
 		backups = append(backups, &state.Backup{Data: c.Data})
@@ -53,6 +53,9 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 			continue
 		}
 		it := Item(m, b, rules.Forget)
+		if it.Fault == "" && slices.Contains(misdated, b.ID) {
+			it.Fault, it.Doubtful = "a clock that was ahead has dated it", true
+		}
 		mayBeInUse := b.Epoch != m.Epoch && m.Now.Sub(l[b.Epoch].Last) < branchKept && l.MayRun(b.Epoch)
 		if mayBeInUse && !it.Doubtful && b.ID > kept[b.Epoch] { // IDs begin with their time
 			kept[b.Epoch] = b.ID
@@ -69,7 +72,7 @@ func Judge(m cluster.Measure, rules document.KeepRules, list []state.Backup, mad
 	}
 	keepApart(items, backups)
 	inUse(items, stored, m.Now)
-	retainBeforeLosses(items, backups, rules.Forget, m.Now)
+	retainBeforeLosses(items, backups, rules.Forget, misdated, m.Now)
 	pinned(items, list)
 	lastOfBranch := slices.Collect(maps.Values(kept))
 	for i := range items {

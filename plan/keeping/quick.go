@@ -2,7 +2,6 @@ package keeping
 
 import (
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
@@ -10,9 +9,6 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
-
-// quickKept is how long a quick backup stays. It is measured up to the newest regular backup, so none goes while those fail.
-const quickKept = 14 * 24 * time.Hour
 
 // judgeQuick judges a block's quick backups. The keep rules do not see them, so they push no other backup out.
 func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forget []string) (verdicts []retention.Verdict) {
@@ -29,7 +25,7 @@ func judgeQuick(m cluster.Measure, l lineage.Lineage, list []state.Backup, forge
 			v.Reason = retention.Kept + "a saved plan or an interrupted run restores it"
 		case l.MayBelongToAnother(b.Epoch, m.Epoch, m.Now.Add(-branchKept)):
 			v.Reason = retention.Kept + ofAnother
-		case newest == nil || newest.TakenAt.Sub(b.TakenAt) < quickKept:
+		case newest == nil || newest.TakenAt.Sub(b.TakenAt) < retention.QuickKept:
 			v.Reason = retention.Kept + "a quick backup stays for 14 days"
 		case len(last) > 0:
 			v.For, v.Reason = retention.Sources(last), retention.Kept+"it has the last good copy of "+words.Some(last)

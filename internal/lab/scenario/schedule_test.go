@@ -40,6 +40,7 @@ func TestSchedule(t *testing.T) {
 	if torture() {
 		s.scheduledRunIsKilled("m1")
 	}
+	s.backupsVanish("m1", shared)
 	s.on("w1", readOnlyUnits)
 	s.reachesOthers("w1")
 	must(t, os.Rename(s.lab.Disk("m1", "repository"), s.lab.Disk("w1", "repository")))
@@ -108,16 +109,17 @@ func (s *swarm) shareRepository(node string) string {
 // lets the timer begin anew. A run that is under way ends first: systemd would start no second one.
 func (s *swarm) outdated(node string) {
 	s.t.Helper()
+	s.stopTimer(node)
+	s.discardBackups(filepath.Join(s.repository(), s.lab.Name()))
+	s.on(node, "systemctl start "+s.scheduleUnit()+".timer")
+}
+
+func (s *swarm) stopTimer(node string) {
+	s.t.Helper()
 	s.on(node, "systemctl stop "+s.scheduleUnit()+".timer")
 	s.eventually(3*time.Minute, "the last run to end", func() (bool, error) {
 		return slices.Contains([]string{"inactive", "failed"}, s.on(node, "systemctl show -P ActiveState "+s.scheduleUnit()+".service")), nil
 	})
-	old, err := filepath.Glob(filepath.Join(s.repository(), s.lab.Name(), "2*"))
-	must(s.t, err)
-	for _, dir := range old {
-		must(s.t, os.RemoveAll(dir))
-	}
-	s.on(node, "systemctl start "+s.scheduleUnit()+".timer")
 }
 
 // timerMakes waits for the timer's backup, and looks at all that tells of it.

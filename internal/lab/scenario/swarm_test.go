@@ -382,7 +382,7 @@ func (s *swarm) oneVerifiedBackup() backup {
 	entries, err := os.ReadDir(filepath.Join(s.repository(), s.lab.Name()))
 	must(s.t, err)
 	for _, e := range entries {
-		if e.Name() != list[0].ID && e.Name() != "lock" {
+		if e.Name() != list[0].ID && e.Name() != "lock" && e.Name() != "absent" {
 			s.t.Errorf("the repository holds %s beside the backup", e.Name())
 		}
 	}

@@ -3,6 +3,7 @@ package file
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -150,13 +151,28 @@ func (s *fileStore) remember() {
 	if s.seen == "" {
 		return
 	}
-	text := s.root + "\n" + mountOf(s.root) + "\n"
-	if have, err := os.ReadFile(s.memory()); err == nil && string(have) == text {
-		return
+	for file, text := range map[string]string{s.memory(): s.root + "\n" + mountOf(s.root) + "\n", s.inodeMemory(): inode(s.root)} {
+		if have, _ := os.ReadFile(file); string(have) != text && os.MkdirAll(s.seen, dirMode) == nil {
+			_ = os.WriteFile(file, []byte(text), fileMode)
+		}
 	}
-	if os.MkdirAll(s.seen, dirMode) == nil {
-		_ = os.WriteFile(s.memory(), []byte(text), fileMode)
+}
+
+func (s *fileStore) inodeMemory() string { return filepath.Join(s.seen, "."+filepath.Base(s.memory())) }
+
+// inode identifies a directory. It is empty for a missing one.
+func inode(dir string) string {
+	var st syscall.Stat_t
+	if syscall.Stat(dir, &st) != nil {
+		return ""
 	}
+	return fmt.Sprint(st.Dev, st.Ino)
+}
+
+// isSameDirectory reports whether the root is the very directory that was seen, and not a bare mount point.
+func (s *fileStore) isSameDirectory() bool {
+	seen, _ := os.ReadFile(s.inodeMemory())
+	return len(seen) > 0 && string(seen) == inode(s.root)
 }
 
 // expected is a place where the settings of this machine have a disk or a share.

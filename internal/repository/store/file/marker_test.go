@@ -172,7 +172,7 @@ func TestWhatAMountCoversIsNotTheRepository(t *testing.T) {
 	d.mkdir(d.dir)
 	d.backUp()
 	disk := filepath.Dir(d.dir)
-	notes, err := filepath.Glob(filepath.Join(d.machine, "seen", "*"))
+	notes, err := filepath.Glob(filepath.Join(d.machine, "seen", "[^.]*"))
 	if err != nil || len(notes) != 1 {
 		t.Fatal(notes, err)
 	}

@@ -1,0 +1,157 @@
+package operation
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/census"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/keeping"
+)
+
+// censuses holds what a command has seen in its repositories, until recordCensus saves it.
+type censuses struct {
+	mu      sync.Mutex
+	pending map[string]pendingCensus // by the repository's name
+}
+
+type pendingCensus struct {
+	history census.History
+	seen    state.Repository
+}
+
+const censusTime = 2 * time.Minute
+
+func (s *Session) censusFile(name string) string {
+	sum := sha256.Sum256([]byte(s.cfg.Repository(name).URL))
+	return filepath.Join(s.journal, fmt.Sprintf("census:%s:%x.json", s.cfg.Cluster.Name, sum[:8]))
+}
+
+func (s *Session) keepRules() census.Rules {
+	rules := census.Rules{}
+	for _, b := range s.cfg.Backups {
+		if b.Keep != nil {
+			rules[b.Name] = keeping.Rules(b.Keep)
+		}
+	}
+	return rules
+}
+
+// readCensus returns what this machine saw earlier, by repository. Call it before the listing: a concurrent run
+// may record a backup that the listing lacks.
+func (s *Session) readCensus() map[string]census.History {
+	earlier := map[string]census.History{}
+	for _, r := range s.cfg.Repositories {
+		if r.AsOf == "" && s.drilled == nil && s.journal != "" {
+			var h census.History
+			text, _ := os.ReadFile(s.censusFile(r.Name))
+			_ = json.Unmarshal(text, &h) // without the file, only the repository's notes count
+			earlier[r.Name] = h
+		}
+	}
+	return earlier
+}
+
+// takeCensus enters the vanished backups into an observation. A repository that can't be listed keeps its earlier losses.
+func (s *Session) takeCensus(earlier map[string]census.History, observed []state.Repository) {
+	s.censuses.mu.Lock()
+	defer s.censuses.mu.Unlock()
+	if s.censuses.pending == nil {
+		s.censuses.pending = map[string]pendingCensus{}
+	}
+	for i, r := range observed {
+		h, isCounted := earlier[r.Name]
+		if isCounted && r.Looked == state.Present {
+			h = h.Next(&r, s.keepRules(), s.Now())
+			s.censuses.pending[r.Name] = pendingCensus{h, r}
+		}
+		if len(h) > 0 {
+			observed[i].Lost = h[0].Lost()
+		}
+	}
+}
+
+// countStored adds a backup that was made or copied since the last observation.
+func (s *Session) countStored(name string, b *state.Backup) {
+	s.censuses.mu.Lock()
+	defer s.censuses.mu.Unlock()
+	if p, isPending := s.censuses.pending[name]; isPending {
+		p.history[0].Add(b, s.Now())
+		for id, e := range p.history[0].Backups { // one time for -as-of, which includes the new backup
+			if !e.IsLost {
+				e.SeenAt = s.Now()
+				p.history[0].Backups[id] = e
+			}
+		}
+	}
+}
+
+// recordCensus saves the censuses on this machine, and notes the losses in the repositories for other machines.
+func (s *Session) recordCensus(ctx context.Context, acceptsLoss bool) {
+	s.censuses.mu.Lock()
+	defer s.censuses.mu.Unlock()
+	for name, p := range s.censuses.pending {
+		if r := s.cfg.Repository(name); r == nil || r.AsOf != "" {
+			continue
+		}
+		if err := errors.Join(s.noteLosses(ctx, p, acceptsLoss), s.writeCensus(name, p.history)); err != nil {
+			s.warnOf("The list of the backups in repository "+name+" could not be recorded", err)
+		}
+	}
+	s.censuses.pending = nil
+}
+
+// beginCensus records the backups that a schedule's first run should find. If that fails, the run begins the census.
+func (s *Session) beginCensus(ctx context.Context, repo *repository.Repository) {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	earlier := s.readCensus()[repo.Name()]
+	if backups, absences, err := repo.ListWithAbsences(ctx); err == nil {
+		_ = s.writeCensus(repo.Name(), earlier.Next(&state.Repository{Backups: backups, Absences: absences}, s.keepRules(), s.Now()))
+	}
+}
+
+func (s *Session) writeCensus(name string, h census.History) error {
+	text, err := json.Marshal(h)
+	if err := errors.Join(err, os.MkdirAll(s.journal, 0o700)); err != nil {
+		return err
+	}
+	return atomicfile.Write(s.censusFile(name), text)
+}
+
+func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bool) error {
+	name, lost := p.seen.Name, p.history[0].Lost()
+	if len(lost)+len(p.seen.Absences) == 0 || s.interrupted {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, censusTime)
+	defer cancel()
+	repo, err := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	if !isAccepted || len(lost) == 0 {
+		return repo.UpdateAbsences(ctx, &p.seen, lost)
+	}
+	for i := range lost {
+		lost[i].Cause = state.AbsenceRemoved
+	}
+	if err := repo.UpdateAbsences(ctx, &p.seen, lost); err != nil {
+		return err
+	}
+	s.tell("Accepted (%s): repository %q has lost %s.\n", diag.BackupsVanished, name, words.Count(len(lost), "backup", "backups"))
+	s.inventoried = nil // the verdict needs a new observation
+	return nil
+}

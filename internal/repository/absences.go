@@ -1,0 +1,81 @@
+package repository
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/repository/layout"
+	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/repository/wait"
+	"github.com/requeen/requeen/internal/state"
+)
+
+const (
+	// absentDir has the notes on absent backups. A note's name says all, so the listing of the backups reads it.
+	absentDir = "absent/"
+	// prunedNotes is how many notes of retention stay.
+	prunedNotes = 100
+)
+
+func (r *Repository) absenceKey(a state.Absence) string {
+	return r.clusterPrefix() + absentDir + a.SeenAt.UTC().Format(state.IDTime) + "." + a.ID + "." + a.Cause
+}
+
+// absencesIn returns the notes in a listing, the oldest first.
+func (r *Repository) absencesIn(objects []store.Object) (list []state.Absence) {
+	for _, o := range objects {
+		parts := strings.Split(strings.TrimPrefix(o.Key, r.clusterPrefix()+absentDir), ".")
+		if at, err := time.Parse(state.IDTime, parts[0]); err == nil && len(parts) == 3 && layout.IsBackup(parts[1]) {
+			list = append(list, state.Absence{ID: parts[1], Cause: parts[2], SeenAt: at})
+		}
+	}
+	slices.SortStableFunc(list, func(a, b state.Absence) int { return a.SeenAt.Compare(b.SeenAt) })
+	return list
+}
+
+func (r *Repository) noteAbsence(ctx context.Context, a state.Absence) error {
+	return store.WriteAll(ctx, r.store, r.absenceKey(a), []byte(a.Cause+"\n"))
+}
+
+// NoteRemoval records for all machines that requeen removed a backup. failure is the removal's error, after
+// which the backup may still exist. A note that can't be written costs at most a false alarm.
+func (r *Repository) NoteRemoval(ctx context.Context, id, cause string, failure error) {
+	ctx, cancel := wait.Cleanup(ctx)
+	defer cancel()
+	if failure != nil {
+		if _, err := r.get(ctx, id); !errors.Is(err, repoerr.ErrNotFound) {
+			return
+		}
+	}
+	_ = r.noteAbsence(ctx, state.Absence{ID: id, Cause: cause, SeenAt: r.clock.Now()})
+}
+
+// UpdateAbsences writes those of the wanted notes that an observation lacks, and removes its outdated ones.
+func (r *Repository) UpdateAbsences(ctx context.Context, seen *state.Repository, wanted []state.Absence) error {
+	has := func(list []state.Absence, a state.Absence) bool {
+		return slices.ContainsFunc(list, func(o state.Absence) bool { return o.ID == a.ID && o.Cause == a.Cause })
+	}
+	for _, a := range lists.Filter(wanted, func(a state.Absence) bool { return !has(seen.Absences, a) }) {
+		if err := r.noteAbsence(ctx, a); err != nil {
+			return err
+		}
+	}
+	pruned := 0
+	for _, a := range slices.Backward(seen.Absences) {
+		isOutdated := a.Cause == state.AbsenceLost && !has(wanted, a)
+		if a.Cause == state.AbsencePruned {
+			pruned++
+			isOutdated = pruned > prunedNotes
+		}
+		isBack := slices.ContainsFunc(seen.Backups, func(b state.Backup) bool { return b.ID == a.ID && b.Problem == nil })
+		if (isOutdated || isBack) && r.store.Remove(ctx, r.absenceKey(a)) != nil {
+			break // the storage may forbid deletions
+		}
+	}
+	return nil
+}
