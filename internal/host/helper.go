@@ -169,6 +169,12 @@ func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKin
 		return "", &HelperError{Node: h.Target().Name, Helper: f.path, Err: err}
 	}
 	dir := h.pool.stateDir()
+	path := fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12])
+	own, _ := os.Stat(f.path) // nil is the same as no file
+	there, _ := os.Stat(path)
+	if h.Target().Local && os.SameFile(own, there) && os.Chtimes(path, time.Time{}, time.Now()) == nil { // as in a schedule's run
+		return path, nil
+	}
 	err := h.Run(ctx, ssh.Command{Script: helperLook, Args: []string{dir, f.sum, kind.name}, Root: true})
 	var exit *ssh.ExitError
 	missing := errors.As(err, &exit) && exit.Status == statusHelperWanted
@@ -180,7 +186,7 @@ func (h *Host) ensureProgram(ctx context.Context, f *helperFile, kind programKin
 			return "", err
 		}
 	}
-	return fmt.Sprintf("%s/%s-%s", dir, kind.name, f.sum[:12]), nil
+	return path, nil
 }
 
 func (h *Host) putProgram(ctx context.Context, dir string, f *helperFile, kind programKind) error {

@@ -104,13 +104,13 @@ wait_run() { # ID
 	r=$dir/runs/$1
 	[ -f "$r/status" ] && [ "$(systemctl is-active "requeen-backup-$1.service" 2>/dev/null)" = active ] || return 0
 	n=0
-	while [ $n -lt 20 ]; do
+	while [ $n -lt 100 ]; do
 		while IFS=' ' read -r phase _; do last=$phase; done <"$r/status"
 		case $last in
 		prepared | begun | copying | stopping | stopped | copied) ;;
 		*) return 0 ;;
 		esac
 		n=$((n + 1))
-		sleep 0.25
+		sleep 0.05
 	done
 }
