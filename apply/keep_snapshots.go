@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
 )
 
 // pruneSnapshots removes the incremental data that no backup needs. What it leaves only takes room, so it fails no step.
@@ -28,7 +29,10 @@ func (t *task) pruneSnapshots(ctx context.Context, released bool) {
 
 // tidyAfter follows an incremental backup, whose block may have no keep rules and so no step that prunes.
 func (t *task) tidyAfter(ctx context.Context, b state.Backup) {
-	if slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+	prunesLater := slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.PruneBackups && s.Repository == t.step.Repository && s.ID > t.step.ID
+	})
+	if !prunesLater && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
 		t.pruneSnapshots(ctx, false)
 	}
 }

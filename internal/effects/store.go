@@ -141,7 +141,8 @@ func telling(progress func(ports.StoreProgress)) func(*repository.Options) {
 // identity may open with another of its recipients' and is kept: status goes on
 // to say that nobody opened it.
 func (w *World) openBack(ctx context.Context, repo *repository.Repository, b *state.Backup, unlockKey []byte, progress func(ports.StoreProgress)) {
-	if w.o.Repositories[repo.Name()].IdentityFile == "" {
+	identity := w.o.Repositories[repo.Name()].IdentityFile
+	if _, err := os.Stat(identity); identity == "" || err != nil && !b.PlainStored { // as on a schedule's host
 		return
 	}
 	progress(ports.StoreProgress{Stage: "open"})

@@ -46,8 +46,9 @@ type Options struct {
 	Usage bool
 	// SeenRepositories is repository.Options.Seen.
 	SeenRepositories string
-	// Manifests is repository.Options.Manifests.
+	// Manifests and Upkeep are those of repository.Options.
 	Manifests *repository.Manifests
+	Upkeep    repository.Upkeep
 	// Drilled stands in for the repository's listing, and counts as a backup of the observed swarm: that of a sandbox.
 	Drilled *state.Backup
 	// TryLocks finds out of storages that were never used whether they can hold a lock,

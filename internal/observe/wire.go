@@ -81,7 +81,7 @@ func openRepository(ctx context.Context, cluster string, d schema.Repository, o 
 	r, err := repository.Open(ctx, repository.Options{
 		Name: d.Name, URL: d.URL, AsOf: d.AsOf, Cluster: cluster,
 		Recipients: d.Recipients, Plaintext: d.Plaintext, IdentityFile: d.Identity,
-		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests,
+		VerifyKeys: d.VerifyKeys, Seen: o.SeenRepositories, Manifests: o.Manifests, Upkeep: o.Upkeep,
 	})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ func (s *Session) observeHolders(ctx context.Context) (*state.State, error) {
 // look is Observe with options that say what else is looked at.
 func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, error) {
 	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, seenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
-	o.Manifests = &s.manifests
+	o.Manifests, o.Upkeep = &s.manifests, s.upkeep
 	o.Drilled = s.drilled
 	earlier := s.readCensus()
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)

@@ -229,7 +229,7 @@ func (s *Session) effects() effects.Options {
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
 		options := repositoryOptions(s.cfg, r, s.journal)
-		options.SkipsUpkeep = s.skipsUpkeep
+		options.Upkeep = s.upkeep
 		o.Repositories[r.Name] = options
 	}
 	o.Direct, o.MaxAges, o.OnStored = map[string]bool{}, map[string]time.Duration{}, s.countStored

@@ -1,7 +1,8 @@
 package operation
 
 import (
-	"slices"
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -9,38 +10,35 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-func TestUpkeepIsDaily(t *testing.T) {
-	hourly := &schema.Schedule{Every: time.Hour}
-	for name, c := range map[string]struct {
-		schedule     *schema.Schedule
-		isByHand     bool
-		runs, failed int
-		want         []int // the runs with upkeep
-	}{
-		"hourly":               {schedule: hourly, runs: 49, want: []int{0, 24, 48}},
-		"the first runs fail":  {schedule: hourly, runs: 24, failed: 2, want: []int{0, 1, 2}},
-		"by hand":              {schedule: hourly, isByHand: true, runs: 2, want: []int{0, 1}},
-		"nightly, started too": {schedule: &schema.Schedule{At: "03:10"}, runs: 2, want: []int{0, 1}},
-	} {
-		cfg := &schema.Config{Repositories: []schema.Repository{{Name: "nas"}}, Backups: []schema.Backup{{Name: "state", Schedule: c.schedule}}}
-		journal, opts := t.TempDir(), BackupRunOptions{Name: "state"}
-		if !c.isByHand {
-			opts.Last = "last"
+func scheduledSession(journal string, schedule schema.Schedule) *Session {
+	return &Session{journal: journal, cfg: &schema.Config{Repositories: []schema.Repository{{Name: "nas"}}, Backups: []schema.Backup{{Name: "state", Schedule: &schedule}}}}
+}
+
+func TestRunsByHandAndNightlyRunsDoAllUpkeep(t *testing.T) {
+	for last, schedule := range map[string]schema.Schedule{"": {Every: time.Hour}, "last": {At: "03:10"}} {
+		s := scheduledSession(t.TempDir(), schedule)
+		s.limitUpkeep(BackupRunOptions{Name: "state", Last: last}, time.Now())()
+		if upkeep := s.effects().Repositories["nas"].Upkeep; upkeep != "" {
+			t.Errorf("%+v: %s", schedule, upkeep)
 		}
-		var got []int
-		for run := range c.runs {
-			s := &Session{cfg: cfg, journal: journal}
-			finish := s.limitUpkeep(opts, time.Date(2026, 3, 1, run, 59, 59, 0, time.UTC).In(time.FixedZone("", 5*3600)))
-			if !s.effects().Repositories["nas"].SkipsUpkeep {
-				got = append(got, run)
+	}
+}
+
+func TestUpkeepBeginsAnewEachDay(t *testing.T) {
+	journal := t.TempDir()
+	for run := range 49 {
+		s, began := scheduledSession(journal, schema.Schedule{Every: time.Hour}), time.Date(2026, 3, 1, run, 59, 59, 0, time.UTC).In(time.FixedZone("", 5*3600))
+		finish := s.limitUpkeep(BackupRunOptions{Name: "state", Last: "last"}, began)
+		if copies, _ := filepath.Glob(filepath.Join(journal, ".upkeep", "state", "*", "copies", "*")); len(copies) != min(run%24, 1) {
+			t.Fatalf("run %d begins with %q", run, copies)
+		}
+		if hasFailed := run == 5; !hasFailed {
+			file := filepath.Join(s.effects().Repositories["nas"].Upkeep.Copies(), began.Format("15"))
+			if os.WriteFile(file, nil, 0o600) != nil || os.Chtimes(file, began, began) != nil {
+				t.Fatal("can't write", file)
 			}
-			if run >= c.failed {
-				s.made = []state.Backup{{Backup: "state", Kind: state.KindRegular}}
-			}
-			finish()
+			s.made = []state.Backup{{Backup: "state", Kind: state.KindRegular}}
 		}
-		if !slices.Equal(got, c.want) {
-			t.Errorf("%s: the runs %v do the upkeep, want %v", name, got, c.want)
-		}
+		finish()
 	}
 }

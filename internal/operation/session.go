@@ -59,7 +59,7 @@ type Session struct {
 	only     string          // the backup block that this command makes a backup of, "" for none
 	// scheduledOn is the node whose schedule this run is, "" where it is none.
 	scheduledOn string
-	skipsUpkeep bool // see limitUpkeep
+	upkeep      repository.Upkeep // see limitUpkeep
 
 	safetyWarnings []state.Problem // see probeDaily
 

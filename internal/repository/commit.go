@@ -77,6 +77,7 @@ func (w *Writer) commit(ctx context.Context, data []byte) error {
 
 // complete looks once more that what was put, and nothing else of a backup, is there.
 func (w *Writer) complete(ctx context.Context) error {
+	store.Refresh(ctx, w.repo.store, w.repo.clusterPrefix())
 	if err := w.lostLock(ctx); err != nil {
 		return err
 	}

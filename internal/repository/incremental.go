@@ -19,6 +19,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -241,6 +242,7 @@ func (in *Incremental) snapshot(added restic.Added, err error) (state.Snapshot, 
 
 // PutAhead checks a snapshot, and makes it a part of a backup that is still to be made, as Repository.PutAhead does.
 func (in *Incremental) PutAhead(ctx context.Context, id string, s state.Snapshot) (state.StoredObject, error) {
+	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
 	err := in.noteDamage(ctx, in.restic.Check(ctx, s.ID))
 	if in.restic.Recent = nil; err != nil {
 		return state.StoredObject{}, in.repo.resticFailed("checking the new snapshot of "+in.node, err)

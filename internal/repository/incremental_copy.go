@@ -55,7 +55,7 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	if err != nil {
 		return err
 	}
-	if err := target.Set(ctx, restic.Uploading, "a copy"); err != nil {
+	if err := r.markUpload(ctx, target, "a copy"); err != nil {
 		return err
 	}
 	if marks.Has(restic.Foreign) || !r.takesAsIs(*h.backup) {
@@ -69,8 +69,13 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	if err := target.Copy(ctx, source, h.object.Snapshot.ID, reads); err != nil {
 		return err
 	}
-	_, err = r.readBack(ctx, target, h.object.Snapshot.ID, r.dailyShares())
-	return err
+	if err := cmp.Or(target.Damage(ctx), target.Holds(ctx, h.object.Snapshot.ID)); err != nil {
+		return target.NoteDamage(ctx, err)
+	}
+	return r.daily("read "+target.Prefix, func() error {
+		_, err := target.ReadBack(ctx, r.clock.Now(), sharesOfNight, r.opts.Reads)
+		return target.NoteDamage(ctx, err)
+	})
 }
 
 // isForeign reports whether earlier recipients may know the password of an object.

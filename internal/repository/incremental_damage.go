@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -112,6 +113,7 @@ func (in *Incremental) noteDamage(ctx context.Context, err error) error {
 
 // IsDamaged reports, after an upload has failed, whether the restic repository is damaged. OpenIncremental then begins a new one.
 func (in *Incremental) IsDamaged(ctx context.Context) bool {
+	store.Forget(in.repo.store, in.restic.Prefix)
 	err := in.restic.Damage(ctx)
 	if err == nil {
 		err = in.noteDamage(ctx, in.restic.CheckAll(ctx, []string{in.Parent}))
@@ -122,12 +124,22 @@ func (in *Incremental) IsDamaged(ctx context.Context) bool {
 // ReadShare reads the night's share of the restic repository in which a node has its newest backup, before the next
 // backup builds on it. Damage is recorded, and is no error.
 func (r *Repository) ReadShare(ctx context.Context, node string) error {
-	if r.opts.SkipsUpkeep {
-		return nil
+	if err := r.daily("read "+node, func() error { return r.readShare(ctx, node) }); !errors.Is(err, errNoShare) {
+		return err
 	}
+	return nil
+}
+
+// errNoShare leaves the share to the next run: a storage that fails shows no backup either.
+var errNoShare = errors.New("the node has no backup")
+
+func (r *Repository) readShare(ctx context.Context, node string) error {
 	_, o, found := r.newestSnapshot(ctx, func(h holder) bool { return h.node() == node })
 	repo := r.restic(o.Snapshot.Repository, "")
-	if !found || errors.Is(repo.Damage(ctx), restic.ErrDamaged) {
+	if !found {
+		return errNoShare
+	}
+	if errors.Is(repo.Damage(ctx), restic.ErrDamaged) {
 		return nil
 	}
 	_, err := repo.ReadBack(ctx, r.clock.Now(), sharesOfNight, r.opts.Reads)

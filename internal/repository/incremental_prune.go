@@ -74,7 +74,7 @@ type pruning struct {
 // has to wait, and what is damaged.
 func (r *Repository) PruneSnapshots(ctx context.Context, released bool) (notes []string, _ error) {
 	p := &pruning{Repository: r, released: released, now: r.clock.Now(), needs: map[string]need{}, ahead: map[string]bool{}}
-	if err := p.run(ctx); err != nil {
+	if err := r.daily(fmt.Sprint("prune ", released), func() error { return p.run(ctx) }); err != nil {
 		return p.notes, repoerr.Failed(r.url, "data that no backup needs can't be removed", "They take room, and no backup is harmed",
 			"fix what the message names; the next removal of a backup tries again", err)
 	}
@@ -191,14 +191,11 @@ func (p *pruning) isInUse(name string, c restic.Contents) bool {
 func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents) error {
 	repo, n := p.restic(name, ""), p.needs[name]
 	strays := len(c.Unneeded(n.kept()))
-	hasManyStrays := strays >= strayLimit && !p.opts.SkipsUpkeep
-	if isDue := hasManyStrays || p.released && (strays > 0 || c.IsHalfPruned()); !isDue {
+	if isDue := strays >= strayLimit || p.released && (strays > 0 || c.IsHalfPruned()); !isDue {
 		return nil
 	}
 	err := repo.Release(ctx, c, n.kept())
-	// The day's first run prunes only if it deletes a backup, so the wait needs a limit of its own.
-	mayWait := p.opts.SkipsUpkeep && !c.WasReleasedBefore(p.now.Add(-24*time.Hour))
-	if err != nil || mayWait {
+	if err != nil {
 		return err
 	}
 	if repo.Password = p.anyPassword(ctx, n.holders); repo.Password == "" {
@@ -268,6 +265,9 @@ func (r *Repository) finishUploads(ctx context.Context, stored []state.StoredObj
 	for _, o := range stored {
 		if o.InRestic() {
 			repo := r.restic(o.Snapshot.Repository, "")
+			if marks, err := repo.Marks(ctx); err == nil && !marks.Has(restic.Uploading) { // a bucket would keep a delete marker
+				continue
+			}
 			if err := repo.Clear(ctx, restic.Uploading); err != nil {
 				r.retireIfRetained(ctx, repo, err)
 			}

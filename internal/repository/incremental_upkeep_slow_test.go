@@ -3,61 +3,93 @@
 package repository
 
 import (
+	"context"
+	"errors"
+	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
-	"time"
+
+	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
-func TestOneOf24RunsReadsBackAndPrunes(t *testing.T) {
+func TestReadBackAndPruningAreDaily(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 1)
-	for run := 1; run <= 24; run++ {
-		isNewDay, hasRead := run == 24, false
-		n.opts.SkipsUpkeep, n.opts.Reads = !isNewDay, func(int64) { hasRead = true }
-		succeeds(t, n.ReadShare(ctx, "w1"))
-		if n.opts.Reads = nil; hasRead != isNewDay {
-			t.Errorf("run %d reads back: %v", run, hasRead)
+	var reading, pruning []int
+	newest := 1
+	for run := range 5 {
+		if isNewDay := run%4 == 0; isNewDay {
+			n.opts.Upkeep = Upkeep(t.TempDir())
 		}
-		n.backUp(run + 1)
-		succeeds(t, n.Remove(ctx, night(run)))
+		n.opts.Reads = func(int64) { reading = append(reading, run) }
+		succeeds(t, n.ReadShare(ctx, "w1"))
+		if n.opts.Reads = nil; run < 2 { // these runs fail after the read-back
+			continue
+		}
+		newest++
+		n.backUp(newest)
+		succeeds(t, n.Remove(ctx, night(newest-1)))
 		before := n.files("index/*")
-		n.prune()
-		if hasPruned := !slices.Equal(before, n.files("index/*")); hasPruned != isNewDay {
-			t.Errorf("run %d prunes: %v", run, hasPruned)
+		if n.prune(); !slices.Equal(before, n.files("index/*")) {
+			pruning = append(pruning, run)
 		}
 	}
+	if reading = slices.Compact(reading); !slices.Equal(reading, []int{0, 4}) || !slices.Equal(pruning, []int{2, 4}) {
+		t.Errorf("the runs %v read back, and %v prune", reading, pruning)
+	}
 	n.holdsNights(1)
-	n.restores(25, rowsOf(25))
+	n.restores(newest, rowsOf(newest))
 }
 
-func TestReleasedDataWaitADayAtMostForUpkeep(t *testing.T) {
+// unlisted is a storage that fails to list names.
+type unlisted struct{ store.Store }
+
+func (unlisted) Names(context.Context, string) ([]string, error) { return nil, io.ErrUnexpectedEOF }
+
+func TestUpkeepThatFailsIsRepeated(t *testing.T) {
 	t.Parallel()
 	n := newNights(t, 2)
-	n.opts.SkipsUpkeep = true
 	succeeds(t, n.Remove(ctx, night(1)))
-	n.prune()
-	succeeds(t, os.Chtimes(n.files("requeen-released")[0], time.Time{}, time.Now().Add(-23*time.Hour)))
-	n.prune()
-	n.holdsNights(2)
-	n.after(2 * time.Hour)
+	good, hasRead := n.store, false
+	n.store, n.opts.Upkeep, n.opts.Reads = unlisted{good}, Upkeep(t.TempDir()), func(int64) { hasRead = true }
+	_ = n.ReadShare(ctx, "w1")
+	_, _ = n.PruneSnapshots(ctx, true)
+	n.store = good
+	if succeeds(t, n.ReadShare(ctx, "w1")); !hasRead {
+		t.Error("the day's share is not read")
+	}
 	n.prune()
 	n.holdsNights(1)
 }
 
-func TestACopyWithoutUpkeepChecksOnlyItsSnapshot(t *testing.T) {
+func TestLocalCopiesHideNoDamage(t *testing.T) {
 	t.Parallel()
-	from := newNights(t, 1)
-	to := from.elsewhere(true)
-	to.opts.SkipsUpkeep = true
-	succeeds(t, to.copyFrom(from, 1))
-	to.restores(1, rowsOf(1))
-	repo, id := to.restic(to.last.Snapshot.Repository, ""), to.last.Snapshot.ID
-	if share, err := to.readBack(ctx, repo, id, to.dailyShares()); err != nil || share.Bytes > 0 {
-		t.Errorf("%+v, %v", share, err)
+	n := newNights(t, 0)
+	bucket, copies := newMemoryStore("place/"), t.TempDir()
+	n.store = store.Cached(bucket, copies)
+	stored := n.backUp(1)
+	repo := n.restic(stored.Snapshot.Repository, n.password)
+	check := func() error { // as PutAhead does
+		store.Refresh(ctx, n.store, repo.Prefix)
+		return repo.Check(ctx, stored.Snapshot.ID)
 	}
-	succeeds(t, os.Remove(to.files("snapshots/*")[0]))
-	if _, err := to.readBack(ctx, repo, id, to.dailyShares()); err == nil {
-		t.Error("a missing snapshot passes")
+	objects, err := bucket.List(ctx, repo.Prefix)
+	succeeds(t, errors.Join(err, check()))
+	if files, _ := os.ReadDir(copies); len(files) < len(objects)-1 {
+		t.Fatalf("%d copies of %d objects", len(files), len(objects))
+	}
+	for _, o := range objects {
+		good, err := store.ReadAll(ctx, bucket, o.Key, o.Size)
+		succeeds(t, errors.Join(err, store.WriteAll(ctx, bucket, o.Key, make([]byte, o.Size))))
+		if strings.Contains(o.Key, "/data/") { // the bytes of a pack are for the read-back
+			succeeds(t, bucket.Remove(ctx, o.Key))
+		}
+		if err := check(); !errors.Is(err, restic.ErrDamaged) {
+			t.Errorf("%s: %v", o.Key, err)
+		}
+		succeeds(t, store.WriteAll(ctx, bucket, o.Key, good))
 	}
 }

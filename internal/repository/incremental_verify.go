@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/restic"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -37,14 +38,6 @@ func sharesOfNight(bytes int64) int64 {
 		n *= 2
 	}
 	return n
-}
-
-// dailyShares returns sharesOfNight, or nil if an earlier run has read the day's share.
-func (r *Repository) dailyShares() func(int64) int64 {
-	if r.opts.SkipsUpkeep {
-		return nil
-	}
-	return sharesOfNight
 }
 
 // SnapshotCheck is what a check has proved of a source that restic holds.
@@ -165,12 +158,12 @@ func (r *Repository) verifySnapshot(ctx context.Context, repo restic.Repository,
 }
 
 // readBack checks a snapshot's file and the day's share of its restic repository. Damage that was found
-// earlier counts, since it may lie in another share. With nil for shares, no share is read.
+// earlier counts, since it may lie in another share.
 func (r *Repository) readBack(ctx context.Context, repo restic.Repository, snapshot string, shares func(int64) int64) (share restic.Share, err error) {
 	if err = repo.Damage(ctx); err == nil {
 		err = repo.Holds(ctx, snapshot)
 	}
-	if err == nil && shares != nil {
+	if err == nil {
 		share, err = repo.ReadBack(ctx, r.clock.Now(), shares, r.opts.Reads)
 	}
 	return share, repo.NoteDamage(ctx, err)
@@ -203,6 +196,8 @@ func (r *Repository) holdsAhead(ctx context.Context, o state.StoredObject) error
 // resume reports whether the node can go on with its restic repository, and marks the start of an upload.
 // After a try that has not ended in a backup restic checks it first: damage may have been the cause.
 func (in *Incremental) resume(ctx context.Context) (bool, error) {
+	store.Refresh(ctx, in.repo.store, in.restic.Prefix)
+	store.Refresh(ctx, in.repo.store, in.repo.clusterPrefix())
 	marks, err := in.restic.Marks(ctx)
 	if err != nil || !marks.Exists() || marks.IsClosed() {
 		return false, err
@@ -220,7 +215,12 @@ func (in *Incremental) resume(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return true, in.restic.Set(ctx, restic.Uploading, in.node)
+	return true, in.repo.markUpload(ctx, in.restic, in.node)
+}
+
+// markUpload sets the mark Uploading. A frequent schedule does so once a day: a bucket keeps two versions of each mark.
+func (r *Repository) markUpload(ctx context.Context, repo restic.Repository, text string) error {
+	return r.daily("mark "+repo.Prefix, func() error { return repo.Set(ctx, restic.Uploading, text) })
 }
 
 // noteLost gives a Problem to the backups that name a restic repository which is not there.

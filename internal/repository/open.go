@@ -58,8 +58,8 @@ type Options struct {
 	// busy is asked for its list again for half a minute.
 	Patient bool
 
-	// SkipsUpkeep leaves out the daily share of the read-back and restic's prune, which an earlier run has done today.
-	SkipsUpkeep bool
+	// Upkeep limits the read-back and pruning to once a day, and lets a bucket's store be cached.
+	Upkeep Upkeep
 
 	// Reads is told how much of an object was read so far that is read back or opened: of a
 	// large one that can take hours. nil tells nobody.
@@ -108,7 +108,7 @@ func Open(_ context.Context, o Options) (*Repository, error) {
 		return nil, err
 	}
 	r := &Repository{
-		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: o.Outage.Around(store.Logged(s, o.Name)),
+		name: o.Name, url: redact(o.URL), cluster: o.Cluster, opts: o, store: store.Cached(o.Outage.Around(store.Logged(s, o.Name)), o.Upkeep.Copies()),
 		compressors: archive.Compressors(), clock: wait.RealClock, identity: o.IdentityFile,
 	}
 	r.opts.URL = o.viewURL()

@@ -110,8 +110,12 @@ func (r *Repository) Sweep(ctx context.Context, keep func(id string) bool, older
 	if removed = append(removed, gone...); err != nil {
 		return removed, err
 	}
-	gone, err = r.sweepParts(ctx, keep, now.Add(-max(olderThan, longUpload)))
-	return append(removed, gone...), err
+	err = r.daily("parts", func() error {
+		gone, err := r.sweepParts(ctx, keep, now.Add(-max(olderThan, longUpload)))
+		removed = append(removed, gone...)
+		return err
+	})
+	return removed, err
 }
 
 // longUpload is how old an upload must be that is ended: one under way shows no

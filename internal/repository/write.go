@@ -134,10 +134,11 @@ func (w *Writer) put(ctx context.Context, name string, shared bool, src io.Reade
 // overtaken is an error where another run has taken the lock over, or has finished the same backup: this
 // machine may have slept while it stored. What it writes then would take the place of the other's.
 func (w *Writer) overtaken(ctx context.Context) error {
-	if err := w.lostLock(ctx); err != nil {
-		return err
+	if w.locked { // no other run has written while this one has the lock
+		return w.lostLock(ctx)
 	}
 	prefix := w.repo.backupPrefix(w.id)
+	store.Forget(w.repo.store, prefix)
 	there, err := w.repo.store.List(ctx, prefix)
 	if err == nil && hasManifest(prefix, there) {
 		err = lock.ErrBeaten
@@ -177,6 +178,7 @@ func (w *Writer) drop(ctx context.Context, key string) error {
 // takenOver tells whether what lies under the ID may be another run's: one has the lock, or has had it
 // meanwhile, and may have finished the same copy. Where that can't be seen nothing is to be removed.
 func (w *Writer) takenOver(ctx context.Context) (bool, error) {
+	store.Forget(w.repo.store, w.repo.clusterPrefix())
 	anybody, us, err := w.repo.Lock().LockedBy(ctx)
 	return !us && (anybody || w.locked), err
 }

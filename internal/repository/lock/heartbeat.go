@@ -28,10 +28,10 @@ type Held struct {
 	done chan struct{} // the heartbeat has ended
 
 	mu       sync.Mutex
-	top      uint64 // number of the run's newest lock object
-	data     []byte // and what is in it
-	row      bool   // it lives by new lock objects: see beatInRow
-	beats    uint64
+	top      uint64    // number of the run's newest lock object
+	data     []byte    // and what is in it
+	row      bool      // it lives by new lock objects: see beatInRow
+	beats    uint64    // under top
 	lastGood time.Time // when the last heartbeat that succeeded was begun
 	cause    error     // why the lock was lost
 }
@@ -128,13 +128,13 @@ func (h *Held) loseBy(cause error) error {
 func (h *Held) writeHeartbeat(ctx context.Context) error {
 	h.mu.Lock()
 	h.beats++
-	begun := h.locker.clock.Now()
+	begun, top := h.locker.clock.Now(), h.top
 	data, err := json.Marshal(map[string]any{"nonce": h.record.Nonce, "beat": h.beats, "at": begun.UTC()})
 	h.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	if err := store.WriteAll(ctx, h.locker.store, h.locker.lockKey(h.Number(), heartbeatSuffix), append(data, '\n')); err != nil {
+	if err := store.WriteAll(ctx, h.locker.store, h.locker.lockKey(top, heartbeatSuffix), append(data, '\n')); err != nil {
 		return err
 	}
 	h.mu.Lock()
@@ -154,12 +154,12 @@ func (h *Held) beat(ctx context.Context) error {
 	if err := h.holds(ctx); err != nil {
 		return err
 	}
-	if h.inRow() {
-		return h.beatInRow(ctx)
+	if h.needsNextNumber() {
+		return h.beatInRow(ctx, false)
 	}
 	err := h.writeHeartbeat(ctx)
 	if errors.Is(err, store.ErrDeclined) {
-		return h.beatInRow(ctx)
+		return h.beatInRow(ctx, true)
 	}
 	return err
 }
@@ -255,12 +255,13 @@ func (h *Held) release(ctx context.Context) error {
 	case <-h.done:
 	case <-ctx.Done(): // a heartbeat hangs; so may what follows, but not for ever
 	}
+	store.Forget(h.locker.store, h.locker.lockPrefix())
 	own, err := h.own(ctx)
 	if err != nil || !own {
 		return err
 	}
 	top, _ := h.newest()
-	if err := h.locker.endLock(ctx, top); err != nil || !h.inRow() {
+	if err := h.locker.endLock(ctx, top); err != nil || !h.needsNextNumber() {
 		return err
 	}
 	return h.locker.endForced(ctx, h.Number()) // a heartbeat that was cut may have taken one more number
@@ -275,6 +276,10 @@ func (h *Held) release(ctx context.Context) error {
 // rowEvery is how many heartbeats pass between two objects of a row: they stay for as long
 // as the storage keeps them.
 const rowEvery = 2
+
+// beatsPerNumber is how often a heartbeat is written over until the run takes the next number, which has its own
+// heartbeat. A bucket keeps each as a version, and some refuse more than 1,000 versions of one key.
+const beatsPerNumber = 360
 
 // held is the lock as people and hosts know it.
 func (l lockRecord) held() state.Lock {
@@ -292,10 +297,11 @@ func (h *Held) newest() (number uint64, data []byte) {
 	return h.top, h.data
 }
 
-func (h *Held) inRow() bool {
+// needsNextNumber reports whether the next heartbeat is a new lock object.
+func (h *Held) needsNextNumber() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.row
+	return h.row || h.beats >= beatsPerNumber
 }
 
 // made tells whether this run made the lock object of a number, as its heartbeat may have
@@ -308,8 +314,8 @@ func (h *Held) made(ctx context.Context, number uint64) (bool, error) {
 	return record.Nonce == h.record.Nonce, err
 }
 
-// beatInRow takes the next number, unless the last one is young enough.
-func (h *Held) beatInRow(ctx context.Context) error {
+// beatInRow takes the next number, unless the last one is young enough. With isDeclined all later heartbeats do so.
+func (h *Held) beatInRow(ctx context.Context, isDeclined bool) error {
 	begun := h.locker.clock.Now()
 	h.mu.Lock()
 	young := h.row && elapsed(h.lastGood, begun) < rowEvery*h.opts.HeartbeatEvery-h.opts.HeartbeatEvery/2
@@ -326,14 +332,17 @@ func (h *Held) beatInRow(ctx context.Context) error {
 	data = append(data, '\n')
 	err = h.locker.store.CreateOnce(ctx, h.locker.lockKey(next, lockSuffix), data)
 	if errors.Is(err, fs.ErrExist) {
-		return h.lose(fmt.Sprintf("number %d has superseded it", next))
+		var ours bool // the answer to an earlier try may have been lost
+		if ours, err = h.made(ctx, next); err == nil && !ours {
+			return h.lose(fmt.Sprintf("number %d has superseded it", next))
+		}
 	}
 	if err != nil {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.row, h.top, h.data, h.lastGood = true, next, data, begun
+	h.row, h.top, h.data, h.beats, h.lastGood = h.row || isDeclined, next, data, 0, begun
 	return nil
 }
 

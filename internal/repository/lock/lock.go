@@ -317,7 +317,7 @@ func (h *Held) withdraw(ctx context.Context) {
 // the holder is alive: that takes watching.
 func (l *Locker) ReadLock(ctx context.Context) (*state.Lock, error) {
 	for {
-		view, err := l.lookLocks(ctx)
+		view, err := l.recentLocks(ctx)
 		if err == nil && view.holder() == 0 {
 			return nil, nil
 		}

@@ -424,7 +424,7 @@ func TestLockWithoutRewritesIsSuperseded(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.At = f.At.Add(20 * time.Second)
-	if err := h.beatInRow(ctx); !errors.Is(err, repoerr.ErrLocked) {
+	if err := h.beatInRow(ctx, true); !errors.Is(err, repoerr.ErrLocked) {
 		t.Errorf("it goes on beside the new holder: %v", err)
 	}
 	if err := h.Check(ctx); !errors.Is(err, repoerr.ErrLocked) || !isLost(h) {

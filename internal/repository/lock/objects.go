@@ -61,6 +61,12 @@ func (v lockView) holder() uint64 {
 }
 
 func (l *Locker) lookLocks(ctx context.Context) (lockView, error) {
+	store.Forget(l.store, l.lockPrefix())
+	return l.recentLocks(ctx)
+}
+
+// recentLocks is lookLocks for those who neither take nor renew the lock: a cached listing may answer.
+func (l *Locker) recentLocks(ctx context.Context) (lockView, error) {
 	var v lockView
 	objects, err := l.store.List(ctx, l.lockPrefix())
 	if err != nil {
@@ -86,7 +92,7 @@ func (l *Locker) lookLocks(ctx context.Context) (lockView, error) {
 
 // readLock reads a lock object. One that can't be decoded holds all the same.
 func (l *Locker) readLock(ctx context.Context, n uint64) (record lockRecord, data []byte, err error) {
-	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.RecordLimit); err != nil {
+	if data, err = store.ReadAll(ctx, l.store, l.lockKey(n, lockSuffix), store.RecordLimit); err != nil && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, nil, err
 	}
 	if json.Unmarshal(data, &record) != nil || record.Number != n {
@@ -102,7 +108,7 @@ func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, 
 		return lockRecord{}, "", err
 	}
 	beat, err := store.ReadAll(ctx, l.store, l.lockKey(n, heartbeatSuffix), store.RecordLimit)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, repoerr.ErrTooLong) {
 		return lockRecord{}, "", err
 	}
 	return record, string(data) + "\x00" + string(beat), nil
@@ -110,7 +116,7 @@ func (l *Locker) readRecord(ctx context.Context, n uint64) (lockRecord, string, 
 
 // LockedBy tells whether anybody has the lock, and whether that is this process.
 func (l *Locker) LockedBy(ctx context.Context) (anybody, us bool, err error) {
-	view, err := l.lookLocks(ctx)
+	view, err := l.recentLocks(ctx)
 	if err != nil || view.holder() == 0 {
 		return false, false, err
 	}
@@ -173,7 +179,7 @@ func (l *Locker) NoConditionalWrites(ctx context.Context) (bool, error) {
 	if _, files := store.As[store.Directory](l.store); files {
 		return false, nil
 	}
-	locks, err := l.lookLocks(ctx)
+	locks, err := l.recentLocks(ctx)
 	if err != nil {
 		return false, repoerr.Failed(l.url, "its locks can't be listed", "Whether it can hold one is unknown", "fix what the message names", err)
 	}

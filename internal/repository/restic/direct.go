@@ -86,6 +86,7 @@ func (r Repository) content(ctx context.Context) (map[string][]entry, error) {
 }
 
 func (r Repository) addedSince(ctx context.Context, before map[string][]entry) (added Added, err error) {
+	store.Refresh(ctx, r.Store, r.Prefix)
 	after, err := r.content(ctx)
 	if err != nil {
 		return added, err

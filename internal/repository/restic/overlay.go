@@ -47,11 +47,7 @@ func (o overlay) OpenRange(ctx context.Context, key string, offset, length int64
 	if !has {
 		return o.Store.OpenRange(ctx, key, offset, length)
 	}
-	size := int64(len(content))
-	if length < 0 {
-		length = size - offset
-	}
-	return io.NopCloser(io.NewSectionReader(bytes.NewReader(content), offset, length)), size, nil
+	return store.BytesRange(content, offset, length)
 }
 
 func (o overlay) List(ctx context.Context, prefix string) ([]store.Object, error) {

@@ -54,11 +54,6 @@ func (c Contents) Unneeded(needed []string) []string {
 // IsHalfPruned reports whether data of snapshots that are gone are still there.
 func (c Contents) IsHalfPruned() bool { return c.Marks.Has(released) }
 
-// WasReleasedBefore reports whether data have waited for a prune since before a time.
-func (c Contents) WasReleasedBefore(at time.Time) bool {
-	return slices.ContainsFunc(c.objects, func(o store.Object) bool { return path.Base(o.Key) == string(released) && o.Modified.Before(at) })
-}
-
 // Sweep removes the files that a killed process has left unfinished before a time.
 func (r Repository) Sweep(ctx context.Context, c Contents, before time.Time) error {
 	for _, o := range c.objects {
@@ -113,7 +108,7 @@ func (r Repository) Release(ctx context.Context, c Contents, needed []string) er
 	if err == nil {
 		err = r.Clear(ctx, probe)
 	}
-	if err == nil && !c.IsHalfPruned() { // the mark keeps the time of the first release
+	if err == nil {
 		err = r.Set(ctx, released, "restic prune is due")
 	}
 	if err != nil && !repoerr.IsFull(err) { // a full disk is where people remove backups

@@ -1,10 +1,11 @@
 package restic
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"sync"
+
+	"github.com/requeen/requeen/internal/repository/store"
 )
 
 // mostRecent bounds the bytes in a Recent.
@@ -47,8 +48,5 @@ func (r Repository) openRange(ctx context.Context, key string, offset, length in
 	if content == nil {
 		return r.Store.OpenRange(ctx, key, offset, length)
 	}
-	if length < 0 {
-		length = int64(len(content)) - offset
-	}
-	return io.NopCloser(io.NewSectionReader(bytes.NewReader(content), offset, length)), int64(len(content)), nil
+	return store.BytesRange(content, offset, length)
 }

@@ -47,7 +47,11 @@ func (l logged) Open(ctx context.Context, key string) (io.ReadCloser, error) {
 }
 
 func (l logged) OpenRange(ctx context.Context, key string, offset, length int64) (io.ReadCloser, int64, error) {
-	call := l.begin("read a part of", key)
+	what := "read a part of"
+	if offset == 0 && length < 0 {
+		what = "read"
+	}
+	call := l.begin(what, key)
 	r, size, err := l.Store.OpenRange(ctx, key, offset, length)
 	if err != nil {
 		call.End(err)

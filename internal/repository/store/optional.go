@@ -39,8 +39,9 @@ type PartSweeper interface {
 	SweepParts(ctx context.Context, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
 }
 
-// As returns s as one of the optional interfaces, also where it is logged or waits.
+// As returns s as one of the optional interfaces, also where it is cached, is logged or waits.
 func As[T any](s Store) (T, bool) {
+	s = uncached(s)
 	if w, ok := s.(waiting); ok {
 		s = w.Store
 	}

@@ -44,7 +44,7 @@ func (o *Outage) Around(s Store) Store {
 
 // OutageOf returns the Outage around a store, or nil.
 func OutageOf(s Store) *Outage {
-	w, _ := s.(waiting)
+	w, _ := uncached(s).(waiting)
 	return w.outage
 }
 

@@ -82,6 +82,7 @@ type Object struct {
 	Size     int64
 	Modified time.Time
 	Kept     time.Time // until when its storage lets nobody remove it; zero where that is not told
+	MD5      string    // of its bytes, in hex; "" where the listing has none
 }
 
 // File is an open object of a storage that can seek.

@@ -4,6 +4,7 @@ package object
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -49,6 +50,8 @@ type Store struct {
 	// Parts ends the uploads below a prefix that left calls left over; nil
 	// where the service lets them expire by itself.
 	Parts func(ctx context.Context, b *blob.Bucket, prefix string, left func(key string, begun time.Time) bool) ([]string, error)
+	// Delete removes an object with one request; nil where the library does. The library repeats a removal that fails.
+	Delete func(ctx context.Context, b *blob.Bucket, key string) (isDeleted bool)
 	// GivesAll reports whether a ranged read got the object from its beginning; nil where that is an error.
 	GivesAll func(*blob.Reader) bool
 	// ListVersions returns the versions below a prefix, the newest of each key first; nil where none can be read.
@@ -199,7 +202,7 @@ func (s *Store) List(ctx context.Context, prefix string) ([]store.Object, error)
 		}
 		var kept time.Time
 		o.As(&kept) // where the service tells that in its listings
-		found = append(found, store.Object{Key: key, Size: o.Size, Modified: o.ModTime, Kept: kept})
+		found = append(found, store.Object{Key: key, Size: o.Size, Modified: o.ModTime, Kept: kept, MD5: hex.EncodeToString(o.MD5)})
 	}
 	sort.Slice(found, func(i, j int) bool { return found[i].Key < found[j].Key })
 	return found, nil
@@ -228,7 +231,7 @@ func (s *Store) Names(ctx context.Context, prefix string) ([]string, error) {
 // Remove deletes an object.
 func (s *Store) Remove(ctx context.Context, key string) error {
 	bucket, err := s.opened(ctx)
-	if err != nil {
+	if err != nil || s.Delete != nil && s.Delete(ctx, bucket, s.Prefix+key) {
 		return err
 	}
 	err = s.there(ctx, bucket, key, func() error { return bucket.Delete(ctx, s.Prefix+key) })

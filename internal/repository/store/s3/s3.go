@@ -80,6 +80,14 @@ func Open(o store.Options) store.Store {
 			}
 			return probeSafety(ctx, b, put, dirs)
 		},
+		Delete: func(ctx context.Context, b *blob.Bucket, key string) bool { // the library asks first whether the object exists
+			var client *s3.Client
+			if !b.As(&client) {
+				return false
+			}
+			_, err := client.DeleteObject(ctx, &s3.DeleteObjectInput{Bucket: &p.Name, Key: &key})
+			return err == nil
+		},
 		Restic: func(ctx context.Context, dir string) (map[string]string, error) {
 			if options.EncryptionType != "" || options.KMSEncryptionID != "" {
 				return nil, store.NotShared("restic can't ask for ssetype or kmskeyid")
