@@ -37,6 +37,8 @@ type bucket struct {
 	requests atomic.Int64
 	delay    atomic.Int64 // of each request, in nanoseconds
 
+	uploaded, downloaded atomic.Int64 // bytes of the bodies
+
 	server *exec.Cmd
 	proxy  http.Server
 }
@@ -107,8 +109,19 @@ func (b *bucket) handler(server *url.URL) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		b.requests.Add(1)
 		time.Sleep(time.Duration(b.delay.Load()))
-		proxy.ServeHTTP(w, r)
+		b.uploaded.Add(max(r.ContentLength, 0))
+		proxy.ServeHTTP(countedResponse{w, &b.downloaded}, r)
 	})
+}
+
+type countedResponse struct {
+	http.ResponseWriter
+	bytes *atomic.Int64
+}
+
+func (c countedResponse) Write(p []byte) (int, error) {
+	c.bytes.Add(int64(len(p)))
+	return c.ResponseWriter.Write(p)
 }
 
 func (b *bucket) close() {

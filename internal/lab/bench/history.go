@@ -87,14 +87,14 @@ func (s *swarm) fillHistories(ctx context.Context, one, unsigned, signed *planWa
 	}
 	backup := filepath.Dir(manifests[0])
 	for day := range historyBackups {
-		if err := errors.Join(backdate(backup, unsigned.dir, day, nil), backdate(backup, signed.dir, day, key)); err != nil {
+		if err := errors.Join(backdate(backup, filepath.Join(unsigned.dir, "repository"), day, nil), backdate(backup, filepath.Join(signed.dir, "repository"), day, key)); err != nil {
 			return err
 		}
 	}
 	return errors.Join(s.checkHistory(ctx, unsigned.dir), s.checkHistory(ctx, signed.dir))
 }
 
-// backdate puts a backup into the repository of the configuration in dir, as one that is some days
+// backdate puts a backup into the repository in dir, as one that is some days
 // older. Its objects are hard links.
 func backdate(backup, dir string, days int, key ed25519.PrivateKey) error {
 	m, err := readManifest(filepath.Join(backup, layout.ManifestName))
@@ -109,7 +109,7 @@ func backdate(backup, dir string, days int, key ed25519.PrivateKey) error {
 		*at = at.AddDate(0, 0, -days)
 	}
 	m.ID = layout.NewID(m.TakenAt, rand.Reader)
-	place := filepath.Join(dir, "repository", m.Cluster, m.ID)
+	place := filepath.Join(dir, m.Cluster, m.ID)
 	if err := os.MkdirAll(place, 0o700); err != nil {
 		return err
 	}

@@ -30,6 +30,7 @@ const (
 	labRollback    = "bnback"
 	labMemory      = "bnmem"
 	labDrills      = "bndrill"
+	labHourly      = "bnhour"
 	labPage        = "bnpage"
 	labWriter      = "bnwrite"
 
@@ -134,7 +135,7 @@ func (b *bench) run(ctx context.Context) error {
 	}
 	var errs []error
 	for _, measure := range []func(context.Context, func(Section) error) error{
-		b.serverSections, b.serverStorage, b.nightMemory, b.drills, b.writers, b.move, b.rollbacks,
+		b.serverSections, b.serverStorage, b.hourly, b.nightMemory, b.drills, b.writers, b.move, b.rollbacks,
 		b.small, b.lives, b.recoveries, b.fifty, b.finding, b.database, b.applications, b.history, b.archives, b.incremental, b.snapshots, b.search, b.pageViews,
 	} {
 		if errs = append(errs, measure(ctx, keep)); ctx.Err() != nil {

@@ -31,8 +31,13 @@ func (b *bench) nightMemory(ctx context.Context, keep func(Section) error) error
 	return b.failed(sectionNightMemory, err)
 }
 
-// installSchedule gives the host a current restic, and applies the configuration of init.
-func (s *server) installSchedule(ctx context.Context) (err error) {
+// installSchedule installs a nightly schedule that does not run by itself.
+func (s *server) installSchedule(ctx context.Context) error {
+	return s.installScheduleAt(ctx, time.Now().Add(12*time.Hour).Format("15:04"), "")
+}
+
+// installScheduleAt gives the host a current restic, and applies the configuration of init after a sed script has edited it.
+func (s *server) installScheduleAt(ctx context.Context, schedule, edit string) (err error) {
 	program := s.restic
 	if program == "" {
 		if program, err = s.tool(ctx, currentRestic); err != nil {
@@ -42,9 +47,11 @@ func (s *server) installSchedule(ctx context.Context) (err error) {
 	if err := errors.Join(s.openBucket(ctx, &s.bucket), s.script(ctx, s.dir, "on m1 'cat >$(command -v restic)' <'"+program+"'")); err != nil {
 		return err
 	}
-	notNow := time.Now().Add(12 * time.Hour).Format("15:04")
 	s.env = append([]string{"RQ_RESTIC=" + program}, bucketEnv...)
-	if s.config, err = s.initialize(ctx, "s3://"+bucketName+"/requeen?endpoint=http://"+s.bucket.address, "-schedule", notNow); err == nil {
+	if s.config, err = s.initialize(ctx, "s3://"+bucketName+"/requeen?endpoint=http://"+s.bucket.address, "-schedule", schedule); err == nil {
+		err = s.script(ctx, s.config, "sed -i '"+edit+"' "+configFile)
+	}
+	if err == nil {
 		_, err = s.requeen(ctx, s.config, nil, "apply", "-auto-approve")
 	}
 	return err

@@ -74,7 +74,7 @@ docker service update -q --no-resolve-image --mount-add type=bind,src=%[1]s,dst=
 	}
 	m, err := newestManifest(repository)
 	for day := 1; day < historyBackups && err == nil; day++ {
-		err = backdate(filepath.Join(repository, m.Cluster, m.ID), y.dir, day, nil)
+		err = backdate(filepath.Join(repository, m.Cluster, m.ID), filepath.Join(y.dir, "repository"), day, nil)
 	}
 	if y.newest = m.ID; err != nil {
 		return err

@@ -44,6 +44,9 @@ var about = map[string]struct{ title, method string }{
 	sectionServerRows: {"Counting rows", "Nights without changes on the [ordinary server](#recovery-of-an-ordinary-server), in turn with and without `RQ_COUNT_ROWS=off`."},
 	sectionServerStorage: {"Images and many sources", "The [ordinary server](#recovery-of-an-ordinary-server) with 2 MB of files. For the first row, `exclude` leaves only the images and the swarm\n" +
 		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
+	sectionHourly: {"Hourly runs", "Twelve services have 36 volumes of 6 MB. Twelve files change before each run of `init -schedule hourly`, which backs up from the host\n" +
+		"to an S3 server and deletes the oldest of 40 backups. The day's read-back and pruning are done, and drills are off. `restic backup` stores the same volumes, and deletes nothing."},
+	sectionServerHourly: {"Hourly runs of an ordinary server", "The same runs on the [ordinary server](#recovery-of-an-ordinary-server)."},
 	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +
 		"there. Each figure is the peak of the whole host above its idle state: the anonymous memory of all processes, and tmpfs.\n" +
 		"One file changes before the later night. At the peaks restic writes or loads its index; requeen and its helper then hold 30 to 55 MB."},

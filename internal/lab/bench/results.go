@@ -17,6 +17,8 @@ const (
 	sectionServerNights   = "server-nights"
 	sectionServerRows     = "server-rows"
 	sectionServerStorage  = "server-storage"
+	sectionHourly         = "hourly"
+	sectionServerHourly   = "server-hourly"
 	sectionDrills         = "drills"
 	sectionNightMemory    = "night-memory"
 	sectionStandstill     = "standstill"
@@ -41,7 +43,7 @@ const (
 	sectionArchive        = "archive"
 )
 
-var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerRows, sectionServerStorage, sectionNightMemory, sectionStandstill, sectionWriting,
+var sections = []string{sectionServerRecovery, sectionServerMedia, sectionServerNights, sectionServerRows, sectionServerStorage, sectionHourly, sectionServerHourly, sectionNightMemory, sectionStandstill, sectionWriting,
 	sectionMove, sectionRollback, sectionRollbackSmall, sectionDrills, sectionApplications, sectionDatabase, sectionIncremental, sectionSnapshots,
 	sectionDowntime, sectionLive, sectionMemory, sectionRecovery, sectionPlan, sectionFinding, sectionHistory, sectionSearch, sectionPage, sectionSize, sectionArchive}
 
