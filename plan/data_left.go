@@ -39,7 +39,7 @@ func (p *planner) resumeLeft() {
 		return
 	}
 	repository := ""
-	if !p.in.NoLock {
+	if !p.in.NoLock && p.in.AsOf == "" {
 		repository = p.dataRepository()
 	}
 	var reasons []string

@@ -36,8 +36,9 @@ func TestBreakIn(t *testing.T) {
 	phone, _ := phoneAt(t, here)
 	alertURL := "ntfy://" + phone + "/swarm?scheme=http"
 	s.env = append(append(s.env, "ALERT_URL="+alertURL), objectstore.ServerKey.Env()...)
+	const withoutDrills = `sed -i "/^  drill {/,/^  }/d" cluster.rq.hcl; ` // they would take five minutes
 	s.typesBlock("../README.md", "first hour", 5, home, "apt install", ":", "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'", "s3://YOUR-BUCKET/swarm", "'"+protected.URL()+"'",
-		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1"), "requeen apply", "requeen apply -auto-approve")
+		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1"), "requeen apply", withoutDrills+"requeen apply -auto-approve")
 
 	// The nights
 	first := s.backups()[0].ID
@@ -46,16 +47,16 @@ func TestBreakIn(t *testing.T) {
 			s.on("m1", "echo x | docker config create planted -")
 		}
 		bucket.ageBackups()
-		s.on("m1", startNight)
+		s.passesNight("m1")
 	}
 	kept := s.backups()
 	if len(kept) < 2 || kept[len(kept)-1].ID == first {
-		t.Fatalf("the nights have not pruned the first backup, or have kept no older one: %+v", kept)
+		t.Errorf("the nights have not pruned the first backup, or have kept no older one: %+v", kept)
 	}
 	bucket.ruin()
 
 	// The run after the loss
-	t.Log(s.on("m1", startNight+"; journalctl -o cat -n 60 -u 'requeen-schedule-*'"))
+	t.Log(s.on("m1", startNight+"; "+nightLog))
 	if b := s.backups()[0]; b.ID <= kept[0].ID || b.Problem != nil {
 		t.Errorf("the run after the loss has made no backup: %+v", b)
 	}
@@ -66,7 +67,6 @@ func TestBreakIn(t *testing.T) {
 
 	lost := time.Now()
 	advice := s.does("backup", "list").both()
-	t.Log(advice)
 	found := regexp.MustCompile(`requeen backup list -as-of=(\S+)`).FindStringSubmatch(advice)
 	if found == nil {
 		t.Fatal("backup list suggests no time")
@@ -87,7 +87,7 @@ func TestBreakIn(t *testing.T) {
 	s.dir, s.manager = filepath.Join(s.dir, "prod"), server.Name
 	recovered := s.backups()[0].ID
 	bucket.ageBackups()
-	s.on(server.Name, startNight)
+	s.passesNight(server.Name)
 	var newest state.Backup
 	must(t, json.Unmarshal([]byte(s.does("backup", "show", "-json", "latest").stdout), &newest))
 	if newest.ID <= recovered || !slices.ContainsFunc(newest.Stored, state.StoredObject.InRestic) {
@@ -112,6 +112,16 @@ func TestBreakIn(t *testing.T) {
 	}
 	s.does(remove...)
 	s.does("status")
+}
+
+const nightLog = `journalctl --sync; journalctl -o cat -n 40 -u 'requeen-schedule-*'`
+
+// passesNight runs a host's schedule, and expects success.
+func (s *shop) passesNight(node string) {
+	s.t.Helper()
+	if _, err := s.lab.Run(s.ctx, node, startNight); err != nil {
+		s.t.Errorf("the scheduled run has failed:\n%s", s.on(node, nightLog))
+	}
 }
 
 // serverBucket is a bucket as the server's key reaches it.
@@ -139,7 +149,7 @@ func (b serverBucket) objects() []store.Object {
 
 // ageBackups moves recent backups one day back. The next run is due then, and finds several backups of one day.
 func (b serverBucket) ageBackups() {
-	times := regexp.MustCompile(`20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d`)
+	times := regexp.MustCompile(`"(taken|uploaded|verified)_at": ?"[-0-9]{10}T[:0-9]{8}`)
 	for _, o := range b.objects() {
 		if path.Base(o.Key) != "manifest.json" {
 			continue
@@ -148,8 +158,9 @@ func (b serverBucket) ageBackups() {
 		must(b.t, err)
 		aged := times.ReplaceAllFunc(text, func(found []byte) []byte {
 			const layout = "2006-01-02T15:04:05"
-			if at, err := time.Parse(layout, string(found)); err == nil && time.Since(at).Abs() < time.Hour {
-				return at.AddDate(0, 0, -1).AppendFormat(nil, layout)
+			name := slices.Clone(found[:len(found)-len(layout)])
+			if at, err := time.Parse(layout, string(found[len(name):])); err == nil && time.Since(at).Abs() < time.Hour {
+				return at.AddDate(0, 0, -1).AppendFormat(name, layout)
 			}
 			return found
 		})
