@@ -48,6 +48,7 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if err := s.fits(p); err != nil {
 		return err
 	}
+	s.Arguments = nil // -as-of can't be added to a plan file
 	if s.AsOf != "" && s.AsOf != p.AsOf {
 		return asOfError("The plan was not made with this -as-of", "leave the flag out, since a plan file has its own. Or plan again with it")
 	}

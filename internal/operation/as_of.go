@@ -90,7 +90,7 @@ func asOfFlag(value string) string {
 func (s *Session) readAsOf(value string) (back func()) {
 	before := s.AsOf
 	if value != before {
-		s.AsOf, s.openings, s.world, s.inventoried = value, nil, nil, nil
+		s.AsOf, s.openings, s.world, s.inventoried, s.Arguments = value, nil, nil, nil, nil
 		for i, r := range s.cfg.Repositories {
 			s.cfg.Repositories[i].AsOf = pastOf(r, value)
 		}

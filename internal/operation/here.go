@@ -167,7 +167,7 @@ func (s *Session) restoresDir() string {
 // noteRestore notes what a plan restores that is written to a file.
 func (s *Session) noteRestore(p *plan.Plan) error {
 	until := p.BegunUntil()
-	if s.journal == "" || until.IsZero() {
+	if s.journal == "" || until.IsZero() || p.AsOf != "" { // no removal changes the past
 		return nil
 	}
 	for _, id := range restoredBy(p) {

@@ -60,6 +60,7 @@ func TestBreakIn(t *testing.T) {
 	if b := s.backups()[0]; b.ID <= kept[0].ID || b.Problem != nil {
 		t.Errorf("the run after the loss has made no backup: %+v", b)
 	}
+	s.prints(s.run("status"), "RQ189", "-as-of")
 	must(t, s.lab.Break(s.ctx, "m1", lab.Destroy, lab.BreakOptions{}))
 	must(t, os.RemoveAll(s.journal))
 	server, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "manager", Suite: "sid"})
@@ -85,6 +86,7 @@ func TestBreakIn(t *testing.T) {
 	}
 
 	s.dir, s.manager = filepath.Join(s.dir, "prod"), server.Name
+	s.does("apply", "-backup", "-approve=RQ189", "-auto-approve")
 	recovered := s.backups()[0].ID
 	bucket.ageBackups()
 	s.passesNight(server.Name)
