@@ -29,6 +29,7 @@ type Entry struct {
 	TakenAt  time.Time `json:"taken_at,omitzero"`
 	SeenAt   time.Time `json:"seen_at"`
 	IsPinned bool      `json:"pinned,omitempty"`
+	IsHeld   bool      `json:"held,omitempty"` // see heldBackups
 	IsLost   bool      `json:"lost,omitempty"`
 }
 
@@ -73,16 +74,56 @@ func (h History) Next(r *state.Repository, rules Rules, now time.Time) History {
 			delete(missing, b.ID)
 		}
 	}
+	for id := range heldBackups(r.Backups) {
+		if e, isKnown := next.Backups[id]; isKnown {
+			e.IsHeld = true
+			next.Backups[id] = e
+		}
+	}
 	expired := append(next.expired(rules, now), next.expired(last.Rules, now)...)
 	for id, e := range missing {
 		isRemoved := slices.ContainsFunc(r.Absences, func(a state.Absence) bool { return a.ID == id && a.Cause != state.AbsenceLost })
-		if e.IsLost = e.IsLost || e.IsPinned || !slices.Contains(expired, id); e.IsLost && !isRemoved {
+		needsNote := e.IsPinned || e.IsHeld && hasAllNotes(r, e.SeenAt)
+		if e.IsLost = e.IsLost || needsNote || !slices.Contains(expired, id); e.IsLost && !isRemoved {
 			next.Backups[id] = e
 		} else {
 			delete(next.Backups, id)
 		}
 	}
 	return append(History{next}, others[:min(len(others), mostDisks-1)]...)
+}
+
+// heldBackups returns the listed backups that retention keeps beyond the numbers in keep: each has the last good
+// copy of a source that newer backups lack, or is the last before a loss of data.
+func heldBackups(backups []state.Backup) map[string]bool {
+	whole := lists.Filter(backups, func(b state.Backup) bool { return b.Problem == nil && b.Kind == state.KindRegular })
+	slices.SortFunc(whole, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	held, isBeforeLoss, sources := map[string]bool{}, map[string]bool{}, map[string]map[string]bool{}
+	for _, b := range whole {
+		isNewest, hasLastCopy := sources[b.Backup] == nil, false
+		if isNewest {
+			sources[b.Backup] = map[string]bool{}
+		}
+		for _, c := range b.Changes {
+			isBeforeLoss[c.Before] = true
+		}
+		for _, d := range b.Data {
+			isBeforeLoss[d.LostSince] = true
+			if d.Kind != state.DataImage && !sources[b.Backup][d.ID()] && b.HoldsWhole(d.ID()) {
+				sources[b.Backup][d.ID()], hasLastCopy = true, true
+			}
+		}
+		if isBeforeLoss[b.ID] || hasLastCopy && !isNewest {
+			held[b.ID] = true
+		}
+	}
+	return held
+}
+
+// hasAllNotes reports whether no note of retention since a time can have expired.
+func hasAllNotes(r *state.Repository, since time.Time) bool {
+	const few = 50 // half of what a repository keeps, since clocks differ
+	return lists.Count(r.Absences, func(a state.Absence) bool { return a.Cause == state.AbsencePruned && a.SeenAt.After(since) }) < few
 }
 
 // split returns the census that shares most backups with a listing, or else the latest. A listing that shares

@@ -1,6 +1,7 @@
 package census
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -69,5 +70,25 @@ func TestWiderRulesMissNoPrunedBackup(t *testing.T) {
 	h := History{}.Next(listing("ab"), Rules{"all": {Last: 2}}, now).Next(listing("yz"), Rules{"all": {Last: 9}}, now)
 	if lost := h[0].Lost(); len(lost) > 0 {
 		t.Error(lost)
+	}
+}
+
+func TestABackupThatIsHeldBeyondTheNumbersIsMissed(t *testing.T) {
+	now, rules := time.Unix(1e9, 0), Rules{"all": {Last: 1}}
+	lastCopy, beforeLoss, muchLater := listing("abc"), listing("abc"), listing("c")
+	wiki := []state.BackupData{{Kind: state.DataVolume, Name: "wiki", Files: 9, Bytes: 900}}
+	lastCopy.Backups[0].Data, lastCopy.Backups[1].Data = wiki, wiki
+	beforeLoss.Backups[2].Changes = []state.DataChange{{Before: "b"}}
+	muchLater.Absences = slices.Repeat([]state.Absence{{ID: "x", Cause: state.AbsencePruned, SeenAt: now.Add(time.Hour)}}, 100)
+	for _, first := range []*state.Repository{lastCopy, beforeLoss} {
+		h := History{}.Next(first, rules, now)
+		if lost := h.Next(listing("c"), rules, now)[0].Lost(); len(lost) != 1 || lost[0].ID != "b" {
+			t.Errorf("lost %v, want b", lost)
+		}
+		for _, pruned := range []*state.Repository{listing("b-c"), muchLater} {
+			if lost := h.Next(pruned, rules, now)[0].Lost(); len(lost) > 0 {
+				t.Errorf("a false alarm for %v", lost)
+			}
+		}
 	}
 }
