@@ -58,13 +58,14 @@ func TestBackupsBesideWhatIsANASs(t *testing.T) {
 
 // Whatever is asked of a repository whose disk is gone says so, and not that a backup is missing.
 func TestARepositoryWhoseDiskIsGone(t *testing.T) {
-	root := filepath.Join(t.TempDir(), "usb")
-	r, err := Open(ctx, Options{URL: "file://" + root, Cluster: "prod", Plaintext: true, Seen: t.TempDir()})
+	root, seen := filepath.Join(t.TempDir(), "usb"), t.TempDir()
+	r, err := Open(ctx, Options{URL: "file://" + root, Cluster: "prod", Plaintext: true, Seen: seen})
 	if err != nil {
 		t.Fatal(err)
 	}
 	storedIn(t, r)
-	if err := os.RemoveAll(root); err != nil {
+	device, _ := filepath.Glob(filepath.Join(seen, ".*")) // a real disk is another device
+	if err := errors.Join(os.RemoveAll(root), os.WriteFile(device[0], []byte("0 2"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	for name, do := range map[string]func() error{

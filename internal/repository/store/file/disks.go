@@ -169,10 +169,14 @@ func inode(dir string) string {
 	return fmt.Sprint(st.Dev, st.Ino)
 }
 
-// isSameDirectory reports whether the root is the very directory that was seen, and not a bare mount point.
-func (s *fileStore) isSameDirectory() bool {
+// isSamePlace reports whether the root is the very directory that was seen, or belongs on the same mounted disk.
+// A bare mount point is neither.
+func (s *fileStore) isSamePlace() bool {
 	seen, _ := os.ReadFile(s.inodeMemory())
-	return len(seen) > 0 && string(seen) == inode(s.root)
+	mount, _, _ := s.remembered()
+	disk, _, _ := strings.Cut(inode(existing(resolved(s.root))), " ")
+	isSameDisk := mount != "" && strings.HasPrefix(string(seen), disk+" ")
+	return isSameDisk || len(seen) > 0 && string(seen) == inode(s.root)
 }
 
 // expected is a place where the settings of this machine have a disk or a share.

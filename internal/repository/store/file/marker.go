@@ -83,7 +83,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 	}
 	_, _, remembered := s.remembered()
 	switch _, err := os.Stat(s.root); {
-	case remembered && s.isSameDirectory(): // somebody has emptied it, and new backups are needed all the more
+	case remembered && s.isSamePlace(): // somebody has emptied or removed it, and new backups are needed all the more
 		return true, nil
 	case remembered:
 		return false, s.elsewhere("its directory is empty, and there were backups in it before",

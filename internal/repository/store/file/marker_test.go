@@ -93,6 +93,7 @@ func TestAnUnmountedRepositoryIsNotEmpty(t *testing.T) {
 	if err := os.Rename(filepath.Dir(d.dir), away); err != nil {
 		t.Fatal(err)
 	}
+	d.note(d.open().inodeMemory(), "0 2") // a real disk is another device
 	d.refuses("no mount point", "Mount the disk", "touch "+d.dir+"/"+layout.MarkerName)
 	d.mkdir(d.dir)
 	d.refuses("an empty directory", "there were backups in it before")
@@ -112,9 +113,7 @@ func TestARepositoryBeginsAnewWhenItIsSaid(t *testing.T) {
 	d := newOnDisk(t)
 	d.mkdir(d.dir)
 	d.backUp()
-	if err := os.RemoveAll(d.dir); err != nil {
-		t.Fatal(err)
-	}
+	d.remove("")
 	d.refuses("a removed directory")
 	d.mkdir(d.dir)
 	if err := os.WriteFile(filepath.Join(d.dir, layout.MarkerName), nil, 0o644); err != nil {
@@ -288,6 +287,7 @@ func TestWhoOnlyReadsIsToldToMount(t *testing.T) {
 	if err := os.Rename(d.dir, d.dir+"-away"); err != nil {
 		t.Fatal(err)
 	}
+	d.note(d.open().inodeMemory(), "0 2") // a real disk is another device
 	d.mkdir(d.dir)
 	if have := remedy(); have != mount {
 		t.Errorf("its directory is empty: %s", have)
@@ -315,4 +315,35 @@ func TestALinkToAnUnmountedDisk(t *testing.T) {
 	}
 	d.dir = link
 	d.refuses("a link that leads nowhere", "nothing is mounted at "+filepath.Join(d.machine, "mnt", "usb"))
+}
+
+func TestARemovedDirectoryOnAMountedDiskGetsNewBackups(t *testing.T) {
+	d := newOnDisk(t)
+	d.mkdir(d.dir)
+	d.backUp()
+	seen := inode(d.dir)
+	d.remove("/")
+	d.note(d.open().inodeMemory(), "1"+seen)
+	d.refuses("another disk at the mount point")
+	d.note(d.open().inodeMemory(), seen)
+	if list, err := d.open().List(ctx, "prod/"); err != nil || len(list) != 0 {
+		t.Errorf("%v, %v", list, err)
+	}
+	d.backUp()
+}
+
+// remove removes the directory, whose disk was seen at mount, wherever the test's files really lie.
+func (d onDisk) remove(mount string) {
+	d.t.Helper()
+	if err := os.RemoveAll(d.dir); err != nil {
+		d.t.Fatal(err)
+	}
+	d.note(d.open().memory(), d.dir+"\n"+mount+"\n")
+}
+
+func (d onDisk) note(file, text string) {
+	d.t.Helper()
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		d.t.Fatal(err)
+	}
 }
