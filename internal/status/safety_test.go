@@ -36,3 +36,10 @@ func TestSafetyIsTheSchedulesCurrentResult(t *testing.T) {
 		}
 	}
 }
+
+func TestSafeDaysNameTheUntriedRight(t *testing.T) {
+	const want = `Backups in "far" after a break-in: safe for 30 days, unless the key may change the bucket's settings`
+	if line := status.SafetyLine("far", state.Safety{Result: state.Safe, Days: 30}, ""); line != want {
+		t.Error(line)
+	}
+}
