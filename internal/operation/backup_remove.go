@@ -46,7 +46,7 @@ func (s *Session) RemoveBackup(parent context.Context, id string, force bool) er
 		return err
 	}
 	b := &r.backup
-	fmt.Fprintf(s.Out, "This removes backup %s for good from %s: taken %s ago%s.\n", b.ID, words.List(r.from), words.Age(s.Now(), b.TakenAt), terminal.ShownText(r.words()))
+	fmt.Fprintf(s.Out, "This removes backup %s for good from %s: taken %s ago%s.\n", b.ID, words.List(r.from), words.Age(s.Now(), b.Taken()), terminal.ShownText(r.words()))
 	if !s.AutoApprove {
 		stop() // an interrupt ends the question, and the program
 		cluster := open.cfg.Cluster.Name
