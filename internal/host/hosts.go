@@ -43,6 +43,8 @@ type Host struct {
 	putting chan struct{}                // held while helper or restic is read, or its program is put there
 	helper  string                       // where EnsureHelper has put it
 	restic  string                       // where Restic has found or put it
+
+	lastProbe atomic.Pointer[probeOutput]
 }
 
 // NewPool checks the targets. It contacts nobody.

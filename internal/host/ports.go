@@ -9,10 +9,13 @@ import (
 )
 
 // portsScript prints "in ID" and the listening sockets for the network of the host, and for that of each container.
+// It skips empty tables, since the kernel searches all connections of the machine for each table.
 const portsScript = `export LC_ALL=C
 { echo /proc/self/cgroup:host; grep -HsoE '[0-9a-f]{64}(\.scope)?$' /proc/[0-9]*/cgroup; } | sort -t: -uk2 | while IFS=: read -r file id; do
 	echo "in ${id%.scope}"
-	grep -hs ':0000 0A ' "${file%/*}/net/tcp" "${file%/*}/net/tcp6" || :
+	for family in '' 6; do
+		grep -qs "^TCP$family: inuse 0" "${file%/*}/net/sockstat$family" || grep -hs ':0000 0A ' "${file%/*}/net/tcp$family" || :
+	done
 done`
 
 // firstRandomPort begins the range from which the kernel chooses a port for a program that names none.

@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -108,17 +107,11 @@ func (h *Host) configReader(ctx context.Context) readConfig {
 
 // look is one remote command. Without a root it looks at the default one.
 func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, error) {
-	before := time.Now()
-	text, err := h.Output(ctx, ssh.Command{
-		Script: scripts.Probe,
-		Args:   []string{h.pool.stateDir(), o.Service, strings.TrimRight(cmp.Or(root, defaultRoot), "/"), o.Cluster, strings.Join(o.Zones, " ")},
-		Root:   true,
-	})
-	after := time.Now()
+	out, err := h.runProbe(ctx, h.pool.stateDir(), o.Service, strings.TrimRight(cmp.Or(root, defaultRoot), "/"), o.Cluster, strings.Join(o.Zones, " "))
 	if err != nil {
 		return Facts{}, err
 	}
-	f, missing, err := parseProbe(text, o.Cluster, before, after)
+	f, missing, err := parseProbe(out.text, o.Cluster, out.began, out.ended)
 	if err != nil {
 		return Facts{}, fmt.Errorf("%s: %w", h.Target().Name, err)
 	}

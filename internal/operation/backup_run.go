@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
@@ -274,6 +275,9 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 	if err := backupOnly(p); err != nil {
 		return err
 	}
+	if !slices.ContainsFunc(p.Steps, needsFreshProbes) {
+		ctx = host.WithRecentProbes(ctx)
+	}
 	if len(p.Steps) > 0 {
 		if err := s.runPlan(ctx, unattended, p, digest, raw, false); err != nil {
 			return waits(err)
@@ -285,6 +289,12 @@ func (s *Session) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 		}
 	}
 	return s.othersStart(notMade(p, opts.Name, w.Backup), upFor())
+}
+
+// needsFreshProbes reports whether a step does more on a host than read it.
+func needsFreshProbes(s plan.Step) bool {
+	onlyReads := s.Kind == plan.ArchiveData || s.Kind == plan.Verify || s.Live
+	return !onlyReads && !s.OnRepository()
 }
 
 // leftBehind refuses the run of a schedule whose machine is no node of the swarm any more, since another

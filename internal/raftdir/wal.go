@@ -1,6 +1,7 @@
 package raftdir
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -114,10 +115,9 @@ func checkTail(f *os.File, file string, end int64) error {
 	buf := make([]byte, 1<<20)
 	for off := end; ; {
 		n, err := f.ReadAt(buf, off)
-		for i, b := range buf[:n] {
-			if b != 0 {
-				return &Error{Kind: ErrLogDamaged, File: file, What: fmt.Sprintf("the log ends at byte %d, but more is written at byte %d", end, off+int64(i)), Why: whyLog}
-			}
+		if bytes.Count(buf[:n], []byte{0}) < n {
+			zeros := n - len(bytes.TrimLeft(buf[:n], "\x00"))
+			return &Error{Kind: ErrLogDamaged, File: file, What: fmt.Sprintf("the log ends at byte %d, but more is written at byte %d", end, off+int64(zeros)), Why: whyLog}
 		}
 		off += int64(n)
 		if errors.Is(err, io.EOF) {

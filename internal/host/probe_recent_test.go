@@ -1,0 +1,31 @@
+//go:build slow
+
+package host
+
+import (
+	"context"
+	"testing"
+)
+
+func TestRecentProbeIsReusedOnlyWhereAllowed(t *testing.T) {
+	f := newFakeHost(t)
+	recent := WithRecentProbes(t.Context())
+	expect := func(ctx context.Context, onDisk, want string) {
+		t.Helper()
+		write(t, f.path("docker/swarm/docker-state.json"), onDisk, 0o600)
+		facts, err := f.host.Probe(ctx, ProbeOptions{DataRoot: f.path("docker"), Cluster: "prod"})
+		if err != nil || string(facts.StateFile) != want {
+			t.Errorf("with %q on the disk, the probe reports %q: %v", onDisk, facts.StateFile, err)
+		}
+	}
+	expect(recent, "first", "first")
+	expect(recent, "second", "first")
+	expect(t.Context(), "not allowed", "not allowed")
+	last := f.host.lastProbe.Load()
+	last.ended = last.ended.Add(-recentProbeAge)
+	expect(recent, "too old", "too old")
+	if err := f.host.RemoveRun(recent, f.run.ID, 1); err != nil {
+		t.Fatal(err)
+	}
+	expect(recent, "after a removal", "after a removal")
+}
