@@ -112,24 +112,34 @@ func (s *Session) restoresNothing(w Request, p *plan.Plan) bool {
 	return isIdle && w.Restore == "" && s.seen.Swarm != nil
 }
 
-// leavePast turns to the present once the steps of a plan have run. New backups build on nothing that is there.
-func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) {
+// leavePast turns to the present once the steps of a plan have run. New backups build on nothing that is there before it
+// was read back, and after a recovery not at all. If that can't be arranged, it warns, and returns the error for the first backups.
+func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) error {
 	if s.AsOf == "" {
-		return
+		return nil
 	}
 	if s.readAsOf(""); p.Rollback != nil {
 		_, _ = s.Observe(ctx) // showUndo looks for its backup
 	}
-	if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; !isRecovery || !isBack || s.NoLock {
-		return
+	if !isBack || s.NoLock || s.drilled != nil {
+		return nil
 	}
 	open, err := s.openRepositories(ctx, "", "")
 	for _, repo := range open.repositories {
-		err = errors.Join(err, repo.Distrust(ctx), repo.Close())
+		if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; isRecovery {
+			err = errors.Join(err, repo.Distrust(ctx))
+		} else {
+			err = errors.Join(err, repo.Suspect(ctx))
+		}
+		_ = repo.Close()
 	}
-	if err != nil {
-		s.warnOf("New backups may build on files that an intruder has changed", err)
+	if err == nil {
+		return nil
 	}
+	const risk = "New backups may build on files that an intruder has changed"
+	s.warnOf(risk, err)
+	return diag.Diagnostic{Severity: diag.Error, Summary: risk, Detail: "The recovery is complete, but a repository's old data could not be marked.",
+		Remedy: "check the new backup: requeen backup verify -read-all latest"}
 }
 
 // suggestAsOf warns of a repository that has lost backups, with the command that reads them. at may be "".

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,8 +23,9 @@ import (
 
 // censuses holds what a command has seen in its repositories, until recordCensus saves it.
 type censuses struct {
-	mu      sync.Mutex
-	pending map[string]pendingCensus // by the repository's name
+	mu       sync.Mutex
+	pending  map[string]pendingCensus // by the repository's name
+	isMarked map[string]bool          // the repositories that markNewLoss has marked
 }
 
 type pendingCensus struct {
@@ -68,7 +70,7 @@ func (s *Session) takeCensus(earlier map[string]census.History, observed []state
 	s.censuses.mu.Lock()
 	defer s.censuses.mu.Unlock()
 	if s.censuses.pending == nil {
-		s.censuses.pending = map[string]pendingCensus{}
+		s.censuses.pending, s.censuses.isMarked = map[string]pendingCensus{}, map[string]bool{}
 	}
 	for i, r := range observed {
 		h, isCounted := earlier[r.Name]
@@ -130,10 +132,46 @@ func (s *Session) writeCensus(name string, h census.History) error {
 	return atomicfile.Write(s.censusFile(name), text)
 }
 
+// markNewLosses precedes a run that writes: whatever destroyed backups may also have overwritten the data that new ones build on.
+func (s *Session) markNewLosses(ctx context.Context) {
+	s.censuses.mu.Lock()
+	defer s.censuses.mu.Unlock()
+	for name, p := range s.censuses.pending {
+		if err := s.markNewLoss(ctx, p); err != nil {
+			s.warnOf("New backups in repository "+name+" may build on overwritten files", err)
+		}
+	}
+}
+
+// markNewLoss marks a repository's data as suspect, once, if it has a loss without a note. The caller has censuses.mu.
+func (s *Session) markNewLoss(ctx context.Context, p pendingCensus) error {
+	isNew := slices.ContainsFunc(p.history[0].Lost(), func(lost state.Absence) bool {
+		return !slices.ContainsFunc(p.seen.Absences, func(note state.Absence) bool { return note.ID == lost.ID })
+	})
+	declared := s.cfg.Repository(p.seen.Name)
+	if !isNew || declared == nil || s.censuses.isMarked[declared.Name] {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, censusTime)
+	defer cancel()
+	options := repositoryOptions(s.cfg, *declared, s.journal)
+	options.Upkeep = s.upkeep
+	repo, err := repository.Open(ctx, options)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(repo.Suspect(ctx), repo.Close())
+	s.censuses.isMarked[declared.Name] = err == nil
+	return err
+}
+
 func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bool) error {
 	name, lost := p.seen.Name, p.history[0].Lost()
 	if len(lost)+len(p.seen.Absences) == 0 || s.interrupted {
 		return nil
+	}
+	if err := s.markNewLoss(ctx, p); err != nil { // without the notes the next run tries again
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTime)
 	defer cancel()

@@ -55,7 +55,16 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	repo.NoteRemoval(ctx, id(2), state.AbsenceRemoved, errors.New("refused"))
 	whole, err := os.ReadFile(manifest(2))
 	check(err, os.WriteFile(manifest(2), []byte("garbage"), 0o600))
+	mark := filepath.Join(dir, "prod.restic", "node-m1.00000000."+id(0), "requeen-suspect")
+	check(os.MkdirAll(filepath.Dir(mark), 0o700), os.WriteFile(filepath.Join(filepath.Dir(mark), "config"), nil, 0o600))
+	observeNow()
+	n.markNewLosses(ctx)
+	check(os.Remove(mark)) // as the read-back does
 	night(4, "1 backup has"+alarm, false)
+	observeNow()
+	if n.markNewLosses(ctx); os.Remove(mark) == nil {
+		t.Error("one loss has the data read back twice")
+	}
 	check(os.WriteFile(manifest(2), whole, 0o600))
 	night(5, allClear, true)
 

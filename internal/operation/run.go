@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -28,10 +29,10 @@ import (
 func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
 	defer s.readFor(p)()
 	result, err := s.runSteps(ctx, opts, p, digest, raw, typed)
-	s.leavePast(ctx, p, isBack(p, err))
+	unmarked := s.leavePast(ctx, p, isBack(p, err))
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
 	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
-		err = s.firstBackups(ctx, opts, p)
+		err = cmp.Or(s.firstBackups(ctx, opts, p), unmarked)
 	}
 	if !schedulesFollow || errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) {
 		return err
@@ -40,6 +41,9 @@ func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 }
 
 func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (apply.Result, error) {
+	if slices.ContainsFunc(p.Steps, plan.Step.Writes) {
+		s.markNewLosses(ctx)
+	}
 	interrupt, stop := s.interrupts(p)
 	defer stop()
 	began := s.Now()

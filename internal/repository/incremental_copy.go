@@ -72,6 +72,9 @@ func (r *Repository) copySnapshot(ctx context.Context, source, target restic.Rep
 	if err := cmp.Or(target.Damage(ctx), target.Holds(ctx, h.object.Snapshot.ID)); err != nil {
 		return target.NoteDamage(ctx, err)
 	}
+	if err := r.readIfSuspect(ctx, target); err != nil {
+		return target.NoteDamage(ctx, err)
+	}
 	return r.daily("read "+target.Prefix, func() error {
 		_, err := target.ReadBack(ctx, r.clock.Now(), sharesOfNight, r.opts.Reads)
 		return target.NoteDamage(ctx, err)

@@ -142,7 +142,10 @@ func (r *Repository) readShare(ctx context.Context, node string) error {
 	if errors.Is(repo.Damage(ctx), restic.ErrDamaged) {
 		return nil
 	}
-	_, err := repo.ReadBack(ctx, r.clock.Now(), sharesOfNight, r.opts.Reads)
+	err := r.readIfSuspect(ctx, repo)
+	if err == nil {
+		_, err = repo.ReadBack(ctx, r.clock.Now(), sharesOfNight, r.opts.Reads)
+	}
 	if err == nil || errors.Is(r.markDamage(ctx, o.Snapshot.Repository, "", err), restic.ErrDamaged) {
 		return nil
 	}

@@ -93,3 +93,26 @@ func TestLocalCopiesHideNoDamage(t *testing.T) {
 		succeeds(t, store.WriteAll(ctx, bucket, o.Key, good))
 	}
 }
+
+func TestNoBackupBuildsOnSuspectData(t *testing.T) {
+	t.Parallel()
+	for _, fate := range []string{"whole", "overwritten", "unread"} {
+		n := newNights(t, 0)
+		n.opts.Upkeep = Upkeep(t.TempDir())
+		first := n.backUp(1).Snapshot.Repository
+		succeeds(t, n.ReadShare(ctx, "w1"))
+		if fate == "overwritten" {
+			packs, err := n.store.List(ctx, n.restic(first, "").Prefix+"data/")
+			succeeds(t, err)
+			largest := slices.MaxFunc(packs, func(a, b store.Object) int { return int(a.Size - b.Size) })
+			succeeds(t, store.WriteAll(ctx, n.store, largest.Key, make([]byte, largest.Size)))
+		}
+		if succeeds(t, n.Suspect(ctx)); fate != "unread" {
+			succeeds(t, n.ReadShare(ctx, "w1"))
+		}
+		if isContinued := n.backUp(2).Snapshot.Repository == first; isContinued != (fate == "whole") {
+			t.Errorf("%s: the restic repository is continued: %t", fate, isContinued)
+		}
+		n.restores(2, rowsOf(2))
+	}
+}

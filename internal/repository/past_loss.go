@@ -2,7 +2,6 @@ package repository
 
 import (
 	"context"
-	"errors"
 	"path"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
-	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -101,15 +99,4 @@ func (r *Repository) removalAdvice(list []state.Backup) string {
 		return ""
 	}
 	return ". If the manifests were overwritten: requeen backup remove -auto-approve -repository " + r.name + " " + strings.Join(ids, " ")
-}
-
-// Distrust makes every node begin a new restic repository, and every new host choose a new password. An intruder
-// may have changed the files that are there, and knows their passwords.
-func (r *Repository) Distrust(ctx context.Context) error {
-	const why = "the cluster was recovered with -as-of"
-	names, err := r.store.Names(ctx, r.resticPrefix())
-	for _, name := range lists.Filter(names, resticName.MatchString) {
-		err = errors.Join(err, r.restic(name, "").Set(ctx, restic.Retired, why), r.restic(name, "").Set(ctx, restic.Foreign, why))
-	}
-	return err
 }

@@ -17,6 +17,16 @@ func (u Upkeep) Copies() string {
 	return filepath.Join(string(u), "copies")
 }
 
+// reset makes all tasks due again.
+func (u Upkeep) reset() {
+	records, _ := os.ReadDir(string(u)) // "" has none
+	for _, record := range records {
+		if !record.IsDir() {
+			_ = os.Remove(filepath.Join(string(u), record.Name()))
+		}
+	}
+}
+
 // daily calls do, unless that task has succeeded in this repository today.
 func (r *Repository) daily(task string, do func() error) error {
 	if r.opts.Upkeep == "" {

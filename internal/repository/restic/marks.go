@@ -21,6 +21,8 @@ const (
 	Damaged Mark = "requeen-damaged"
 	// Retired says that its source is to begin a new repository.
 	Retired Mark = "requeen-retired"
+	// Suspect says that files may have been overwritten. The repository is closed until all of them were read back.
+	Suspect Mark = "requeen-suspect"
 	// Foreign says that other recipients than those of its backups know the password.
 	Foreign Mark = "requeen-foreign"
 
@@ -38,7 +40,7 @@ func (m Marks) Has(mark Mark) bool { return slices.Contains(m, string(mark)) }
 func (m Marks) Exists() bool { return m.Has(configFile) }
 
 // IsClosed reports whether the repository's source has to begin a new one.
-func (m Marks) IsClosed() bool { return m.Has(Damaged) || m.Has(Retired) }
+func (m Marks) IsClosed() bool { return m.Has(Damaged) || m.Has(Retired) || m.Has(Suspect) }
 
 // Marks returns the repository's marks.
 func (r Repository) Marks(ctx context.Context) (Marks, error) { return r.Store.Names(ctx, r.Prefix) }
