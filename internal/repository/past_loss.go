@@ -17,12 +17,13 @@ import (
 const (
 	lossSearchTime = 30 * time.Second
 	incidentLength = 24 * time.Hour // losses within this time count as one
+	recentBackup   = 2 * time.Hour  // an hourly schedule, whose bucket has very many versions, always has a younger backup
 )
 
 // TimeBeforeLoss returns the value for -as-of that shows the backups which the bucket has lost, or "" if it has no
-// such versions. vanished are the IDs of backups that are known to be lost; it finds others by itself.
-func (r *Repository) TimeBeforeLoss(ctx context.Context, vanished ...string) string {
-	return timeBeforeLoss(ctx, r.store, r.clusterPrefix(), vanished, r.List)
+// such versions. A backup that requeen removed, or whose loss was accepted, is not lost.
+func (r *Repository) TimeBeforeLoss(ctx context.Context) string {
+	return timeBeforeLoss(ctx, r.store, r.clusterPrefix(), r.clock.Now(), r.ListWithAbsences)
 }
 
 // TimeBeforeEmptied is TimeBeforeLoss for a URL at which no cluster is left.
@@ -32,33 +33,44 @@ func TimeBeforeEmptied(ctx context.Context, url string) string {
 		return ""
 	}
 	defer func() { _ = s.Close() }()
-	return timeBeforeLoss(ctx, s, "", nil, func(context.Context) ([]state.Backup, error) { return nil, nil })
+	return timeBeforeLoss(ctx, s, "", time.Now(), func(context.Context) ([]state.Backup, []state.Absence, error) { return nil, nil, nil })
 }
 
 // timeBeforeLoss returns when the last backup before the loss was stored. The moment before the first manifest was
 // lost would be too late: its data may have gone minutes earlier.
-func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, vanished []string, list func(context.Context) ([]state.Backup, error)) string {
+func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, now time.Time, list func(context.Context) ([]state.Backup, []state.Absence, error)) string {
 	bucket, ok := store.As[store.Versioned](s)
 	if !ok {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, lossSearchTime)
 	defer cancel()
+	present, notes, err := list(ctx)
+	isLost, isRemoved := map[string]bool{}, map[string]bool{}
+	for _, note := range notes {
+		if note.Cause == state.AbsenceLost {
+			isLost[note.ID] = true
+		} else {
+			isRemoved[note.ID] = true
+		}
+	}
+	whole := lists.Filter(present, func(b state.Backup) bool { return b.Problem == nil || b.Problem.Code != diag.BackupDamaged })
+	hasRecent := slices.ContainsFunc(whole, func(b state.Backup) bool { return now.Sub(b.TakenAt) < recentBackup })
+	if isHealthy := hasRecent && len(whole) == len(present) && len(isLost) == 0; err != nil || isHealthy {
+		return ""
+	}
 	all, _ := bucket.Versions(ctx, prefix) // without them there is no advice
-	stored, changed := map[string]time.Time{}, map[string]time.Time{}
+	stored, changed, isDeleted := map[string]time.Time{}, map[string]time.Time{}, map[string]bool{}
 	for key, versions := range all {
 		id, first := path.Base(path.Dir(key)), versions[len(versions)-1]
 		isKept := !first.IsDeletion && (len(versions) > 1 || first.ID != store.Unversioned)
 		if taken, err := layout.ParseID(id); err == nil && path.Base(key) == layout.ManifestName && isKept {
+			isDeleted[id] = versions[0].IsDeletion
 			if stored[id], changed[id] = first.Modified, versions[0].Modified; first.Modified.IsZero() {
 				stored[id] = taken
 			}
 		}
 	}
-	if len(stored) == 0 {
-		return ""
-	}
-	present, err := list(ctx)
 	lastStored := func(until time.Time) (last time.Time) {
 		for _, at := range stored {
 			if !at.After(until) {
@@ -70,13 +82,16 @@ func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, vanished 
 	var losses []time.Time
 	var lastBroken string // the newest backup up to which none is whole
 	for id, at := range changed {
+		if isRemoved[id] {
+			continue
+		}
+		isPastNewest := len(whole) > 0 && !slices.ContainsFunc(present, func(b state.Backup) bool { return b.ID >= id })
+		hasVanished := isDeleted[id] && (isLost[id] || isPastNewest && lastStored(at).Equal(stored[id]))
 		isGarbage := at.After(stored[id]) && slices.ContainsFunc(present, func(b state.Backup) bool { return b.ID == id && b.TakenAt.IsZero() })
-		if isGarbage || slices.Contains(vanished, id) {
+		if isGarbage || hasVanished {
 			losses = append(losses, at)
 		}
-		hasWhole := slices.ContainsFunc(present, func(b state.Backup) bool {
-			return b.ID <= id && (b.Problem == nil || b.Problem.Code != diag.BackupDamaged)
-		})
+		hasWhole := slices.ContainsFunc(whole, func(b state.Backup) bool { return b.ID <= id })
 		if !hasWhole && lastStored(at).Equal(stored[id]) { // pruning never removes the newest backup
 			lastBroken = max(lastBroken, id)
 		}
@@ -84,7 +99,7 @@ func timeBeforeLoss(ctx context.Context, s store.Store, prefix string, vanished 
 	if lastBroken != "" {
 		losses = append(losses, changed[lastBroken])
 	}
-	if err != nil || len(losses) == 0 {
+	if len(losses) == 0 {
 		return ""
 	}
 	end := slices.MaxFunc(losses, time.Time.Compare)

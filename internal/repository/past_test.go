@@ -113,7 +113,12 @@ func TestTimeBeforeLoss(t *testing.T) {
 		want    int // 0 for no advice
 	}{
 		"pruned":                  {[]fate{{60, 121, "gone"}, {120, 150, "whole"}}, 0},
-		"newest removed by hand":  {[]fate{{60, 0, "whole"}, {120, 130, "gone"}}, 0},
+		"newest removed by hand":  {[]fate{{60, 0, "whole"}, {120, 130, "removed"}}, 0},
+		"all removed by hand":     {[]fate{{60, 130, "removed"}, {120, 130, "removed"}}, 0},
+		"loss accepted":           {[]fate{{1, 61, "gone"}, {60, 130, "removed"}, {180, 0, "whole"}}, 0},
+		"the newest are deleted":  {[]fate{{1, 0, "whole"}, {60, 130, "gone"}, {120, 130, "gone"}}, 120},
+		"healthy, not searched":   {[]fate{{60, 130, "gone"}, {9990, 0, "whole"}}, 0},
+		"recent, with a loss":     {[]fate{{60, 130, "vanished"}, {9990, 0, "whole"}}, 60},
 		"emptied over minutes":    {[]fate{{1, 61, "gone"}, {60, 130, "gone"}, {120, 150, "gone"}}, 120},
 		"runs since, and pruning": {[]fate{{60, 130, "gone"}, {120, 131, "gone"}, {180, 241, "gone"}, {240, 0, "whole"}}, 120},
 		"a run during the damage": {[]fate{{60, 175, "garbage"}, {120, 185, "gone"}, {180, 190, "garbage"}}, 120},
@@ -123,12 +128,12 @@ func TestTimeBeforeLoss(t *testing.T) {
 	} {
 		history := versionHistory{all: map[string][]store.Version{}}
 		var present []state.Backup
-		var vanished []string
+		var notes []state.Absence
 		for _, f := range test.backups {
 			id := at(f.stored).Format(state.IDTime) + "-000000"
 			versions := []store.Version{{ID: "a", Object: store.Object{Modified: at(f.stored)}}}
 			if f.changed > 0 {
-				versions = slices.Insert(versions, 0, store.Version{ID: "b", Object: store.Object{Modified: at(f.changed)}, IsDeletion: f.now == "gone" || f.now == "vanished"})
+				versions = slices.Insert(versions, 0, store.Version{ID: "b", Object: store.Object{Modified: at(f.changed)}, IsDeletion: f.now == "gone" || f.now == "vanished" || f.now == "removed"})
 			}
 			history.all["prod/"+id+"/manifest.json"] = versions
 			switch f.now {
@@ -139,14 +144,16 @@ func TestTimeBeforeLoss(t *testing.T) {
 			case "garbage":
 				present = append(present, unreadable(id, "prod", io.ErrUnexpectedEOF))
 			case "vanished":
-				vanished = append(vanished, id)
+				notes = append(notes, state.Absence{ID: id, Cause: state.AbsenceLost})
+			case "removed":
+				notes = append(notes, state.Absence{ID: id, Cause: state.AbsenceRemoved})
 			}
 		}
 		want := ""
 		if test.want > 0 {
 			want = at(test.want).Format(time.RFC3339)
 		}
-		if have := timeBeforeLoss(t.Context(), history, "prod/", vanished, func(context.Context) ([]state.Backup, error) { return present, nil }); have != want {
+		if have := timeBeforeLoss(t.Context(), history, "prod/", at(10000), func(context.Context) ([]state.Backup, []state.Absence, error) { return present, notes, nil }); have != want {
 			t.Errorf("%s: %q, want %q", name, have, want)
 		}
 	}
