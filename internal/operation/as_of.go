@@ -124,14 +124,18 @@ func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) erro
 	if !isBack || s.NoLock || s.drilled != nil {
 		return nil
 	}
+	mark := (*repository.Repository).Suspect
+	if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; isRecovery {
+		mark = (*repository.Repository).Distrust
+	}
+	return s.markRepositories(ctx, mark)
+}
+
+// markRepositories calls mark for each repository, and warns of a failure.
+func (s *Session) markRepositories(ctx context.Context, mark func(*repository.Repository, context.Context) error) error {
 	open, err := s.openRepositories(ctx, "", "")
 	for _, repo := range open.repositories {
-		if isRecovery := p.Recovery.MakesCluster() || len(p.FirstBackups) > 0; isRecovery {
-			err = errors.Join(err, repo.Distrust(ctx))
-		} else {
-			err = errors.Join(err, repo.Suspect(ctx))
-		}
-		_ = repo.Close()
+		err = errors.Join(err, mark(repo, ctx), repo.Close())
 	}
 	if err == nil {
 		return nil

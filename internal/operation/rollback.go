@@ -42,6 +42,9 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 		return err
 	}
 	s.tell("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(p.Rollback.Applications))
+	if s.markNewLosses(ctx); p.AsOf != "" {
+		_ = s.markRepositories(ctx, (*repository.Repository).Suspect) // it has warned
+	}
 	made, err := s.runUndoBackup(ctx, backup, p.Rollback.BackupBlock)
 	switch {
 	case errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) || made == nil && waiting(err):
