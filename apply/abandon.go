@@ -132,7 +132,7 @@ func (r *runner) abandonOne(ctx context.Context, q *progress.Sequence) error {
 		return stepError(t.step, "", "The run on "+t.step.Node+" can't be given up while the manager is away", seen,
 			"Bring that manager back, then try again.", nil)
 	}
-	st, found, err := t.cutRun(ctx)
+	st, found, err := t.awaitRun(ctx, func(st state.HostRun) bool { return copied(st) && !st.UnitActive || t.dead(st) }) // a live copy may still run
 	if err != nil || !found {
 		return err
 	}
