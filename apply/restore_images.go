@@ -47,12 +47,22 @@ func loadImage(ctx context.Context, t *task) error {
 	if t.plan.Recovery != nil {
 		t.unpackAhead(ctx)
 	}
-	err := t.acted(ctx, "Loading "+sourceOf(t.step), t.loadOnNodes(ctx, t.Applications.LoadImage))
+	err := t.loadOnNodes(ctx, t.Applications.LoadImage)
+	if err != nil && t.plan.Recovery != nil && t.hasLostNode(ctx) {
+		err = t.loadOnNodes(ctx, t.Applications.LoadImage)
+	}
+	err = t.acted(ctx, "Loading "+sourceOf(t.step), err)
 	var run *RunError
 	if errors.As(err, &run) {
 		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + sourceOf(t.step)
 	}
 	return err
+}
+
+// hasLostNode observes again, and reports whether a node of the step has gone away while the swarm still answers.
+func (t *task) hasLostNode(ctx context.Context) bool {
+	reached := slices.DeleteFunc(append([]string{t.step.Node}, t.step.With...), t.unreached)
+	return t.look(ctx) == nil && t.seen.Swarm != nil && slices.ContainsFunc(reached, t.unreached)
 }
 
 // imageLoader is LoadImage or StageImage.
