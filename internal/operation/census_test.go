@@ -75,6 +75,8 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	night(6, "4 backups have"+alarm, false)
 	night(7, "", false)
 	check(os.Rename(dir, dir+".away"), os.Mkdir(dir, 0o700))
+	device, err := filepath.Glob(filepath.Join(seenRepositories(n.journal), ".*"))
+	check(err, os.WriteFile(device[0], []byte("0 2"), 0o600)) // a real disk is another device
 	if r := observeNow(); r.Looked == state.Present || len(r.Lost) != 4 {
 		t.Errorf("while the disk is not mounted: %+v", r)
 	}
