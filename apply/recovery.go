@@ -19,7 +19,7 @@ import (
 var recoveryKinds = map[plan.Kind]kind{
 	plan.Retain:     {act: retainVolumes},
 	plan.Hold:       {guard: guardForce, act: holdEngine},
-	plan.Fence:      {guard: guardFence, act: fenceManager},
+	plan.Fence:      {probe: probeJoinedSince, guard: guardFence, act: fenceManager},
 	plan.Save:       {act: saveSurvivor},
 	plan.Prepare:    {act: prepareDirectory},
 	plan.Restore:    {act: swapDirectory},

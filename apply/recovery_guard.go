@@ -47,6 +47,17 @@ func guardForce(ctx context.Context, t *task) error {
 	return t.stillHolds(ctx)
 }
 
+// probeJoinedSince reports whether a worker has joined the recovered swarm while the run was interrupted.
+// A fence would give it yet another ID, which no constraint names.
+func probeJoinedSince(_ context.Context, t *task) (bool, string, error) {
+	n := t.listed(t.host(t.step.Node).Engine.NodeID)
+	isNewWorker := n != nil && n.ID != t.step.NodeID && n.Role == state.RoleWorker
+	isRecovered := t.plan.Recovery.MakesCluster() && t.seen.Swarm != nil && t.seen.Swarm.Epoch == t.plan.Recovery.ID
+	isUntouched := t.result.Resumed && !t.journal.Intended(t.step.ID)
+	hasJoined := isNewWorker && isRecovered && n.Ready()
+	return hasJoined && isUntouched, t.step.Node + " has joined the swarm meanwhile", nil
+}
+
 // guardFence is guardForce where the fence is the first that a recovery stops: a cut one
 // that goes on holds nothing before.
 func guardFence(ctx context.Context, t *task) error {
