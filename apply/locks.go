@@ -226,7 +226,9 @@ func (r *runner) lockInstead(ctx context.Context, name, why string, err error) e
 	if !r.locks.coversCluster() {
 		return err
 	}
-	r.emit(Event{Type: Note, Text: "repository " + name + " can't hold a lock, for " + why + "; the cluster's lock keeps other runs away from it"})
+	if r.plan.AsOf == "" { // nobody expects a lock in the past
+		r.emit(Event{Type: Note, Text: "repository " + name + " can't hold a lock, for " + why + "; the cluster's lock keeps other runs away from it"})
+	}
 	return nil
 }
 

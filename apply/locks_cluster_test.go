@@ -219,6 +219,17 @@ func TestStorageWithoutALock(t *testing.T) {
 	}
 }
 
+func TestThePastNeedsNoNoteOnItsLock(t *testing.T) {
+	w := applytest.New(3)
+	process, p := w.Process(), thePlan(w)
+	ports := process.Ports()
+	ports.Archive, p.AsOf = cannotLock{ports.Archive}, "/snapshot"
+	_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
+	if notes := texts(process, apply.Note); err != nil || strings.Contains(notes, "hold a lock") {
+		t.Errorf("%v, and the notes are %q", err, notes)
+	}
+}
+
 // asksForLock keeps what the cluster's lock was last asked for with.
 type asksForLock struct {
 	apply.Locker

@@ -68,7 +68,9 @@ func (s *Session) resolveAsOf(repositories []schema.Repository) error {
 			leftOut += " Repository " + r.Name + " is left out."
 		}
 	}
-	switch {
+	switch name := strings.TrimSuffix(prefix, "="); {
+	case name != "" && !slices.ContainsFunc(repositories, func(r schema.Repository) bool { return r.Name == name }):
+		return asOfError(fmt.Sprintf("-as-of names the unknown repository %q", name), "use the name of a repository block, or leave out "+prefix)
 	case len(read) == 0:
 		return asOfError("No repository can be read as of "+s.AsOf, "give a time for an s3:// repository, or a snapshot's path for a file:// or sftp:// one. For other storages, bring the old versions back with the provider's tools")
 	case len(read) > 1 && path.IsAbs(past):
@@ -131,6 +133,13 @@ func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) erro
 	return s.markRepositories(ctx, mark)
 }
 
+// adviseNewSecrets ends a recovery with -as-of.
+func (s *Session) adviseNewSecrets(p *plan.Plan) {
+	if p.Recovery.MakesCluster() && s.drilled == nil {
+		s.tell("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
+	}
+}
+
 // markRepositories calls mark for each repository, and warns of a failure.
 func (s *Session) markRepositories(ctx context.Context, mark func(*repository.Repository, context.Context) error) error {
 	open, err := s.openRepositories(ctx, "", "")
@@ -149,9 +158,9 @@ func (s *Session) markRepositories(ctx context.Context, mark func(*repository.Re
 // suggestAsOf warns of a repository that has lost backups, with the command that reads them. at may be "".
 func (s *Session) suggestAsOf(name, at string) {
 	if at != "" {
-		command := strings.Join(lists.Map(s.Arguments, words.Argument), " ")
+		s.asOfCommand = "requeen " + strings.Join(lists.Map(s.Arguments, words.Argument), " ") + asOfFlag(at)
 		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions, Summary: "Repository " + name + " has lost backups, but its bucket has their old versions",
-			Detail: "The last backup before the loss was stored at " + at + ". After a break-in, see: requeen explain break-in", Remedy: "to read the bucket as it was then:\n  requeen " + command + asOfFlag(at)}})
+			Detail: "The last backup before the loss was stored at " + at + ". After a break-in, see: requeen explain break-in", Remedy: "to read the bucket as it was then:\n  " + s.asOfCommand}})
 	}
 }
 

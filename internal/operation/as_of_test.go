@@ -18,7 +18,7 @@ func TestAsOfChoosesRepositories(t *testing.T) {
 		"nas=/#snapshot/a=b":       "none /#snapshot/a=b none none",
 		"/snapshot":                "may belong to nas or disk",
 		"google=3d":                "No repository can be read",
-		"nobody=3d":                "No repository can be read",
+		"nobody=3d":                `unknown repository "nobody"`,
 		"2026-03-12":               "in the future",
 		"snapshots/monday":         "neither a time nor an absolute path",
 	} {
@@ -52,6 +52,28 @@ func TestAsOfFollowsThePlan(t *testing.T) {
 		during := s.cfg.Repositories[0].AsOf
 		if back(); during != test.want || s.cfg.Repositories[0].AsOf != test.typed {
 			t.Errorf("with %q the steps read %q, want %q; afterwards %q", test.typed, during, test.want, s.cfg.Repositories[0].AsOf)
+		}
+	}
+}
+
+func TestGetEndsWithTheCommandForThePast(t *testing.T) {
+	for typed, want := range map[string]string{"-out prod/": "-out prod-before-loss", "--out=prod/": "-out=prod-before-loss"} {
+		s, out := &Session{}, &strings.Builder{}
+		s.Out, s.Err, s.Arguments = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
+		s.suggestAsOf("far", "2026-03-10T03:00:41Z")
+		s.showNextAfterGet(GetOptions{Out: "prod/"})
+		if !strings.HasSuffix(out.String(), "\nNext: requeen backup get -cluster prod "+want+" -as-of=2026-03-10T03:00:41Z\n") {
+			t.Error(out)
+		}
+	}
+}
+
+func TestOnlyARecoveryAdvisesNewSecrets(t *testing.T) {
+	for _, recovery := range []*plan.Recovery{nil, {Rung: plan.RungRestore}} {
+		s, out := &Session{}, &strings.Builder{}
+		s.Out = out
+		if s.adviseNewSecrets(&plan.Plan{Recovery: recovery}); strings.Contains(out.String(), "explain break-in") != (recovery != nil) {
+			t.Errorf("%+v: %s", recovery, out)
 		}
 	}
 }

@@ -38,6 +38,7 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	if err := vacant(opts.Out); err != nil {
 		return err
 	}
+	s.Arguments = withOtherOut(s.Arguments, opts.Out)
 	open, err := s.placesOf(ctx, opts)
 	if err != nil {
 		return err
@@ -88,12 +89,38 @@ func (s *Session) GetConfig(ctx context.Context, opts GetOptions, id string) err
 	for _, change := range changes {
 		_, _ = fmt.Fprintln(s.Out, terminal.ShownText(change))
 	}
+	s.showNextAfterGet(opts)
+	return nil
+}
+
+func (s *Session) showNextAfterGet(opts GetOptions) {
 	next := "status" + asOfFlag(s.AsOf)
 	if len(opts.Hosts) > 0 {
 		next = "apply" + asOfFlag(s.AsOf) + "    # shows the recovery, and asks before it changes anything"
 	}
-	_, _ = fmt.Fprintf(s.Out, "Next: requeen -chdir=%s %s\n", opts.Out, next)
-	return nil
+	next = "requeen -chdir=" + opts.Out + " " + next
+	if s.asOfCommand != "" {
+		s.tell("Backups were lost, so an intruder may have made this one. Only if there was no break-in: %s\n", next)
+		next = s.asOfCommand
+	}
+	s.tell("Next: %s\n", next)
+}
+
+// withOtherOut returns the arguments for a second backup get, which can't use the directory that the first has filled.
+func withOtherOut(arguments []string, out string) []string {
+	other, changed := filepath.Clean(out)+"-before-loss", slices.Clone(arguments)
+	if filepath.Clean(out) == "." {
+		other = "before-loss"
+	}
+	for i, argument := range arguments {
+		switch flag := strings.Replace(argument, "--out", "-out", 1); {
+		case flag == "-out" && i+1 < len(changed):
+			changed[i+1] = other
+		case strings.HasPrefix(flag, "-out="):
+			changed[i] = "-out=" + other
+		}
+	}
+	return changed
 }
 
 // olderConfig returns the newest readable configuration before that of a damaged backup, or else the failure.

@@ -60,7 +60,7 @@ func (s *Session) ShowRows(ctx context.Context, opts FindOptions) error {
 	for i, h := range shown {
 		isLastOfSource := !slices.ContainsFunc(shown[i+1:], func(o *view.TableHistory) bool { return o.Source == h.Source })
 		if before, _, _ := h.Loss(); before != nil && isLastOfSource {
-			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir)
+			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, asOfFlag(s.AsOf))
 		}
 	}
 	return err

@@ -60,7 +60,7 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	observeNow()
 	n.markNewLosses(ctx)
 	check(os.Remove(mark)) // as the read-back does
-	night(4, "1 backup has"+alarm, false)
+	night(4, "At least 1 backup has"+alarm, false)
 	observeNow()
 	if n.markNewLosses(ctx); os.Remove(mark) == nil {
 		t.Error("one loss has the data read back twice")
@@ -72,7 +72,7 @@ func TestVanishedBackupsAreAnAlarm(t *testing.T) {
 	for _, path := range all {
 		check(err, os.RemoveAll(path))
 	}
-	night(6, "4 backups have"+alarm, false)
+	night(6, "At least 4 backups have"+alarm, false)
 	night(7, "", false)
 	check(os.Rename(dir, dir+".away"), os.Mkdir(dir, 0o700))
 	device, err := filepath.Glob(filepath.Join(seenRepositories(n.journal), ".*"))

@@ -29,6 +29,9 @@ import (
 func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
 	defer s.readFor(p)()
 	result, err := s.runSteps(ctx, opts, p, digest, raw, typed)
+	if s.AsOf != "" && isBack(p, err) {
+		defer s.adviseNewSecrets(p)
+	}
 	unmarked := s.leavePast(ctx, p, isBack(p, err))
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
 	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {

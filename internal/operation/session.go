@@ -61,6 +61,7 @@ type Session struct {
 	scheduledOn string
 	upkeep      repository.Upkeep // see limitUpkeep
 
+	asOfCommand    string          // the command that suggestAsOf has printed
 	safetyWarnings []state.Problem // see probeDaily
 
 	firstLook time.Time // when no leader was seen for the first time

@@ -45,7 +45,7 @@ func (s *Session) reportDamage(f repository.Finding) {
 }
 
 func damageSummary(f repository.Finding) string {
-	return fmt.Sprintf("Stored data of %s are damaged in repository %q", f.Node, f.Repository)
+	return verdict.DamagePrefix + fmt.Sprintf("%s are damaged in repository %q", f.Node, f.Repository)
 }
 
 // damageDetail returns the cause and the cost of damage, without the last full stop.

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 func TestNotifyDamage(t *testing.T) {
@@ -30,4 +31,28 @@ func TestAPartialTraceDoesNotRuleOutLoss(t *testing.T) {
 			t.Errorf("partial %v: %s", isPartial, text)
 		}
 	}
+}
+
+func TestTheAllClearNamesDamageThatStays(t *testing.T) {
+	n := newNotified(t)
+	earlier := n.backup()
+	earlier.ID, earlier.TakenAt = "20260228T031012Z-abcdef", earlier.TakenAt.AddDate(0, 0, -1)
+	earlier.AddDamage(state.Damage{Sources: []string{"volume.shop_db"}})
+	n.seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{earlier}}}}
+	n.reportDamage(repository.Finding{Repository: "offsite", Node: "w1", Cause: "a pack is missing"})
+	for _, message := range []string{"Stored data of w1", "prod: backup state is good again, but earlier backups stay damaged\n" +
+		"1 earlier backup has damaged data in repository \"offsite\".\nCheck the storage's disk. After a break-in, -as-of", ""} {
+		n.run(nil, n.backup())
+		n.expect(message, true)
+		n.storages.findings = nil
+	}
+}
+
+func TestALossSuggestsNoOldSightingAsItsTime(t *testing.T) {
+	n := newNotified(t)
+	lost := []state.Absence{{ID: "a", SeenAt: n.Now().AddDate(0, -3, 0)}, {ID: "b", SeenAt: n.Now()}}
+	n.seen = &state.State{Repositories: []state.Repository{{Name: "offsite", URL: "s3://b", Looked: state.Present, Lost: lost}}}
+	n.run(nil, n.backup())
+	n.expect("At least 2 backups have vanished from repository \"offsite\"\nThe newest known is b, last seen "+words.Time(lost[1].SeenAt)+
+		".\nA bucket with versions still has them. To find the time for -as-of: requeen backup list. ", false)
 }

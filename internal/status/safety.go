@@ -63,9 +63,10 @@ const SafetyRemedy = "See: requeen explain protect-bucket"
 // SafetyLine returns the line on a repository, with the next step. proviso is empty where the key was the server's own.
 func SafetyLine(repository string, s state.Safety, proviso string) string {
 	line := fmt.Sprintf("Backups in %q after a break-in%s: %s", repository, proviso, SafetyText(s))
-	if s.Days > 0 { // the probe changes no setting
+	if s.Result == state.Safe { // the probe changes no setting
 		line += ", unless the key may change the bucket's settings"
-	} else {
+	}
+	if s.Days == 0 {
 		line += ". " + SafetyRemedy
 	}
 	return line

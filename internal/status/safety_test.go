@@ -42,4 +42,7 @@ func TestSafeDaysNameTheUntriedRight(t *testing.T) {
 	if line := status.SafetyLine("far", state.Safety{Result: state.Safe, Days: 30}, ""); line != want {
 		t.Error(line)
 	}
+	if line := status.SafetyLine("far", state.Safety{Result: state.Safe}, ""); !strings.HasSuffix(line, "settings. "+status.SafetyRemedy) {
+		t.Error(line)
+	}
 }

@@ -64,7 +64,7 @@ func (j *judge) schedule(node string, s state.HostSchedule) {
 	}
 	if lacking := j.lacksLast(node, s); len(lacking) > 0 {
 		j.find(NeedsHand, "", node, fmt.Sprintf("The last scheduled run of backup %q on %s succeeded, but its backup %s is not in repository %s.", s.Backup, node, s.Last.BackupID, words.List(lacking)),
-			fmt.Sprintf("If somebody else deleted that backup, read docs/how-to/break-in.md. If nobody did, %[1]s may store in another place. Check that both machines have the same repository. To rehearse the schedule again, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))
+			fmt.Sprintf("If somebody else deleted that backup: requeen explain break-in. If nobody did, %[1]s may store in another place. Check that both machines have the same repository. To rehearse the schedule again, on %[1]s: systemctl stop %[2]s.timer. Then: requeen apply", node, unit))
 	}
 	if l := s.Last; l != nil {
 		r.LastEndedAt, r.LastOK, r.LastSeconds = l.EndedAt, l.OK, l.Took.Seconds()
@@ -100,6 +100,9 @@ func (j *judge) lacksLast(node string, s state.HostSchedule) []string {
 	last, block := s.Last, j.in.Config.Backup(s.Backup)
 	if last == nil || last.BackupID == "" || block == nil {
 		return nil
+	}
+	if r := j.in.Config.Repository(block.Repository); r != nil && r.AsOf != "" {
+		return nil // the run may be later than the listing's time
 	}
 	if last.EndedAt.Add(-j.in.State.Host(node).ClockSkew).After(j.in.State.ObservedAt) {
 		return nil // the repositories may have been listed before the backup was stored

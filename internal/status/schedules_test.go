@@ -45,6 +45,7 @@ func TestLastRunNotInRepository(t *testing.T) {
 		isAlarm bool
 	}{
 		"stored elsewhere":         {func(*state.ScheduledRun, *state.Repository) {}, true},
+		"with -as-of":              {func(*state.ScheduledRun, *state.Repository) {}, false},
 		"there":                    {func(l *state.ScheduledRun, r *state.Repository) { l.BackupID = r.Backups[0].ID }, false},
 		"removed for a newer one":  {func(l *state.ScheduledRun, r *state.Repository) { l.BackupAt = r.Backups[0].TakenAt.Add(-time.Hour) }, false},
 		"unreadable repository":    {func(_ *state.ScheduledRun, r *state.Repository) { r.Looked, r.Backups = state.Absent, nil }, false},
@@ -55,6 +56,9 @@ func TestLastRunNotInRepository(t *testing.T) {
 			at := in.State.ObservedAt.Add(-time.Minute)
 			last := &state.ScheduledRun{OK: true, EndedAt: at, BackupID: "20260101T000000Z-abcdef", BackupAt: at}
 			in.State.Hosts[0].Schedules = []state.HostSchedule{{Cluster: in.Config.Cluster.Name, Backup: "state", Timer: "active", Last: last}}
+			if name == "with -as-of" {
+				in.Config.Repositories[0].AsOf = "/snapshot"
+			}
 			c.change(last, &in.State.Repositories[0])
 		})
 		isAlarm := slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return strings.Contains(f.Text, "is not in repository") })

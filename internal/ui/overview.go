@@ -51,7 +51,7 @@ func (p *page) headline() {
 			p.put(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
 		}
 	}
-	goodFor := 24 * time.Hour
+	var goodFor time.Duration
 	for _, b := range p.Config.Backups {
 		goodFor = max(goodFor, b.MaxAge)
 	}
@@ -66,6 +66,9 @@ func (p *page) findings() {
 	var shown []string
 	for _, f := range p.Report.Findings {
 		class := map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity]
+		if f.Code == diag.SourcesDamaged {
+			class = cmp.Or(class, "warn")
+		}
 		if p.isPublic {
 			f.Text, f.Remedy = titleOf(f.Code)+".", "For details: requeen status"
 		}

@@ -49,6 +49,7 @@ func (j *judge) block(n *cluster.Need, protections []cluster.Protection) {
 	j.byBlock[n.Block.Name] = names
 	j.overdue(n, names)
 	j.vanished(n)
+	j.oldDamage(n)
 	j.repositories(n)
 }
 

@@ -23,6 +23,7 @@ const (
 	Unchecked  Kind = "unchecked"  // the node can't be read now
 	Suspect    Kind = "suspect"    // the copy does not continue the last good one
 	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
+	OldDamage  Kind = "old damage" // earlier backups have damaged sources
 	Torn       Kind = "torn"       // the copy is not of one moment
 	Drill      Kind = "drill"      // a database or an application did not start from its copy
 	New        Kind = "new"        // the next backup takes the application

@@ -18,6 +18,9 @@ const (
 	mostFlaws    = 3
 )
 
+// DamagePrefix begins the text on damage that a run has found. Only that run has the flaw, but the damage stays.
+const DamagePrefix = "Stored data of "
+
 // Message returns the title and the lines of a night's message. The title has the applications and the cause.
 func (n News) Message() (title string, lines []string) {
 	for i, f := range n.Flaws[:min(len(n.Flaws), mostFlaws)] {
@@ -46,14 +49,19 @@ func (n News) Message() (title string, lines []string) {
 		}
 		lines = append(lines, w.Text, w.Remedy)
 	}
+	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended[:min(len(ended), mostFlaws)] {
-		if first, _ := splitSentence(text); len(first) <= longestLine {
+		lasts := damage != nil && strings.HasPrefix(text, DamagePrefix)
+		if first, _ := splitSentence(text); len(first) <= longestLine && !lasts {
 			lines = append(lines, "Over now: "+words.Sentence(first))
 		}
 	}
 	if title == "" {
-		title = n.goodTitle()
+		if title = n.goodTitle(); damage != nil {
+			title += ", but earlier backups stay damaged"
+			lines = append(lines, damage.Text()+".", damage.Remedy())
+		}
 	}
 	lines = append(lines, fmt.Sprintf("Cluster %s, backup %s.", n.Cluster, n.Block))
 	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)

@@ -25,8 +25,8 @@ type FoundFile struct {
 // mostVersions is how many versions a search shows, unless all are asked for.
 const mostVersions = 40
 
-// FoundFiles writes the versions of each file, and the command that puts the last one back. dir is that of -chdir.
-func (s Screen) FoundFiles(list []FoundFile, all bool, dir string) {
+// FoundFiles writes the versions of each file, and the command that puts the last one back. apply begins that command.
+func (s Screen) FoundFiles(list []FoundFile, all bool, apply string) {
 	if len(list) == 0 {
 		return
 	}
@@ -51,12 +51,12 @@ func (s Screen) FoundFiles(list []FoundFile, all bool, dir string) {
 		}
 		s.table("  ", rows)
 	}
-	s.printf("\n%s\n", putBack(shown[len(shown)-1], dir))
+	s.printf("\n%s\n", putBack(shown[len(shown)-1], apply))
 }
 
 // putBack returns what to type to put a version back. The command has the last line to itself.
-func putBack(f FoundFile, dir string) string {
-	command := Typed(dir, "apply -restore="+f.Last+" -only="+words.Argument(plain(f.Source)))
+func putBack(f FoundFile, apply string) string {
+	command := apply + " -restore=" + f.Last + " -only=" + words.Argument(plain(f.Source))
 	switch {
 	case f.IsSource:
 		return "To put the last one back, which restarts what uses it:\n" + command

@@ -44,6 +44,8 @@ func (s Screen) findings(r *status.Report, all bool) {
 		s.printf("%s\n", s.paint(red, problems+":"))
 	case open > 0:
 		s.printf("%s\n", s.paint(yellow, "No problems found, but "+unknown+":"))
+	case slices.ContainsFunc(list, func(f found) bool { return f.Code == diag.SourcesDamaged }):
+		s.printf("%s\n", s.paint(yellow, "The newest backup is good, but earlier backups are damaged:"))
 	case reservation(r.Applications) != "":
 		s.printf("%s\n", s.paint(yellow, "No problems found, but "+reservation(r.Applications)+":"))
 	default:

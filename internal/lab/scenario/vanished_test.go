@@ -48,7 +48,7 @@ func (s *swarm) backupsVanish(node, shared string) {
 		}
 	}
 	s.on(node, "find "+shared+"/ -mindepth 1 -delete")
-	s.says(2, "status", "break-in.md")
+	s.says(2, "status", "break-in")
 	run("1 backup has vanished", false)
 	first := s.oneVerifiedBackup()
 	must(s.t, os.RemoveAll(s.journal)) // as on another machine
