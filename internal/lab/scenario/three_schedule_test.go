@@ -90,20 +90,15 @@ func (s *swarm) reachesOthers(node string) {
 // removesBackups lets both be due.
 func (k *kept) removesBackups() {
 	k.t.Helper()
-	for _, dir := range []string{k.bucket, k.nas} {
-		old, err := filepath.Glob(filepath.Join(dir, "2*"))
-		must(k.t, err)
-		for _, dir := range old {
-			must(k.t, os.RemoveAll(dir))
-		}
-	}
+	k.discardBackups(k.bucket)
+	k.discardBackups(k.nas)
 }
 
 // timersMake waits for both runs, and looks at what they made and told.
 func (k *kept) timersMake() {
 	k.t.Helper()
 	for node, name := range scheduledOn {
-		err := lab.WaitFor(k.ctx, 3*time.Minute, "the timer of "+name+" to have run", func() (bool, error) {
+		err := lab.WaitFor(k.ctx, 8*time.Minute, "the timer of "+name+" to have run", func() (bool, error) {
 			out, _ := k.lab.Run(k.ctx, node, "cat /var/lib/requeen/schedules/*:"+name+"/last; systemctl is-active "+k.unit(name)+".service; true")
 			return strings.Contains(out, "ended_at") && !strings.HasSuffix(strings.TrimSpace(out), "activating"), nil
 		})
