@@ -123,7 +123,7 @@ func interruptEverywhere(t *testing.T, points int, prepare func(*testing.T) *dat
 }
 
 func TestRestoreDataOntoAMountPointInterrupted(t *testing.T) {
-	interruptEverywhere(t, 32, newMountHost, func(d *dataHost, replaced bool) {
+	interruptEverywhere(t, 38, newMountHost, func(d *dataHost, replaced bool) {
 		if replaced {
 			d.insideIsRestored()
 			return
