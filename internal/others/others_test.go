@@ -62,13 +62,16 @@ func (v world) try(t testing.TB, root string) *scene {
 		v.actor.before(s)
 	}
 	operator := s.user("operator")
-	_, _ = operator.apply(v.work.wish)
+	_, failure := operator.apply(v.work.wish)
 	if s.act != nil {
 		t.Fatalf("%s: the run has no such call", v)
 	}
 	s.over() // the run may have made no further call
 	if v.actor.name == momentary && !v.cut && s.holds && s.w.State().Swarm == nil {
 		s.fail("the swarm is down after a moment without a repository")
+	}
+	if v.actor.name == momentary && failure != nil && strings.Contains(failure.Error(), "was not touched") {
+		_, _ = operator.apply(v.work.wish) // the error says to restore again once the cause is fixed
 	}
 	if v.actor.then != nil {
 		v.actor.then(operator)
