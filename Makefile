@@ -13,7 +13,8 @@ GCFLAGS := $(patsubst %,-gcflags=%=-l,github.com/aws/... github.com/Azure/... gi
   google.golang.org/... go.opentelemetry.io/... github.com/prometheus/... github.com/docker/... github.com/cloudflare/... github.com/google/... \
   github.com/spf13/... go.uber.org/... gocloud.dev/... gopkg.in/... \
   $(addprefix github.com/requeen/requeen/,apply/... internal/cli internal/effects internal/engine internal/host/... internal/lab internal/observe \
-    internal/operation internal/source internal/status internal/ui internal/view plan/internal/restore schema))
+    internal/operation internal/source internal/status internal/ui internal/view plan/internal/... schema \
+    internal/adopt internal/compose internal/database internal/move internal/notify internal/repository internal/verdict plan))
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
 # The hosts' architectures, for which make install builds the program too. HOSTS= leaves that out.
