@@ -39,8 +39,6 @@ Exit status: 0 if the text was printed; 1 after an error.`,
 				return refuse("A policy needs the URL of an S3 bucket", "use the repository's url, such as: requeen backup policy s3://BUCKET/PATH")
 			case len(problems) > 0:
 				return refuse(problems[0].Text, problems[0].Remedy)
-			case strings.ContainsAny(u.Path, "*?$"):
-				return refuse("A policy would take *, ? or $ in the path for a pattern", "use a path without them")
 			case cmd.Flags().Changed("principal") && (principal == "" || principal == "*" || expiry):
 				return refuse("-principal names one user, and only for the policy", "give the ARN of the server's key, without -expiry")
 			}
