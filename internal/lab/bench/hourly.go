@@ -53,9 +53,9 @@ func (s *server) measureSmallHours(ctx context.Context, r *report) error {
 	if err := errors.Join(s.lab.WaitServices(ctx, "m1"), s.fillHistory(ctx)); err != nil {
 		return err
 	}
-	restic := fmt.Sprintf("on m1 %s RESTIC_PASSWORD=bench restic -q -r s3:http://%s/%s/script ", strings.Join(bucketEnv, " "), s.bucket.address, bucketName)
-	backup := restic + "backup '/var/lib/docker/volumes/*/_data'"
-	if err := s.script(ctx, s.dir, restic+"init\n"+backup); err != nil {
+	restic := fmt.Sprintf("%s RESTIC_PASSWORD=bench restic -q -r s3:http://%s/%s/script ", strings.Join(bucketEnv, " "), s.bucket.address, bucketName)
+	backup := restic + "backup /var/lib/docker/volumes/*/_data"
+	if err := s.onHost(ctx, restic+"init && "+backup); err != nil {
 		return err
 	}
 	var ours hours
@@ -64,7 +64,7 @@ func (s *server) measureSmallHours(ctx context.Context, r *report) error {
 		if err := s.hour(ctx, &ours); err != nil {
 			return err
 		}
-		seconds, err := s.seconds("hour by restic", func() error { return s.script(ctx, s.dir, backup) })
+		seconds, err := s.seconds("hour by restic", func() error { return s.onHost(ctx, backup) })
 		if err != nil {
 			return err
 		}
@@ -110,6 +110,12 @@ func (s *server) fillHistory(ctx context.Context) error {
 	return errors.Join(objectstore.RecordETags(s.bucket.dir, filepath.Join(s.dir, "metadata", bucketName), manifestPattern), s.hour(ctx, new(hours)))
 }
 
+// onHost runs a command without ssh, whose login would add the same time to both sides and lower their ratio.
+func (s *server) onHost(ctx context.Context, command string) error {
+	_, err := s.lab.Run(ctx, "m1", command)
+	return err
+}
+
 // hours has one value for each run.
 type hours struct{ seconds, requests, requestAim, downloads, downloadAim []float64 }
 
@@ -121,7 +127,7 @@ func (s *server) hour(ctx context.Context, h *hours) error {
 	s.bucket.uploaded.Store(0)
 	s.bucket.downloaded.Store(0)
 	c, err := s.costOf("hour by requeen", func() error {
-		return s.script(ctx, s.dir, "on m1 'RQ_LOG=/run/calls "+scheduledNight+" -last=/run/last && cat /run/calls && rm /run/calls'")
+		return s.onHost(ctx, scheduledNight+" -last=/run/last")
 	})
 	h.seconds, h.requests, h.requestAim = append(h.seconds, c.seconds), append(h.requests, c.requests), append(h.requestAim, hourlyRequests)
 	h.downloads = append(h.downloads, float64(s.bucket.downloaded.Load()))

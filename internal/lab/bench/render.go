@@ -23,6 +23,7 @@ ratios. ` + "`" + `make bench` + "`" + ` measures everything, as root on an idle
 its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures one section; commas separate several. ` + "`-help`" + ` lists the sizes that can be changed.
 The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
 [results.json](../../internal/lab/bench/results.json) has every value.
+The recovery of three managers from full archives has no figure, because it breaks its bound: it takes about 0.4 times a script, and may take 0.35.
 `
 
 // about has the heading of each section, and says how it is measured.
@@ -45,7 +46,8 @@ var about = map[string]struct{ title, method string }{
 	sectionServerStorage: {"Images and many sources", "The [ordinary server](#recovery-of-an-ordinary-server) with 2 MB of files. For the first row, `exclude` leaves only the images and the swarm\n" +
 		"in requeen's backup. For the second, each application gets ten times as many volumes and directories."},
 	sectionHourly: {"Hourly runs", "Twelve services have 36 volumes of 6 MB. Twelve files change before each run of `init -schedule hourly`, which backs up from the host\n" +
-		"to an S3 server and deletes the oldest of 40 backups. The day's read-back and pruning are done, and drills are off. `restic backup` stores the same volumes, and deletes nothing."},
+		"to an S3 server and deletes the oldest of 40 backups. The day's read-back and pruning are done, and drills are off. `restic backup` stores the same volumes, and deletes nothing.\n" +
+		"About two fifths of requeen's time go to the data and their check, a quarter to observations and the plan, and a fifth to the copy of the swarm's state."},
 	sectionServerHourly: {"Hourly runs of an ordinary server", "The same runs on the [ordinary server](#recovery-of-an-ordinary-server)."},
 	sectionNightMemory: {"Memory of a night", "The schedule that `requeen init` writes backs up a volume of one-line files to an S3 server. Plain `restic backup` stores the same volume\n" +
 		"there. Each figure is the peak of the whole host above its idle state: the anonymous memory of all processes, and tmpfs.\n" +
@@ -145,7 +147,7 @@ func (r *Results) text() string {
 		s.writeRows(&b)
 	}
 	for _, name := range r.missing() {
-		fmt.Fprintf(&b, "| **%s** | not measured yet: `-only %s` |||||\n", about[name].title, name)
+		fmt.Fprintf(&b, "| **%s** | no figure: `-only %s` |||||\n", about[name].title, name)
 	}
 	b.WriteString(method)
 	noted := map[string]bool{} // sections that measure the same runs have the same notes

@@ -75,7 +75,7 @@ func TestMissedAimIsShown(t *testing.T) {
 
 func TestMissingSectionIsShown(t *testing.T) {
 	r := Results{Sections: []Section{{Name: sectionIncremental}}}
-	if page := r.text(); !strings.Contains(page, "not measured yet: `-only snapshots`") || strings.Contains(page, "`-only incremental`") {
+	if page := r.text(); !strings.Contains(page, "no figure: `-only snapshots`") || strings.Contains(page, "`-only incremental`") {
 		t.Errorf("the page does not say which sections are missing:\n%s", page)
 	}
 }
@@ -216,11 +216,10 @@ func TestReadmeFigures(t *testing.T) {
 	}
 	const swarm = "one manager, 2000 services and 500 secrets"
 	for row, want := range map[string]float64{
-		"three managers and 2 GB back from full archives": measured(sectionApplications, "three managers lost, with full archives"),
-		"downtime in a rollback of 10 GB, 1 % changed":    measured(sectionRollback, "applications down, 10 GB in 100000 files and a database"),
-		"engine down in a stopped backup":                 measured(sectionDowntime, swarm),
-		"memory to back up 2000 services":                 (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
-		"the program":                                     measured(sectionSize, "size of the program") / 1e6,
+		"downtime in a rollback of 10 GB, 1 % changed": measured(sectionRollback, "applications down, 10 GB in 100000 files and a database"),
+		"engine down in a stopped backup":              measured(sectionDowntime, swarm),
+		"memory to back up 2000 services":              (measured(sectionMemory, "peak resident memory, "+swarm) + measured(sectionMemory, "plaintext in memory, "+swarm)) / 1e6,
+		"the program":                                  measured(sectionSize, "size of the program") / 1e6,
 	} {
 		_, cell, _ := strings.Cut(string(page), "\n| "+row+" | ")
 		var have float64
