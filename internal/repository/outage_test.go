@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -18,12 +19,16 @@ import (
 
 // removableDirectory returns a store, and a function that takes it away or brings it back.
 func removableDirectory(t *testing.T) (store.Store, func(isAway bool)) {
-	root := t.TempDir() + "/nas"
-	s, err := openStore(Options{URL: "file://" + root, Seen: t.TempDir()})
+	root, seen := t.TempDir()+"/nas", t.TempDir()
+	s, err := openStore(Options{URL: "file://" + root, Seen: seen})
 	succeeds(t, err)
 	return s, func(isAway bool) {
 		if isAway {
 			succeeds(t, os.Rename(root, root+".away"))
+			devices, _ := filepath.Glob(filepath.Join(seen, ".*"))
+			for _, device := range devices { // a real disk is another device
+				succeeds(t, os.WriteFile(device, []byte("0 2"), 0o600))
+			}
 		} else {
 			succeeds(t, os.Rename(root+".away", root))
 		}
