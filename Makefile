@@ -116,8 +116,10 @@ restic:
 	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic sqlite3; }; } || \
 	  { echo "The tests need restic 0.14 or later, and sqlite3. Install them: sudo apt-get install restic sqlite3"; exit 1; }
 
+# The second run finds a scenario of make test that needs a file of make torture.
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...
+	$(GO) vet -tags lab ./internal/lab/...
 
 # What is new since the commit in .golangci.yml, tests too. Its history has to be here.
 LINT := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --allow-parallel-runners

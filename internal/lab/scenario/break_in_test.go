@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/url"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/lab/objectstore"
+	"github.com/requeen/requeen/internal/pages"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/s3"
 	"github.com/requeen/requeen/internal/state"
@@ -203,4 +205,22 @@ func (b serverBucket) versionsAround(at time.Time) (before, since []store.Versio
 	}
 	slices.SortFunc(since, func(a, b store.Version) int { return a.Modified.Compare(b.Modified) })
 	return before, since
+}
+
+// typesBlock runs a marked block of the manual in one shell, with pairs of placeholders and their values.
+func (s *shop) typesBlock(file, mark string, commands int, home string, placeholders ...string) {
+	s.t.Helper()
+	page, err := pages.Read("../../../docs/" + file)
+	must(s.t, err)
+	block, err := page.Marked(mark)
+	must(s.t, err)
+	script := strings.TrimSpace(strings.ReplaceAll(block.Text, "\\\n", ""))
+	if have := strings.Count(script, "\n") + 1; have != commands {
+		s.t.Errorf("%s has %d commands, want %d", file, have, commands)
+	}
+	shell := exec.CommandContext(s.ctx, "bash", "-evc", strings.NewReplacer(placeholders...).Replace(script))
+	shell.Dir, shell.Env = s.dir, slices.Concat(s.env, []string{"HOME=" + home, "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")})
+	out, err := shell.CombinedOutput()
+	s.t.Logf("%s", out)
+	must(s.t, err)
 }

@@ -5,14 +5,10 @@ package scenario
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/pages"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -85,22 +81,4 @@ func (s *shop) hasOnlyKeyOf(node, nas, own string) {
 	if have := s.on(nas, "cat "+nasKeys); have != want {
 		s.t.Errorf("the NAS has the keys\n%s\nwant\n%s", have, want)
 	}
-}
-
-// typesBlock runs a marked block of the manual in one shell, with pairs of placeholders and their values.
-func (s *shop) typesBlock(file, mark string, commands int, home string, placeholders ...string) {
-	s.t.Helper()
-	page, err := pages.Read("../../../docs/" + file)
-	must(s.t, err)
-	block, err := page.Marked(mark)
-	must(s.t, err)
-	script := strings.TrimSpace(strings.ReplaceAll(block.Text, "\\\n", ""))
-	if have := strings.Count(script, "\n") + 1; have != commands {
-		s.t.Errorf("%s has %d commands, want %d", file, have, commands)
-	}
-	shell := exec.CommandContext(s.ctx, "bash", "-evc", strings.NewReplacer(placeholders...).Replace(script))
-	shell.Dir, shell.Env = s.dir, slices.Concat(s.env, []string{"HOME=" + home, "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")})
-	out, err := shell.CombinedOutput()
-	s.t.Logf("%s", out)
-	must(s.t, err)
 }
