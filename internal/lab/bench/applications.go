@@ -55,7 +55,11 @@ func (b *bench) applications(ctx context.Context, keep func(Section) error) erro
 			if (round+turn)%2 == 1 {
 				name, list, way = "by hand", &other, s.shopByHand
 			}
-			took, err := s.answersAfter(ctx, dir, page, way)
+			var took time.Duration
+			err := s.logged("full archives "+name, func() (err error) {
+				took, err = s.answersAfter(ctx, dir, page, way)
+				return err
+			})
 			if err != nil {
 				return fmt.Errorf("applications, round %d, %s: %w", round+1, name, err)
 			}
