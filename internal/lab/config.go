@@ -105,6 +105,9 @@ func (s *state) sshText() string {
 	}
 	fmt.Fprintf(&b, "Host %s.* %s\n  IdentityFile %s\n  IdentitiesOnly yes\n  UserKnownHostsFile %s\n  GlobalKnownHostsFile /dev/null\n"+
 		"  StrictHostKeyChecking yes\n  HostKeyAlgorithms ssh-ed25519\n\n", s.Prefix, strings.Join(names, " "), s.path("ssh", "id_ed25519"), s.path("ssh", "known_hosts"))
+	if s.CheapSSH {
+		b.WriteString("Host *\n  KexAlgorithms curve25519-sha256\n  Ciphers aes128-gcm@openssh.com\n\n")
+	}
 	fmt.Fprintf(&b, "Host %s\n  User root\n", strings.Join(names, " "))
 	return b.String()
 }

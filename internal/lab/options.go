@@ -38,6 +38,7 @@ type Options struct {
 	// swarm of several versions, as it is while engines are upgraded.
 	NodeSuites map[string]string
 	Install    bool // install packages that the machine is missing
+	CheapSSH   bool // use the ssh algorithms that take the least processor time, not the defaults
 }
 
 // Progress is told, in one line, what is being done. It may be called from

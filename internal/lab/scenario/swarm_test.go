@@ -72,7 +72,7 @@ func newSwarm(t *testing.T, o lab.Options) *swarm {
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-2*time.Minute))
 		t.Cleanup(cancel)
 	}
-	o.Install = true
+	o.Install, o.CheapSSH = true, true
 	const longestName = 8
 	suffix := os.Getenv("RQ_LAB_SUFFIX") // so that two runs of one test can go side by side
 	o.Name = o.Name[:min(len(o.Name), longestName-len(suffix))] + suffix
