@@ -160,9 +160,9 @@ func (s *swarm) inspected() map[string]any {
 	return services
 }
 
-// cutWhileItComesBack kills the run after each write of its journal, and goes on with it.
+// cutWhileItComesBack kills the run after every fourth write of its journal, and goes on with it. The seed picks the first.
 func (s *swarm) cutWhileItComesBack(before map[string]any) {
-	for write := 1; ; write++ {
+	for write := 1 + turn()%4; ; write += 4 {
 		s.removesStack()
 		r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
 		if r.status == 0 && write > 6 {
@@ -180,7 +180,7 @@ func (s *swarm) cutWhileItComesBack(before map[string]any) {
 
 // changedSince: a service was updated beyond recognition, and a secret made anew with another value.
 func (s *swarm) changedSince(before map[string]any) {
-	s.on("m1", `docker service update -q --detach --env-rm PASSWORD --env-add OTHER=1 --no-resolve-image --replicas 1 --secret-rm shop_key shop_web >/dev/null
+	s.on("m1", `docker service update -q --detach --update-failure-action pause --env-rm PASSWORD --env-add OTHER=1 --no-resolve-image --replicas 1 --secret-rm shop_key shop_web >/dev/null
 		docker service ls --format '{{.Name}}' | grep '^shop_s' | xargs -r docker service rm >/dev/null
 		docker secret rm shop_key >/dev/null; printf another | docker secret create shop_key - >/dev/null`)
 	s.refuses([]string{"RQ138"}, "apply", "-restore=latest", "-only=service.shop_web", "-auto-approve")

@@ -11,7 +11,7 @@ import (
 
 func TestPlainOn20(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "p20", Suite: "bookworm", Managers: 3, Workers: 1})
-	t.Run("opens with age, zstd and tar, and is restored by the documented procedure", func(t *testing.T) {
+	reported(t, "opens with age, zstd and tar, and is restored by the documented procedure", func(t *testing.T) {
 		b := s.fresh(t).backsUp()
 		node, out, err := s.restoredByHand(s.opensByHand(b))
 		if err != nil {
@@ -23,12 +23,12 @@ func TestPlainOn20(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
-	t.Run("the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
+	reported(t, "a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
+	reported(t, "the README's first example", func(t *testing.T) { s.fresh(t).firstExample() })
 	if torture() {
-		t.Run("a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-		t.Run("written down by init", func(t *testing.T) { testAdopt(t, s) })
-		t.Run("a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
+		reported(t, "a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
+		reported(t, "written down by init", func(t *testing.T) { testAdopt(t, s) })
+		reported(t, "a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
 		s.killed(t, 0, 0)
 	}
 }
