@@ -131,6 +131,7 @@ func (s *swarm) rollsLockedFollowerBack(key string) {
 	s.refuses([]string{"Docker does not come up on " + node, "is out of range"}, "apply", "-auto-approve")
 	s.joinsAnew(node, before)
 	s.lockedAgain(key)
+	s.on("m1", "docker secret ls -q --filter name=since- | xargs docker secret rm") // the next scenario uses the same names
 }
 
 // notValidYet has certificates that were issued under a clock that was a month ahead.
