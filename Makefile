@@ -26,7 +26,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version restic
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version restic qemu
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -185,6 +185,9 @@ torture-parts: torture-cuts torture-kills torture-actors $(SCENARIOS:%=torture-%
 
 torture-Test%:
 	$(SCENARIO) -run '^Test$*$$' -skip 'TestRecoveryOn28$$/^(killed_in|cut_off)'
+torture-TestArchitectures: qemu
+qemu:
+	@command -v qemu-aarch64-static >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends qemu-user-static
 torture-kills:
 	$(SCENARIO) -run 'TestRecoveryOn28$$/^killed_in'
 torture-cuts:
