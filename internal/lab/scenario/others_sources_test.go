@@ -47,7 +47,7 @@ func (o *others) nodeIsGoneForNights() {
 		o.t.Errorf("want the last two backups and %s, have %+v", holds, list)
 	}
 	o.refuses([]string{"RQ285", "volume.notes", holds}, "plan")
-	if r := o.run("status"); r.status == 0 || !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), `Backup "state" does not contain volume.notes`) {
+	if r := o.run("status"); r.status == 0 || !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), "volume.notes is not backed up: w2 can't be reached") {
 		o.t.Errorf("status does not name the volume: exit %d", r.status)
 	}
 

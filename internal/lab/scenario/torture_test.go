@@ -78,6 +78,9 @@ func TestDatabaseKinds(t *testing.T) {
 		step("moved", func() {
 			s.movesTo("w2")
 			s.comesBackWhole()
+			// The databases began empty on w2. Until that is accepted, latest means their copies from w1.
+			s.does("apply", "-auto-approve", "-backup",
+				"-approve=RQ191:volume.data_postgres,RQ191:volume.data_mariadb,RQ191:volume.data_mysql,RQ191:volume.data_mongodb")
 		})
 		for _, k := range databaseKinds {
 			step("interrupted "+k.service, func() {
