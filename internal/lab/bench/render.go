@@ -24,6 +24,7 @@ its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures
 The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
 [results.json](../../internal/lab/bench/results.json) has every value.
 The recovery of three managers from full archives has no figure, because it breaks its bound: it takes about 0.4 times a script, and may take 0.35.
+On a loaded machine, a fifth of that recovery went to sending requeen's helper program to the hosts.
 `
 
 // about has the heading of each section, and says how it is measured.
