@@ -160,9 +160,9 @@ func (s *swarm) inspected() map[string]any {
 	return services
 }
 
-// cutWhileItComesBack kills the run after every fourth write of its journal, and goes on with it. The seed picks the first.
+// cutWhileItComesBack kills the run after each write of its journal, and goes on with it.
 func (s *swarm) cutWhileItComesBack(before map[string]any) {
-	for write := 1 + turn()%4; ; write += 4 {
+	for write := 1; ; write++ {
 		s.removesStack()
 		r := s.runWith([]string{fmt.Sprintf("%s=%d", killVariable, write)}, "apply", "-restore=latest", "-only=stack.shop", "-auto-approve")
 		if r.status == 0 && write > 6 {
