@@ -18,7 +18,7 @@ const shopStack = `cat >/run/shop.yml <<'END'
 version: "3.8"
 services:
   app:
-    image: requeen-lab/shell:1
+    image: localhost/shell:1
     command: ["sh", "-c", "trap exit TERM; echo began >>/data/log; while :; do sleep 0.2; done"]
     stop_grace_period: 2s
     volumes: ["data:/data"]
@@ -95,7 +95,7 @@ func (s *swarm) shopImage(nodes ...string) {
 	must(s.t, err)
 	for _, node := range nodes {
 		must(s.t, os.WriteFile(s.lab.Disk(node, "shell.tar"), image, 0o600))
-		s.on(node, "docker import /var/lib/docker/shell.tar requeen-lab/shell:1 >/dev/null")
+		s.on(node, "docker import /var/lib/docker/shell.tar localhost/shell:1 >/dev/null")
 	}
 }
 

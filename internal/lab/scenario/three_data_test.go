@@ -123,15 +123,15 @@ func (k *kept) deploysWriters() {
 	must(k.t, err)
 	for _, node := range []string{"w1", "m3"} {
 		must(k.t, os.WriteFile(k.lab.Disk(node, "shell.tar"), image, 0o600))
-		k.on(node, "docker import /var/lib/docker/shell.tar requeen-lab/shell:1 >/dev/null; mkdir -p /var/lib/agent /var/lib/dump/stuck")
+		k.on(node, "docker import /var/lib/docker/shell.tar localhost/shell:1 >/dev/null; mkdir -p /var/lib/agent /var/lib/dump/stuck")
 		k.on("m1", "docker node update --label-add agent=yes "+node+" >/dev/null")
 	}
 	k.on("m2", "mkdir -p /var/lib/slow; touch /var/lib/slow/file")
 	create := "docker service create --quiet --detach --no-resolve-image --restart-delay 1s --stop-grace-period 3s --env HOSTNAME={{.Task.Name}} "
 	k.on("m1", create+"--name ledger --replicas 2 --constraint node.hostname==w1 --mount type=volume,source=ledger,target=/data "+
-		"--mount type=bind,source=/var/lib/dump,target=/dump requeen-lab/shell:1 sh -c '"+writesLines+"' >/dev/null")
+		"--mount type=bind,source=/var/lib/dump,target=/dump localhost/shell:1 sh -c '"+writesLines+"' >/dev/null")
 	k.on("m1", create+"--name agent --mode global --constraint node.labels.agent==yes --mount type=bind,source=/var/lib/agent,target=/data "+
-		"requeen-lab/shell:1 sh -c '"+writesLines+"' >/dev/null")
+		"localhost/shell:1 sh -c '"+writesLines+"' >/dev/null")
 	k.writersRun()
 }
 
