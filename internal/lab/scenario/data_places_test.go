@@ -48,7 +48,7 @@ func (s *swarm) prunesWhileQuiet() {
 	}
 	s.on("w1", `for image in $(docker images --format '{{.Repository}}:{{.Tag}}' | grep -v database); do docker create --label keep "$image" none; done
 		docker container prune -f --filter 'label!=keep' && docker image prune -af && docker container prune -f`)
-	if s.on("w1", "docker images -q requeen-lab/database:1") == "" {
+	if s.on("w1", "docker images -q localhost/database:1") == "" {
 		s.t.Fatal("the prune has taken the database's only image")
 	}
 }

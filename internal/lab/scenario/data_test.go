@@ -49,7 +49,7 @@ func (s *swarm) comesBackToItsData(backup func()) {
 	image, err := os.ReadFile(s.lab.Disk("w1", "database.tar"))
 	must(s.t, err)
 	must(s.t, os.WriteFile(s.lab.Disk("m1", "database.tar"), image, 0o600))
-	s.on("m1", "docker import /var/lib/docker/database.tar requeen-lab/database:1 >/dev/null")
+	s.on("m1", "docker import /var/lib/docker/database.tar localhost/database:1 >/dev/null")
 	s.on("m1", "docker service create --quiet --detach --no-resolve-image --name many --replicas 9 --constraint node.hostname==w1 localhost/lab-web:1 >/dev/null")
 	s.on("m1", "docker service update --quiet --detach --constraint-rm node.hostname==w1 db >/dev/null")
 	const spec = "docker service inspect --format '{{json .Spec.Labels}} {{json .Spec.TaskTemplate.Placement}} {{json .Spec.Mode}}' db"
@@ -75,9 +75,9 @@ func (s *swarm) deploysDatabase() {
 	image, err := os.ReadFile(filepath.Join(dir, "database.tar"))
 	must(s.t, err)
 	must(s.t, os.WriteFile(s.lab.Disk("w1", "database.tar"), image, 0o600))
-	s.on("w1", "docker import /var/lib/docker/database.tar requeen-lab/database:1 >/dev/null")
+	s.on("w1", "docker import /var/lib/docker/database.tar localhost/database:1 >/dev/null")
 	s.on("m1", "docker service create --quiet --detach --no-resolve-image --name db --constraint node.hostname==w1 --restart-delay 1s "+
-		"--mount type=volume,source=appdata,target=/data requeen-lab/database:1 sh -c '"+databaseLoad+"' >/dev/null")
+		"--mount type=volume,source=appdata,target=/data localhost/database:1 sh -c '"+databaseLoad+"' >/dev/null")
 	s.databaseRuns()
 }
 
