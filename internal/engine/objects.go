@@ -267,7 +267,8 @@ func repositoryOf(spec *swarm.ServiceSpec) string {
 
 // sameService compares two services as a plan does.
 func sameService(held *swarmobjects.Objects, a *swarm.Service, now *swarmobjects.Objects, b *swarm.Service) bool {
-	return same(held.ServiceSpec(a), now.ServiceSpec(b), func(path string) bool { return path != "force-update" })
+	was, is := held.ServiceSpec(a), now.ServiceSpec(b)
+	return len(is.DanglingSince(was)) == 0 && same(was, is, func(path string) bool { return path != "force-update" })
 }
 
 // sameNetwork compares a network of a backup with a living one as a plan does.

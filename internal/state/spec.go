@@ -24,6 +24,9 @@ type Spec struct {
 
 	// Needs are the objects that a service refers to, such as "secret.db_password", sorted.
 	Needs []string
+	// Dangling are the secrets and configs among Needs that the service refers to by the ID of a deleted one.
+	// Swarm's rollback of an update leaves such references, and no new task starts with them.
+	Dangling []string
 	// Drivers are those that the object needs, and those that a node's engine has, such as
 	// "volume rexray".
 	Drivers []string
@@ -74,6 +77,11 @@ type SpecField struct {
 
 // Part names an object as -only does: secret.db_password.
 func (s Spec) Part() string { return s.Kind + "." + s.Name }
+
+// DanglingSince returns the dangling references that the service did not have in a backup.
+func (s Spec) DanglingSince(held Spec) []string {
+	return slices.DeleteFunc(slices.Clone(s.Dangling), func(part string) bool { return slices.Contains(held.Dangling, part) })
+}
 
 // Digest is the same for the same fields, in hex.
 func (s Spec) Digest() string {

@@ -25,6 +25,7 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 		return out.Spec
 	}
 	rest.Annotations = swarm.Annotations{}
+	out.Dangling = o.dangling(rest.TaskTemplate.ContainerSpec)
 	out.mode(&rest.Mode)
 	out.task(&rest.TaskTemplate)
 	out.mounts(application(s).Mounts)
@@ -52,6 +53,25 @@ func (o *Objects) ServiceSpec(s *swarm.Service) state.Spec {
 	slices.Sort(out.Needs)
 	out.Needs = slices.Compact(out.Needs)
 	return out.Spec
+}
+
+// dangling returns the secrets and configs of a container whose IDs the swarm does not have.
+func (o *Objects) dangling(c *swarm.ContainerSpec) (parts []string) {
+	if c == nil {
+		return nil
+	}
+	for _, r := range c.Secrets {
+		if !slices.ContainsFunc(o.Secrets, func(s swarm.Secret) bool { return s.ID == r.SecretID }) {
+			parts = append(parts, "secret."+r.SecretName)
+		}
+	}
+	for _, r := range c.Configs {
+		if !slices.ContainsFunc(o.Configs, func(s swarm.Config) bool { return s.ID == r.ConfigID }) {
+			parts = append(parts, "config."+r.ConfigName)
+		}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
 }
 
 // hasLogin tells whether a registry is shown a login. Who deploys with --with-registry-auth and is not logged in to the

@@ -102,6 +102,7 @@ func (s *swarm) deletedStack() {
 	if r := s.does("plan", "-restore=latest", "-only=stack.shop", "-detailed-exitcode"); !strings.Contains(r.stdout, "nothing to do: the swarm already has all of it") {
 		s.t.Errorf("there is more to do:\n%s", r.stdout)
 	}
+	s.rolledBackToDeletedSecret(before)
 	if torture() {
 		s.cutWhileItComesBack(before)
 		s.changedSince(before)
@@ -109,6 +110,19 @@ func (s *swarm) deletedStack() {
 		s.networksInTheOldField()
 	}
 	s.removesStack()
+}
+
+// rolledBackToDeletedSecret has Swarm roll a service back to a secret that was deleted after the update.
+// The service then has the spec of the backup, but can't start.
+func (s *swarm) rolledBackToDeletedSecret(before map[string]any) {
+	s.on("m1", `docker service ls --format '{{.Name}}' | grep '^shop_s[0-9]' | xargs -r docker service rm >/dev/null
+		docker service update -q --detach --update-failure-action pause --no-resolve-image --secret-rm shop_key shop_web >/dev/null
+		docker secret rm shop_key >/dev/null`)
+	s.succeedsOn("m1", "docker service rollback -q --detach shop_web")
+	s.does("apply", "-restore=latest", "-only=stack.shop", "-auto-approve", "-approve=RQ138")
+	if diff := cmp.Diff(before, s.inspected()); diff != "" {
+		s.t.Errorf("the service that was rolled back is not as it was (-before +after):\n%s", diff)
+	}
 }
 
 // succeedsOn repeats a command on a node until it succeeds.

@@ -202,6 +202,9 @@ func differences(now, held state.Spec) []specdiff.Field {
 			}
 		}
 	}
+	for _, part := range now.DanglingSince(held) {
+		list = append(list, specdiff.Field{Path: part, Was: "a reference to a deleted one", Is: "a valid reference"})
+	}
 	return list
 }
 
