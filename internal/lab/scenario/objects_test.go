@@ -119,6 +119,18 @@ func (s *swarm) rolledBackToDeletedSecret(before map[string]any) {
 		docker service update -q --detach --update-failure-action pause --no-resolve-image --secret-rm shop_key shop_web >/dev/null
 		docker secret rm shop_key >/dev/null`)
 	s.succeedsOn("m1", "docker service rollback -q --detach shop_web")
+	for part, want := range map[string]struct {
+		status int
+		text   string
+	}{
+		"application.shop": {1, "--update-failure-action pause --secret-rm shop_key shop_web"},
+		"secret.shop_key":  {0, "Service shop_web can't start a task"},
+	} {
+		r := s.run("plan", "-restore=latest", "-only="+part)
+		if r.status != want.status || !strings.Contains(strings.Join(strings.Fields(r.stdout), " "), want.text) {
+			s.t.Errorf("the plan of %s ends with %d, want %d and %q:\n%s", part, r.status, want.status, want.text, r.stdout)
+		}
+	}
 	s.does("apply", "-restore=latest", "-only=stack.shop", "-auto-approve", "-approve=RQ138")
 	if diff := cmp.Diff(before, s.inspected()); diff != "" {
 		s.t.Errorf("the service that was rolled back is not as it was (-before +after):\n%s", diff)

@@ -163,6 +163,7 @@ func (p *Planner) restorePartsAsked() {
 	}
 	if u == nil && !b.refused {
 		b.warnOfStacks(r)
+		b.warnOfDangling()
 	}
 	switch {
 	case u != nil:

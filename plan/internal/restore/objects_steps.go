@@ -203,7 +203,7 @@ func differences(now, held state.Spec) []specdiff.Field {
 		}
 	}
 	for _, part := range now.DanglingSince(held) {
-		list = append(list, specdiff.Field{Path: part, Was: "a reference to a deleted one", Is: "a valid reference"})
+		list = append(list, specdiff.Field{Path: part, Was: "the reference to the deleted one"})
 	}
 	return list
 }

@@ -61,6 +61,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	b.takeOver(&r)
 	b.refuseShared(r)
 	b.refuseLacking()
+	b.refuseDangling()
 	if b.refused {
 		return
 	}
