@@ -23,8 +23,9 @@ ratios. ` + "`" + `make bench` + "`" + ` measures everything, as root on an idle
 its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures one section; commas separate several. ` + "`-help`" + ` lists the sizes that can be changed.
 The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
 [results.json](../../internal/lab/bench/results.json) has every value.
-The recovery of three managers from full archives has no figure, because it breaks its bound: it takes about 0.4 times a script, and may take 0.35.
-On a loaded machine, a fifth of that recovery went to sending requeen's helper program to the hosts.
+The recovery of three managers from full archives has no row, because it breaks its bound of 0.35: it takes 35 s, which is 0.45 times a script (2 rounds).
+The processors limit that recovery: a third of their time goes to ssh, a fifth to requeen and a tenth to tar. Sending requeen's helper to the hosts takes 3 s.
+The script waits for about half of its time, so a slower machine raises the ratio.
 `
 
 // about has the heading of each section, and says how it is measured.
