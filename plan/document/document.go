@@ -201,6 +201,7 @@ type Hazard struct {
 	Node   string `json:"node,omitempty"`
 	Text   string `json:"text"`
 	Remedy string `json:"remedy"`
+	Task   Task   `json:"task,omitzero"` // set if the hazard leaves work for after the run
 }
 
 // NodeChange is what a node's entry in the swarm's list is to have; what is nil or
