@@ -59,6 +59,7 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	root.SetOut(out)
 	root.SetErr(errOut)
 	err := a.execute(root, args)
+	defer a.ShowEnding()
 	var status terminal.ExitStatus
 	switch {
 	case err == nil:

@@ -27,8 +27,8 @@ type ApplyOptions struct {
 }
 
 // ApplyFile runs a plan file as it is.
-func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) error {
-	defer s.showUndo()
+func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
+	defer func() { err = s.conclude(err) }()
 	defer s.notify()
 	if opts.IsSet() || s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
@@ -93,8 +93,8 @@ func (s *Session) fits(p *plan.Plan) error {
 }
 
 // Apply finishes what was cut, plans, asks and runs.
-func (s *Session) Apply(ctx context.Context, opts ApplyOptions) error {
-	defer s.showUndo()
+func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
+	defer func() { err = s.conclude(err) }()
 	defer s.notify()
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
@@ -146,6 +146,9 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	}
 	if len(p.Steps) == 0 {
 		s.unmadeHooks(p, s.Now(), nil)
+		if len(p.Unmet) == 0 {
+			s.addTasks(p.Hazards...)
+		}
 		return planStatus(p, false)
 	}
 	s.showAccepted(opts)
@@ -163,6 +166,9 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 		return err
 	}
 	defer s.unmadeHooks(p, s.Now(), nil)
+	if len(p.Unmet) == 0 {
+		s.addTasks(p.Hazards...)
+	}
 	if !s.JSON {
 		s.Screen(s.Out).Nothing(p)
 		return planStatus(p, false)

@@ -13,11 +13,13 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/move"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -38,10 +40,15 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 		err = s.laterSchedules(ctx, following, due, err)
 	}
 	text, left := c.outcome(m, s)
+	isInOutcome := func(h plan.Hazard) bool {
+		return h.Step > 0 && (h.Code == diag.ServiceAdapted || h.Code == diag.ConstraintDropped)
+	}
+	c.command.addTasks(slices.DeleteFunc(c.hazards, isInOutcome)...)
 	c.emitStep(apply.StepDone)
-	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(left, " ")})
+	c.emit(apply.Event{Type: apply.RunDone, Digest: digest, Text: text, Remedy: strings.Join(lists.Map(left, func(h plan.Hazard) string { return h.Remedy }), " ")})
 	if !s.JSON {
-		s.Screen(s.Out).LeftToDo(text, left)
+		s.Screen(s.Out).Outcome(text)
+		c.command.addTasks(left...)
 	}
 	if err != nil {
 		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
@@ -73,7 +80,10 @@ func (c *cutOver) dropCopies(ctx context.Context, s *Session, m *state.Move) {
 }
 
 // outcome returns what the move has done, and the things that are left to the user.
-func (c *cutOver) outcome(m *state.Move, newSide *Session) (text string, left []string) {
+func (c *cutOver) outcome(m *state.Move, newSide *Session) (text string, left []plan.Hazard) {
+	add := func(kind document.TaskKind, instruction string, commands ...string) {
+		left = append(left, plan.Hazard{Remedy: instruction}.AsTask(kind, commands...))
+	}
 	old := words.Some(m.Origins())
 	text = "The applications run on " + words.Some(m.Targets()) + "."
 	if c.downtime > 0 {
@@ -81,18 +91,21 @@ func (c *cutOver) outcome(m *state.Move, newSide *Session) (text string, left []
 	}
 	for _, n := range m.Nodes {
 		if from, to := c.during.cfg.Node(n.Name), c.during.cfg.Node(n.To); from != nil && to != nil {
-			left = append(left, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
+			add(document.TaskRequired, fmt.Sprintf("Where DNS or a proxy points to %s (%s), point it to %s (%s).", from.Name, from.Address, to.Name, to.Address))
 		}
 	}
 	if newSide.seen != nil && newSide.seen.Swarm != nil {
-		left = append(left, deploymentChanges(m, newSide.seen)...)
+		for _, change := range deploymentChanges(m, newSide.seen) {
+			add(document.TaskRequired, change)
+		}
 	}
 	if len(m.Applications) > 0 {
-		return text, append(left, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
+		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
+		return text, left
 	}
-	return text, append(left,
-		fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then: requeen apply", old),
-		fmt.Sprintf("Switch %s off once you trust the move. Its data are untouched. What runs there outside Docker, such as cron jobs, has not moved.", old))
+	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")
+	add(document.TaskOptional, fmt.Sprintf("Switch %s off once you trust the move. Its data are untouched. What runs there outside Docker, such as cron jobs, has not moved.", old))
+	return text, left
 }
 
 // deploymentChanges returns a line for each change that the user has to repeat where the services are deployed from.

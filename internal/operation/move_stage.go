@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -15,13 +16,15 @@ import (
 // stages runs the plans that a move is made of, each on the view of the configuration that it needs.
 type stages struct {
 	before, during, after *Session
+	command               *Session // writes the last lines
 	interrupt             <-chan struct{}
-	lacksData             bool // a stage has ended without some of its data
+	lacksData             bool          // a stage has ended without some of its data
+	hazards               []plan.Hazard // of the stages that have run; their tasks count once the move is done
 }
 
 func (s *Session) stages(interrupt <-chan struct{}) *stages {
 	cfg := s.declared()
-	return &stages{before: s.side(cfg), during: s.side(cfg.DuringMove()), after: s.side(cfg.AfterMove()), interrupt: interrupt}
+	return &stages{command: s, before: s.side(cfg), during: s.side(cfg.DuringMove()), after: s.side(cfg.AfterMove()), interrupt: interrupt}
 }
 
 // sideOf returns the session in which a stage is planned and run. Backups don't see the new nodes, whose copies are no sources.
@@ -66,10 +69,13 @@ func (g *stages) startEncoded(ctx context.Context, run cutRun, isWhole bool, sto
 	s := g.sideOf(run.plan.Move.Stage, isWhole)
 	request := s.request(ApplyOptions{}, run.plan, run.digest, run.PlanBytes, true, g.interrupt)
 	request.StopForMove = stop
+	var world *effects.World
 	err = s.turn().wait(ctx, func() (err error) {
-		result, err = apply.Start(ctx, s.ports(run.plan), request)
+		world = s.runWorld()
+		result, err = apply.Start(ctx, s.portsOf(world, run.plan), request)
 		return err
 	})
+	g.hazards = append(g.hazards, run.plan.Hazards...)
 	g.lacksData = g.lacksData || result.LacksData
 	return result, err
 }

@@ -55,7 +55,8 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if backupOnly(p) != nil {
 		s.inventoried = nil
 	}
-	result, err := apply.Start(ctx, s.ports(p), request)
+	world := s.runWorld()
+	result, err := apply.Start(ctx, s.portsOf(world, p), request)
 	if len(result.Backups) > 0 {
 		s.recordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
 	}
@@ -65,8 +66,8 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if !errors.Is(err, apply.ErrInterrupted) {
 		s.showVerdict(ctx, p, result)
 	}
-	if err == nil || result.IsRolledBack {
-		s.showPanelTasks(p)
+	if hasRestored(p, err) || result.IsRolledBack {
+		s.addTasks(p.Hazards...)
 	}
 	s.hooks(p, result, began, err)
 	return result, err
@@ -100,11 +101,18 @@ func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error
 	return apply.GiveUp(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
 }
 
-func (s *Session) ports(p *plan.Plan) apply.Ports {
+func (s *Session) ports(p *plan.Plan) apply.Ports { return s.portsOf(s.runWorld(), p) }
+
+// runWorld returns the effects of one run.
+func (s *Session) runWorld() *effects.World {
 	o := s.effects()
 	s.watchStorages(o.Repositories)
 	world := effects.New(o)
 	world.Knows(s.world)
+	return world
+}
+
+func (s *Session) portsOf(world *effects.World, p *plan.Plan) apply.Ports {
 	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
 }
 

@@ -98,6 +98,7 @@ type Session struct {
 	cannotStore map[string]string
 
 	rollback *plan.Rollback // the last one that was run, see showUndo
+	tasks    []plan.Hazard  // see ShowEnding
 
 	isSide     bool           // it sees one view of a move, whatever becomes of that
 	beforeMove *schema.Config // as it was loaded, where cfg has followed a move

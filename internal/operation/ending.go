@@ -1,0 +1,52 @@
+package operation
+
+import (
+	"errors"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/view"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// addTasks keeps the tasks among some hazards for the command's last lines.
+func (s *Session) addTasks(hazards ...plan.Hazard) {
+	s.tasks = lists.AppendNew(s.tasks, lists.Filter(hazards, func(h plan.Hazard) bool { return h.Task.Kind != "" })...)
+}
+
+// hasRestored reports whether a run has passed all steps that restore something, even if it has failed afterwards.
+func hasRestored(p *plan.Plan, err error) bool {
+	var failure *apply.RunError
+	if !errors.As(err, &failure) {
+		return err == nil
+	}
+	return failure.Step > len(p.Steps) || p.Recovery != nil && isBack(p, err)
+}
+
+// conclude returns the result of an apply: a part that is not back fails it.
+func (s *Session) conclude(err error) error {
+	if err == nil && len(document.Tasks(s.tasks, document.TaskMissing)) > 0 {
+		err = diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "Not everything is as in the backup",
+			Remedy: "see the list at the end of the output"}
+	}
+	if s.JSON { // the line of an error stays the last one
+		s.ShowEnding()
+	}
+	return err
+}
+
+// ShowEnding writes a command's last lines, once: its tasks, then the undo of a rollback. They follow its error.
+func (s *Session) ShowEnding() {
+	if s.JSON {
+		for _, h := range document.Tasks(s.tasks, document.TaskOptional, document.TaskMissing, document.TaskRequired) {
+			_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Node: h.Node, Text: h.Text, Remedy: h.Remedy}})
+		}
+	} else {
+		s.Screen(s.Out).Tasks(s.tasks, s.Chdir)
+	}
+	s.showUndo()
+	s.tasks, s.rollback = nil, nil
+}
