@@ -20,7 +20,6 @@ var mongoDB = Kind{
 		Matches:   func(d Directory) bool { return d["WiredTiger"].IsFile },
 		IsSpread:  func(d Directory) bool { return d["journal"].IsLink },
 		DataFiles: regexp.MustCompile(`\.wt$|(^|/)WiredTiger[^/]*$`),
-		Signs:     []string{"WiredTiger"},
 	},
 	DumpMarks: Marks{Begin: "\x6d\xe2\x99\x81", End: "\xff\xff\xff\xff"},
 }

@@ -43,6 +43,5 @@ func innoDBServer(hasAria bool) Server {
 			return !d["ibdata1"].IsFile || !hasLog
 		},
 		DataFiles: regexp.MustCompile(`\.(ibd|ibu|frm|sdi|MYD|MAD)$|(^|/)(ibdata|ib_logfile|#ib_redo|undo_?\d|aria_log)[^/]*$`),
-		Signs:     []string{"ibdata1"},
 	}
 }

@@ -17,12 +17,11 @@ var postgreSQLScript string
 var postgreSQL = Kind{
 	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript,
 	Server: Server{
-		Processes: []string{"postgres", "postmaster"},
+		Processes: []string{"postgres", "postmaster", ".postgres-wrapp"}, // the last is Nix's, as in Supabase
 		Entries:   []string{"PG_VERSION", "base", "pg_wal", "pg_tblspc"},
 		Matches:   func(d Directory) bool { return d["PG_VERSION"].IsFile },
 		IsSpread:  func(d Directory) bool { return d["base"].IsLink || d["pg_wal"].IsLink || d["pg_tblspc"].HasEntries },
 		DataFiles: regexp.MustCompile(`^(base|global|pg_(wal|xlog|xact|clog|multixact|commit_ts|twophase|logical|tblspc))/`),
-		Signs:     []string{"PG_VERSION"},
 	},
 	Tool: Tool{Method: ByBaseBackup, Words: "by pg_basebackup", Omits: "backup_manifest",
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},

@@ -1,7 +1,6 @@
 package database
 
 import (
-	"path"
 	"regexp"
 	"slices"
 )
@@ -28,9 +27,6 @@ type Server struct {
 	// DataFiles matches the paths of the server's own files, relative to the data directory. A mount below that
 	// directory holds some of its data only if it has such a file. With nil none does.
 	DataFiles *regexp.Regexp
-
-	// Signs are patterns of files that only such a server makes. They show its data while it does not run.
-	Signs []string
 }
 
 // Directory has the entries of a data directory that were asked for, by their names.
@@ -78,23 +74,4 @@ func Recognise(process, title string, d Directory) (kind Kind, found bool) {
 func (k Kind) IsSpread(d Directory, mounted []string) bool {
 	hasDataOnOtherMount := k.Server.DataFiles != nil && slices.ContainsFunc(mounted, k.Server.DataFiles.MatchString)
 	return k.Server.IsSpread != nil && k.Server.IsSpread(d) || hasDataOnOtherMount
-}
-
-// ServerFiles returns the patterns of all kinds' Signs.
-func ServerFiles() []string { return slices.Clone(serverFiles) }
-
-var serverFiles = func() (patterns []string) {
-	for _, k := range table {
-		patterns = append(patterns, k.Server.Signs...)
-	}
-	return slices.Compact(slices.Sorted(slices.Values(patterns)))
-}()
-
-// IsServerFile reports whether a regular file belongs to a database server, whether or not that runs. name may be a path.
-func IsServerFile(name string) bool {
-	name = path.Base(name)
-	return slices.ContainsFunc(serverFiles, func(pattern string) bool {
-		matches, _ := path.Match(pattern, name)
-		return matches
-	})
 }

@@ -18,12 +18,12 @@ const (
 //go:embed redis.sh
 var redisScript string
 
-var redis, valkey = redisKind(Redis, "Redis"), redisKind(Valkey, "Valkey")
+var redis, valkey = redisKind(Redis, "Redis", "keydb-server"), redisKind(Valkey, "Valkey")
 
-func redisKind(name, title string) Kind {
+func redisKind(name, title string, forks ...string) Kind {
 	return Kind{
 		Name: name, Title: title, Script: redisScript, IsCache: true,
-		Server: Server{Processes: []string{name + "-server"}, Log: "*.aof", NeedsAddress: true, Signs: []string{"*.aof"},
+		Server: Server{Processes: append(forks, name+"-server"), Log: "*.aof", NeedsAddress: true,
 			OtherRole: regexp.MustCompile(`\[sentinel\]|\s--sentinel\b`)},
 		Snapshot: Snapshot{
 			Login: redisLogin,

@@ -10,7 +10,7 @@ ask() {
 
 # redis_login sets address to the first at which the server answers, and exports the one of RQ_PASSWORD_1, _2… that it accepts.
 redis_login() { # ADDRESS…
-	cli=$(command -v redis-cli || command -v valkey-cli) || fail "the image has no $kind-cli"
+	cli=$(command -v redis-cli || command -v valkey-cli || command -v keydb-cli) || fail "the image has no $kind-cli"
 	unset REDISCLI_AUTH VALKEYCLI_AUTH
 	said='it listens at no socket and no port' number=0
 	for address; do
@@ -75,7 +75,7 @@ redis_starts() { # OPTION…
 	serves redis_answers "$(command -v "$kind-server" || echo "$program")" --dir . --port 0 --unixsocket "$PWD/drill.sock" --appendonly "$log" "$@"
 }
 drill() {
-	needs redis-cli valkey-cli
+	needs redis-cli valkey-cli keydb-cli
 	log=no
 	! [ -e appendonlydir ] && ! [ -e appendonly.aof ] || log=yes
 	# The entrypoint of the official image loads these. Keys of their types can't be read without.

@@ -25,7 +25,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 			t.Errorf("%s: a tool needs Words and Parts", k.Name)
 		}
 		s := k.Server
-		for _, word := range slices.Concat(s.Processes, s.Entries, s.Signs, []string{s.Lock, s.Log}) {
+		for _, word := range slices.Concat(s.Processes, s.Entries, Markers(), []string{s.Lock, s.Log}) {
 			if strings.ContainsAny(word, " \t\n;") {
 				t.Errorf("%s: a host would split %q", k.Name, word)
 			}
@@ -44,9 +44,13 @@ func TestFilesByTheirNames(t *testing.T) {
 			t.Errorf("%s suggests %q, want %q", name, file, want)
 		}
 	}
-	for name, want := range map[string]bool{"base/1/PG_VERSION": true, "ibdata1": true, "dir/1.incr.aof": true, "WiredTiger.lock": false, "ibdata1/notes": false} {
-		if IsServerFile(name) != want {
-			t.Errorf("%s is a server's file: %v", name, !want)
+	for name, want := range map[string]string{
+		"base/1/PG_VERSION": "base/1", "./ibdata1": ".", "dir/1.incr.aof": "dir", "member/snap/db": ".", "./s3/.minio.sys/format.json": "s3",
+		"data.ms/tasks/data.mdb": "data.ms", "ldap/data.mdb": "ldap", "mnesia/rabbit@a/msg_stores/vhosts/628W/.vhost": "mnesia/rabbit@a", "q/MANIFEST-000004": "q",
+		"WiredTiger.lock": "", "ibdata1/notes": "", "format.json": "", "snap/db": "", "MANIFEST-1.txt": "", "dump.rdb": "",
+	} {
+		if dir, isMarker := StoreOf(name); dir != want || isMarker != (want != "") {
+			t.Errorf("%s marks a store in %q, want %q", name, dir, want)
 		}
 	}
 }

@@ -22,9 +22,9 @@ type Databases struct {
 	Servers []state.LocalDatabase // that run in containers
 	// Directory is the one that was asked for, without links.
 	Directory string
-	SQLite    []string // files in it, such as ./app/main.db
-	// HasServerFiles reports that it holds the files of a server, whether or not that runs.
-	HasServerFiles bool
+	SQLite    []string  // files in it, such as ./app/main.db
+	Markers   []string  // files in it that mark a store, whether or not that runs
+	At        time.Time // when the directory was searched, by the host's clock
 }
 
 // Databases finds the servers by their processes and their files. directory may be "".
@@ -54,9 +54,9 @@ func databasesArgs(directory string) []string {
 		processes = append(processes, p.Process)
 		probes += ";" + strings.Join(append([]string{p.Process, cmp.Or(p.Lock, "-"), cmp.Or(p.Log, "-"), address}, p.Entries...), " ")
 	}
-	signs := database.ServerFiles()
-	for _, pattern := range signs {
-		tests = append(tests, "-o", "-name", pattern)
+	markers := database.Markers()
+	for _, pattern := range markers {
+		tests = append(tests, "-o", "-name", path.Base(pattern))
 	}
 	for _, extension := range database.SQLiteExtensions {
 		tests = append(tests, "-o", "-iname", "*"+extension)
@@ -64,7 +64,7 @@ func databasesArgs(directory string) []string {
 	for _, suffix := range database.SQLiteLogs {
 		tests = append(tests, "-o", "-name", "*"+suffix)
 	}
-	return append([]string{directory, strings.Join(processes, "\n"), probes, strings.Join(signs, " "), strings.Join(database.SQLiteLogs, " "),
+	return append([]string{directory, strings.Join(processes, "\n"), probes, strings.Join(markers, " "), strings.Join(database.SQLiteLogs, " "),
 		database.SQLiteHeader}, tests[1:]...)
 }
 
@@ -94,8 +94,11 @@ func parseDatabases(text string) (found Databases, err error) {
 			processes = append(processes, last)
 		case "top":
 			found.Directory = rest
-		case "files":
-			found.HasServerFiles = true
+		case "time":
+			nanoseconds, _ := strconv.ParseInt(rest, 10, 64) // without a time every store counts as changed
+			found.At = time.Unix(0, nanoseconds)
+		case "marker":
+			found.Markers = append(found.Markers, rest)
 		case "sqlite":
 			if !slices.Contains(found.SQLite, rest) {
 				found.SQLite = append(found.SQLite, rest)
@@ -151,6 +154,15 @@ func located(s state.LocalDatabase, own, hosts []mountEntry) state.LocalDatabase
 		}
 	}
 	return s
+}
+
+// ChangedFiles returns the entries of dirs that have changed after a time of the host's clock. All paths are relative
+// to top, and begin with a dot.
+func (h *Host) ChangedFiles(ctx context.Context, top string, dirs []string, after time.Time) ([]string, error) {
+	const script = `cd -- "$1" && after=$2 && shift 2 && find "$@" -xdev -name '*.requeen-*' -prune -o -newerct "$after" -print0`
+	var out strings.Builder
+	err := h.Run(ctx, ssh.Command{Script: script, Args: append([]string{top, after.UTC().Format(time.RFC3339Nano)}, dirs...), Stdout: &out, Root: true})
+	return strings.FieldsFunc(out.String(), func(r rune) bool { return r == 0 }), h.refused(err)
 }
 
 // PausedCopy is files of a directory that are copied while containers are paused.

@@ -75,6 +75,8 @@ func TestServersAreRecognised(t *testing.T) {
 		"postgres":   {"postgres", ": >PG_VERSION; mkdir pg_wal pg_tblspc", "postgresql"},
 		"tablespace": {"postmaster", ": >PG_VERSION; mkdir pg_tblspc; ln -s /gone pg_tblspc/1", "postgresql spread"},
 		"linked log": {"postgres", ": >PG_VERSION; ln -s . pg_wal", "postgresql spread"},
+		"wrapped":    {".postgres-wrapped", ": >PG_VERSION", "postgresql"},
+		"keydb":      {"keydb-server", ":", "redis titled"},
 		"exporter":   {"postgres", ":", ""},
 		"mysql":      {"mysqld", "mkdir mysql '#innodb_redo'; : >ibdata1", "mysql"},
 		"mariadb":    {"mysqld", "mkdir mysql; touch ibdata1 ib_logfile0 aria_log_control", "mariadb"},
@@ -111,7 +113,7 @@ func TestServersAreRecognised(t *testing.T) {
 		t.Fatal(err)
 	}
 	found, err := parseDatabases(strings.ReplaceAll(string(out), "\ncontainer ", "\ncontainer any"))
-	if slices.Sort(found.SQLite); err != nil || !found.HasServerFiles || !slices.Equal(found.SQLite, []string{"./a b.DB", "./app"}) {
+	if slices.Sort(found.SQLite); err != nil || !slices.Contains(found.Markers, "./postgres/PG_VERSION") || found.At.Unix() <= 0 || !slices.Equal(found.SQLite, []string{"./a b.DB", "./app"}) {
 		t.Errorf("%+v, %v", found, err)
 	}
 	have := map[string]string{}

@@ -70,6 +70,7 @@ type item struct {
 	volume          state.Volume
 	place           dataPlace
 	databases       []foundDatabase
+	stores          stores
 	census          *census // of the helper's last walk
 	isTree          bool    // restic reads its files
 	hasDatabase     bool    // which needs one moment, whatever the configuration says

@@ -63,11 +63,27 @@ func causeOf(err error) string {
 
 // storeWithDatabases is storePlace for a source that may hold databases.
 func (r *Reader) storeWithDatabases(ctx context.Context, req ports.DataRequest, place dataPlace, progress func(ports.StoreProgress)) (out ports.StoredData, err error) {
-	find := func() ([]foundDatabase, bool, error) { return r.databasesIn(ctx, req, place) }
+	var held stores
+	var began time.Time
+	tries := 0
+	find := func() ([]foundDatabase, bool, error) {
+		found, err := r.searchPlace(ctx, req.Source, place)
+		if err != nil {
+			return nil, false, err
+		}
+		list, isIdle, err := r.databasesOf(ctx, req, place, found)
+		if held, began = storesOf(found, list, req.Source.Exclude), cmp.Or(began, found.At); err == nil {
+			list, err = r.withBusyStores(ctx, req, place, list, held, began)
+		}
+		return list, isIdle, err
+	}
 	out.Data = req.Source
 	err = r.byMethods(ctx, req.Source.Node, &out, find, func(list []foundDatabase, isIdle bool) (err error) {
 		if out, err = r.storeOnce(ctx, req, place, list, progress); err == nil && isIdle {
 			err = r.stayedIdle(ctx, req, place)
+		}
+		if tries++; err == nil && r.checkStores(ctx, &out, list, held) && tries == 1 {
+			return errStoreChanged
 		}
 		if err == nil {
 			r.recordContents(ctx, &out, place.path, list)
@@ -101,6 +117,9 @@ func (r *Reader) byMethods(ctx context.Context, node string, out *ports.StoredDa
 			failures = append(failures, failure)
 			continue
 		}
+		if errors.Is(err, errStoreChanged) { // now it counts as busy
+			continue
+		}
 		if errors.Is(err, errStarted) && !hasStarted { // as after a crash: now it can be copied by its method
 			hasStarted = true
 			continue
@@ -121,7 +140,7 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
-	for _, db := range list {
+	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isStore) {
 		out.Fallbacks = append(out.Fallbacks, db.lackNotes()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
 		if db.IsFlawed() {
@@ -142,18 +161,24 @@ func (r *Reader) stayedIdle(ctx context.Context, req ports.DataRequest, place da
 }
 
 // databasesIn returns the databases in a place that may be written to. isIdle reports that it has the files of a
-// database, and that nothing runs on them.
+// database, and that no known server runs on them.
 func (r *Reader) databasesIn(ctx context.Context, req ports.DataRequest, place dataPlace) (list []foundDatabase, isIdle bool, err error) {
-	d := req.Source
-	h, err := r.doors.Host(d.Node)
+	found, err := r.searchPlace(ctx, req.Source, place)
 	if err != nil {
 		return nil, false, err
 	}
-	found, err := h.Databases(ctx, place.path)
-	if err != nil {
-		return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
-	}
 	return r.databasesOf(ctx, req, place, found)
+}
+
+func (r *Reader) searchPlace(ctx context.Context, d state.BackupData, place dataPlace) (found host.Databases, _ error) {
+	h, err := r.doors.Host(d.Node)
+	if err != nil {
+		return found, err
+	}
+	if found, err = h.Databases(ctx, place.path); err != nil {
+		err = fmt.Errorf("%s: it is not known whether %s holds a database: %w", d.Node, d.ID(), err)
+	}
+	return found, err
 }
 
 // databasesOf is databasesIn for what a host has found.
@@ -163,7 +188,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
 	})
 	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return host.IsExcluded(file, d.Exclude) })
-	isIdle = found.HasServerFiles && len(servers) == 0
+	isIdle = len(found.Markers) > 0 && len(servers) == 0
 	if len(servers)+len(files) == 0 {
 		return nil, isIdle, nil
 	}
@@ -292,7 +317,12 @@ func (r *Reader) writeDatabases(ctx context.Context, req ports.DataRequest, plac
 		if db.IsByTool() {
 			err = r.toolCopy(ctx, req.Source.Node, db, entries)
 		} else {
-			err = r.pausedCopy(ctx, req, place, db, entries)
+			own := req
+			if db.isStore() { // it is the last, and the others may lie inside it
+				_, others := copiedApart(list[:len(list)-1])
+				own.Source.Exclude = slices.Concat(req.Source.Exclude, others)
+			}
+			err = r.pausedCopy(ctx, own, place, db, entries)
 		}
 		if err != nil {
 			return &copyError{db, err}

@@ -66,8 +66,9 @@ type answer struct {
 
 type observed struct {
 	Path                   string // without links
-	IsFile, HasServerFiles bool
-	Apart, SQLite          []string
+	IsFile                 bool
+	At                     time.Time // before the walk
+	Apart, SQLite, Markers []string
 	Size                   changes.Size
 	Census                 *census
 }

@@ -20,6 +20,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
@@ -171,12 +172,15 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	}
 	s.Visit = func(relative string) {
 		file, mayBe := database.MayBeSQLite(relative)
-		if isServers := database.IsServerFile(path.Base(relative)); mayBe || isServers {
+		if _, isMarker := database.StoreOf(relative); mayBe || isMarker {
 			mu.Lock()
 			defer mu.Unlock()
-			o.HasServerFiles, candidates[file] = o.HasServerFiles || isServers, candidates[file] || mayBe
+			if candidates[file] = candidates[file] || mayBe; isMarker {
+				o.Markers = append(o.Markers, relative)
+			}
 		}
 	}
+	o.At = time.Now()
 	t, err := changes.Observe(s)
 	if err != nil {
 		return o, err

@@ -119,8 +119,15 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		if err != nil {
 			return nil, false, fmt.Errorf("%s: it is not known whether %s holds a database: %w", b.node, it.req.Source.ID(), err)
 		}
-		found.Directory, found.SQLite, found.HasServerFiles = seen.Path, seen.SQLite, seen.HasServerFiles
-		return b.databasesOf(ctx, it.req, it.place, found)
+		found.Directory, found.SQLite, found.Markers, found.At = seen.Path, seen.SQLite, seen.Markers, seen.At
+		list, isIdle, err := b.databasesOf(ctx, it.req, it.place, found)
+		if !seen.IsFile {
+			it.stores = storesOf(found, list, it.req.Source.Exclude)
+		}
+		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
+			list, err = b.withBusyStores(ctx, it.req, it.place, list, it.stores, seen.At)
+		}
+		return list, isIdle, err
 	}
 	findAnew := func() ([]foundDatabase, bool, error) {
 		if list, isIdle, err := find(); err == nil {
@@ -132,7 +139,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		it.databases = list
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			it.hasDatabase = slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
-			it.mayHaveDatabase = isIdle
+			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0
 			return nil
 		}
 		copied, patterns := copiedApart(list)
@@ -145,6 +152,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		if err := b.addStream(ctx, it, stream{Request: it.req, Rest: rest, Databases: copied}, size); err != nil {
 			return err
 		}
+		b.checkStores(ctx, &it.out, list, it.stores)
 		it.beside = live
 		it.isTree, it.out.Data.Estimated, it.out.Data.Allocated = false, false, 0
 		if d := &it.out.Data; d.Consistency == state.DataPaused {

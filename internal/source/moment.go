@@ -45,6 +45,7 @@ func (b *batch) settle(ctx context.Context) {
 		m := &moment{batch: b, items: moments[number]}
 		m.settle(ctx)
 	}
+	b.noteBusyStores(ctx, lists.Filter(b.trees(), func(it *item) bool { return it.out.Data.Busy }))
 	(&moment{batch: b, items: live}).step(ctx, settleRequest{}) // the next backup has to know what has changed
 	for _, it := range live {
 		if d := &it.out.Data; it.vanished != "" {
@@ -67,6 +68,11 @@ func (m *moment) limit() time.Duration {
 func (m *moment) settle(ctx context.Context) {
 	aside := settleRequest{SetsAside: true, Limit: m.limit()}
 	if m.step(ctx, aside) || m.step(ctx, settleRequest{}) {
+		return
+	}
+	m.noteBusyStores(ctx, m.items)
+	needsMoment := func(it *item) bool { return it.req.Pause > 0 || it.hasDatabase || len(it.stores.dirs) == 0 }
+	if !slices.ContainsFunc(m.items, needsMoment) { // they are to be read live, and their stores are idle
 		return
 	}
 	containers, spared, err := m.writers(ctx)
@@ -123,7 +129,7 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 
 // writers returns the IDs of the containers to pause, and the names of those that are spared. Docker calls a
 // container unhealthy from a pause until its next probe. The swarm keeps such a task, but a proxy drops the route of
-// any other container, so only a database is worth that.
+// any other container, so only a database or a busy store is worth that.
 func (m *moment) writers(ctx context.Context) (containers, spared []string, err error) {
 	names := map[string]string{}
 	for _, it := range m.items {

@@ -1,14 +1,14 @@
 # Prints, as root, the processes of the host that may be database servers, and facts about each. With a directory it
-# also prints that without links, the SQLite files in it, and whether it has the files of a server. It knows no kind
+# also prints that without links, the time, and the SQLite files and stores' markers in it. It knows no kind
 # of database: all names come from the table in internal/database, which also judges the facts.
-# Arguments: DIRECTORY PROCESSES PROBES SIGNS LOGS HEADER TEST…
+# Arguments: DIRECTORY PROCESSES PROBES MARKERS LOGS HEADER TEST…
 #   PROCESSES  their names, one a line
 #   PROBES     for each ";NAME LOCK LOG ADDRESS ENTRY…", with - for no LOCK, LOG or ADDRESS
-#   SIGNS      patterns of servers' files
+#   MARKERS    patterns of the ends of their paths
 #   LOGS       suffixes of SQLite's logs, and HEADER the beginning of its files
 #   TEST…      of find, for the files that may be any of these
 need grep find readlink head
-directory=$1 processes=$2 probes=$3 signs=$4 logs=$5 header=$6
+directory=$1 processes=$2 probes=$3 markers=$4 logs=$5 header=$6
 shift 6
 
 mounts() { # TABLE
@@ -74,9 +74,9 @@ process() { # ITS DIRECTORY IN /proc
 }
 
 found_file() { # PATH
-	for pattern in $signs; do
+	for pattern in $markers; do
 		# shellcheck disable=SC2254
-		case ${1##*/} in $pattern) echo files && return ;; esac
+		case $1 in */$pattern) printf 'marker %s\n' "$1" && return ;; esac
 	done
 	file=$1
 	for suffix in $logs; do
@@ -92,7 +92,7 @@ for comm in $running; do
 done
 
 if [ -n "$directory" ] && cd -P -- "$directory" 2>/dev/null; then
-	printf 'top %s\n' "$(pwd -P)"
+	printf 'top %s\ntime %s\n' "$(pwd -P)" "$(date +%s%N)"
 	set -f
 	find . -xdev -name '*.requeen-*' -prune -o -type f \( "$@" \) -print 2>/dev/null |
 		while IFS= read -r path; do found_file "$path"; done

@@ -1,0 +1,53 @@
+package database
+
+import (
+	"path"
+	"slices"
+	"strings"
+)
+
+// markers are patterns of regular files that only a store creates, relative to the store's directory. They show a store
+// whatever its process is called, and whether or not that runs. docs/reference/consistency.md lists the stores.
+var markers = []string{
+	"PG_VERSION",                       // PostgreSQL
+	"ibdata1",                          // MySQL, MariaDB
+	"WiredTiger",                       // MongoDB
+	"*.aof",                            // Redis and its forks; they never change a snapshot
+	"mastlog.ldf",                      // SQL Server
+	".minio.sys/format.json",           // MinIO
+	"metadata/system.sql",              // ClickHouse
+	"tasks/data.mdb",                   // Meilisearch
+	"data.mdb",                         // LMDB
+	"meta/meta.db",                     // InfluxDB 1
+	"_dbs.couch",                       // CouchDB
+	"raft_state.json",                  // Qdrant
+	"member/snap/db",                   // etcd
+	"*.bolt",                           // bbolt, as of InfluxDB 2
+	"*.boltdb",                         // bbolt
+	"portainer.db",                     // bbolt
+	"msg_stores/vhosts/*/.vhost",       // RabbitMQ
+	"queries.active",                   // Prometheus
+	"_state/segments_*",                // Elasticsearch, OpenSearch
+	"MANIFEST-[0-9][0-9][0-9][0-9]*",   // LevelDB, RocksDB, Pebble
+	"KEYREGISTRY",                      // Badger
+	"recovery-point-offset-checkpoint", // Kafka
+}
+
+// Markers returns the patterns of the files by which StoreOf knows a store. None has white space in it.
+func Markers() []string { return slices.Clone(markers) }
+
+// StoreOf returns the directory of the store that a regular file marks. Both paths are relative to the same directory.
+func StoreOf(file string) (dir string, isMarker bool) {
+	name := path.Base(file)
+	for _, marker := range markers {
+		if matches, _ := path.Match(path.Base(marker), name); !matches {
+			continue
+		}
+		parts := strings.Split(file, "/")
+		top := max(0, len(parts)-1-strings.Count(marker, "/"))
+		if matches, _ := path.Match(marker, path.Join(parts[top:]...)); matches {
+			return path.Clean(path.Join(parts[:top]...)), true
+		}
+	}
+	return "", false
+}
