@@ -69,22 +69,3 @@ func TestATimePassesOverADatabaseThatWasStartedAnew(t *testing.T) {
 		}
 	}
 }
-
-func TestARecoveryGoesBackOnlyDaysForLostRows(t *testing.T) {
-	var newest, before state.Backup
-	for days, want := range map[time.Duration]*state.Backup{1: &before, 3: &before, 4: &newest, 21: &newest} {
-		g := of("rows", "", func(st *state.State) {
-			newest, before = withFound(st, 5*time.Hour, "volume.pg w1"), withFound(st, (5+24*days)*time.Hour, "volume.pg w1")
-			d := &newest.Data[0]
-			d.Suspect, d.LostSince, d.TakenAt = "has lost a table", before.ID, newest.TakenAt
-			lost(st)
-			for _, name := range []string{"m1", "m2", "m3"} {
-				wiped(st, name)
-			}
-			keep(st, newest, before)
-		}).with(ruled(3, allRungs, ""))
-		if p := protected(t, g, ""); !slices.Equal(restoredFrom(p), []string{want.ID}) || !warns(p, diag.DataShrunk, before.ID) {
-			t.Errorf("after %d days the data are from %v; %+v", days, restoredFrom(p), p.Hazards)
-		}
-	}
-}

@@ -185,6 +185,7 @@ const (
 	DataNotFresh          = "RQ285"
 	RestoreOvertaken      = "RQ293"
 	ClockMayBeAhead       = "RQ466"
+	OlderCopyUsed         = "RQ467"
 	IncompleteCopy        = "RQ296"
 	HostUnreachable       = "RQ301"
 	HostKeyUnknown        = "RQ302"
@@ -421,6 +422,7 @@ var codes = []Code{
 	{RestoreOvertaken, Refusal, "Services run without their restored data", "A data restore was interrupted, and its services were started again before it had finished, for instance by docker stack deploy. Their current data may be worth more than the backup, so requeen changes nothing until you choose.", "To restore the backup: requeen plan -restore=ID -only=volume.NAME. To keep the current data: requeen plan -exclude=volume.NAME -out now.plan, then requeen apply now.plan"},
 	{IncompleteCopy, Refusal, "An incomplete copy would replace data", "The backup is damaged, and no repository has some of the files. The volume or directory holds data now, perhaps these very files. It was left as it is.", "Use another backup. Or restore the other files: repeat the command, with RQ296 among the codes of -approve."},
 	{ClockMayBeAhead, Notice, "The clock may have jumped ahead", "By the clock, no backup was made for an unusually long time. A wrong date looks the same. So for 30 days that time does not count towards the age of older backups. New backups are made as usual.", "Check the date on this machine. If it is right, nothing needs doing. To delete a backup sooner: requeen backup remove ID"},
+	{OlderCopyUsed, Destructive, "An older copy lacks later work", "A part does not come from the newest backup that lists it, for example because that copy is damaged or its database can't start. The message says why, and how much later work the older copy lacks. The newer backup is not changed.", "Approve it. To use the newer copy instead, name its backup: -restore=ID"},
 	{DataUsed, Refusal, "The data is in use", "A container uses the volume or directory that should be replaced. It would continue to write to the old data. A restore stops the services and containers that its plan names, but no job and no container that was started with --rm.", "Stop the container (docker stop NAME), or let the job end. Then: requeen apply"},
 	{DataNotRead, Refusal, "Application data could not be read", "requeen could not stop the application, or could not read and store all of its data. The services are scaled up again. No backup was made.", "Fix what the message names, then: requeen apply. Or set on_error = \"continue\" for this data."},
 	{ServicesNotResumed, Refusal, "Services are still scaled to 0", "requeen scaled them down to read their data and could not scale them up again. Each service has its old scale in the label io.requeen.scale.", "To scale them up again: requeen apply. Or by hand, with the N that docker service inspect shows in io.requeen.scale: docker service scale SERVICE=N, then docker service update --label-rm io.requeen.scale SERVICE"},

@@ -52,7 +52,7 @@ func (s *Session) ShowRows(ctx context.Context, opts FindOptions) error {
 	screen, shown := s.Screen(s.Out), search.sorted()
 	screen.All = opts.All
 	if len(shown) == 0 {
-		_, _ = fmt.Fprintln(s.Out, "No exact count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
+		_, _ = fmt.Fprintln(s.Out, "No count shows that a table lacks most of its rows. To see the counts of one: requeen backup rows TABLE")
 	}
 	for _, h := range shown {
 		screen.TableHistory(h)
@@ -118,7 +118,7 @@ func (r *rowSearch) sorted() []*view.TableHistory {
 		if before != nil {
 			losses[h] = *before
 		}
-		isLacking := before != nil && !isBack && after.HasLostMost(before.Table)
+		isLacking := before != nil && !isBack && after.RowsLeftOf(before.Table)*2 < before.Rows
 		return r.opts.Text != "" || isLacking && !before.Transient
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {

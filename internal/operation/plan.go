@@ -259,6 +259,9 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 			continue
 		}
 		if err != nil || !s.opens(ctx, p, st, quiet) && !s.asksRegistries(ctx, p, st) {
+			if err == nil && s.nameLostTables(ctx, p, st) {
+				p, err = s.planned(st, s.Now(), w)
+			}
 			return p, st, err
 		}
 	}

@@ -190,14 +190,14 @@ func (b *Backup) Holds(id string) bool {
 // HoldsAny tells whether a backup holds anything of a data source.
 func (b *Backup) HoldsAny(id string) bool { return b.Holds(id) && !b.Source(id).Empty() }
 
-// HoldsAsWell tells whether a backup holds something of a data source, and of one moment if another
-// backup's copy is: it can take its place then.
+// HoldsAsWell reports whether a backup's copy of a source can take the place of another backup's: it is good, or
+// neither was.
 func (b *Backup) HoldsAsWell(id string, as *Backup) bool {
-	return b.HoldsAny(id) && !b.IsDamaged(id) && (!b.Source(id).IsDoubtful() || as.Source(id).IsDoubtful())
+	return b.HoldsAny(id) && (b.Grade(id).IsGood() || !b.IsDamaged(id) && as.Source(id).IsDoubtful())
 }
 
-// HoldsWhole tells whether a backup holds something of a data source that is not doubtful.
-func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && !b.Source(id).IsDoubtful() }
+// HoldsWhole reports whether a backup has a trusted copy of a source that is not empty.
+func (b *Backup) HoldsWhole(id string) bool { return b.HoldsAny(id) && b.Grade(id).IsTrusted() }
 
 // HoldsPerNode reports whether a backup has copies of a found source from several nodes.
 func (b *Backup) HoldsPerNode(d BackupData) bool {

@@ -38,6 +38,8 @@ type RestoreRecord struct {
 	Ending bool `json:"ending,omitempty"`
 	// Newer are the IDs of the backups from which single applications come in place of Backup, by application.
 	Newer map[string]string `json:"newer,omitempty"`
+	// Borrowed are the IDs of the backups from which single sources come in place of Backup, by source.
+	Borrowed map[string]string `json:"borrowed,omitempty"`
 	// NewerSpecs reports that specs come from those backups too.
 	NewerSpecs bool `json:"newer_specs,omitempty"`
 	// Rollback is set where specs are restored too, before the services run again.

@@ -41,6 +41,20 @@ func SourceSubject(name string) string {
 	return subject
 }
 
+// SplitRenamed splits the name or the ID of a source that is restored into another place. Plans, records and
+// hosts call that source OLD=NEW, as -only does, so none of them takes it for OLD. into is "" for any other source.
+func SplitRenamed(source string) (old, into string) {
+	old, into, _ = strings.Cut(source, "=")
+	return old, into
+}
+
+// WithoutPlace returns the copy without all that ties it to the storage and the users that it had.
+func (d BackupData) WithoutPlace() BackupData {
+	d.Driver, d.Labels, d.Options, d.Layout, d.Mounted, d.Shared = "", nil, nil, nil, false, false
+	d.Application, d.OtherApplications, d.Containers, d.Anonymous = "", nil, nil, ""
+	return d
+}
+
 var (
 	fileName    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$`)
 	unfitInFile = regexp.MustCompile(`[^A-Za-z0-9_-]+`)

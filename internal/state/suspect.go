@@ -21,19 +21,16 @@ const (
 // database or one that can't start. It stays suspect until the data are back or a person accepts it.
 func (d *BackupData) IsSuspect() bool { return d.Suspect != "" || d.ShrunkFrom > 0 }
 
-// IsRuined reports whether a recovery prefers an earlier copy of the same source. A copy that has only shrunk is not ruined.
-func (d *BackupData) IsRuined() bool {
-	return d.Replaces == d.ID() || d.HasLostRows() || d.IsSuspect() && len(d.Crashing) > 0
-}
+// IsRuined reports whether a copy has the grade GradeRuined.
+func (d *BackupData) IsRuined() bool { return d.Grade() == GradeRuined }
 
 // SuspectWords returns Suspect, also for a backup that has only ShrunkFrom.
 func (d *BackupData) SuspectWords() string {
 	return cmp.Or(d.Suspect, shrunkWords(d.ShrunkFrom, d.Bytes))
 }
 
-// IsDoubtful reports whether a copy may not be what its application needs: it is suspect, or a service ran while it
-// was read. Such a copy pushes out no good one.
-func (d *BackupData) IsDoubtful() bool { return d.Disturbed && !d.Busy || d.IsSuspect() }
+// IsDoubtful reports whether a copy was made, and was not good then.
+func (d *BackupData) IsDoubtful() bool { return !d.Missing && !d.Grade().IsGood() }
 
 // Doubt says in a clause why a copy is doubtful or busy. The source is "it".
 func (d *BackupData) Doubt() string {
@@ -47,7 +44,7 @@ func (d *BackupData) Doubt() string {
 		has, _ := d.Databases[flawed].Flaw(d.ID())
 		return "it has " + has
 	}
-	return "a service may have run before it was read to its end"
+	return "it may have been written to while it was read"
 }
 
 // TakePlaceOf makes an earlier copy stand for a suspect one: it belongs where that one was read, with that one's users.
@@ -59,7 +56,7 @@ func (d *BackupData) TakePlaceOf(suspect BackupData) {
 // HoldsGoodDatabase reports whether a backup has a good copy of a service's databases in a source. The flaw of
 // another database in that source does not count.
 func (b *Backup) HoldsGoodDatabase(id, service string) bool {
-	if !b.HoldsAny(id) || b.Source(id).IsSuspect() {
+	if !b.HoldsAny(id) || b.Source(id).IsSuspect() || b.Grade(id) == GradeDamaged {
 		return false
 	}
 	own := lists.Filter(b.Source(id).Databases, func(db Database) bool { return db.Name == service })

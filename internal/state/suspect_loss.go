@@ -152,6 +152,28 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 	return emptied
 }
 
+// LostTableNames returns the tables of an earlier copy that have lost most of their rows, as far as that copy has their names.
+func (d *BackupData) LostTableNames(earlier *BackupData) (names []string) {
+	for _, was := range cmp.Or(earlier, &BackupData{}).Contents {
+		now := d.ContentsLike(was)
+		if now == nil {
+			continue
+		}
+		find := now.Index()
+		for _, old := range was.Tables {
+			t, isGone := find(old.Mark)
+			mayBeRenamed := isGone && len(d.LostTables) > 0
+			if slices.Contains(d.LostTables, old.Mark) || !old.Transient && !mayBeRenamed && t.RowsLeftOf(old)*2 < old.Rows {
+				names = append(names, old.Name)
+			}
+		}
+	}
+	return names
+}
+
+// RowsLeftOf returns the rows by which an alarm compares the table with an earlier count.
+func (t Table) RowsLeftOf(was Table) int64 { return remainingRows(was, t, false) }
+
 // remainingRows returns the rows of a table, or its earlier rows where poor statistics could explain the difference.
 func remainingRows(was, now Table, isReported bool) int64 {
 	hasStatistics := now.Estimated && now.Rows > CountLimit

@@ -23,9 +23,7 @@ func (n night) word() string { return [...]string{"none kept", "failed", "partia
 
 func (n night) class() string { return [...]string{"", "bad", "warn", "good"}[n] }
 
-func isFlawed(d state.BackupData) bool {
-	return d.Missing || d.IsDoubtful() || slices.ContainsFunc(d.Databases, state.Database.IsFlawed)
-}
+func isFlawed(d state.BackupData) bool { return !d.Grade().IsGood() }
 
 func nightOf(b *state.Backup) night {
 	switch {

@@ -51,7 +51,7 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if len(s.applications) == 0 {
 			s.applications = []string{s.id}
 		}
-		isGood := func(b *state.Backup) bool { return b.Holds(s.id) && !b.Source(s.id).IsDoubtful() && !b.IsDamaged(s.id) }
+		isGood := func(b *state.Backup) bool { return b.Grade(s.id).IsGood() }
 		if s.good = s.newest; s.newest != nil && !isGood(s.newest) {
 			s.good = j.Cluster.NewestWith(n, j.Now, isGood)
 		}
@@ -147,8 +147,9 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 				remedy: "To see what it says: requeen backup drill -on " + d.Node})
 		}
 	}
-	if d.Disturbed && !d.Busy && !hasFlawedDatabase {
-		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: "a service may have run before " + sourcesMark + " was read to its end", remedy: backUpNow})
+	if d.Grade() == state.GradeTorn && !hasFlawedDatabase {
+		add(Flaw{Kind: Torn, Applications: s.applications, Code: diag.DataWhileWritten, Sources: []string{s.id}, cause: sourcesMark + " may have been written to while it was read, so its copy may not start",
+			remedy: "The output of that run says why. If it happens again, give the source a block with quiesce. Then: requeen apply -backup"})
 	}
 }
 

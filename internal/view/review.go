@@ -100,7 +100,7 @@ func isOntoEmptyHosts(p *plan.Plan, approvals []string) bool {
 	isInSwarm := func(h plan.HostPrint) bool { return h.NodeID != "" || h.ClusterID != "" }
 	replacesData := func(s plan.Step) bool { return s.Kind != plan.Restore && s.Risk == plan.Destructive }
 	isLoss := func(code string) bool {
-		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && code != diag.ConstraintDropped
+		return code != diag.StateGoesBack && code != diag.ManagerUnfenced && code != diag.ConstraintDropped && code != diag.OlderCopyUsed
 	}
 	goesBackOnly := slices.Contains(approvals, diag.StateGoesBack) && !slices.ContainsFunc(approvals, isLoss)
 	return goesBackOnly && !slices.ContainsFunc(p.Fingerprint.Hosts, isInSwarm) && !slices.ContainsFunc(p.Steps, replacesData)

@@ -52,7 +52,7 @@ func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
 	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
-		hasFallen := now.IsExact() && now.Rows < was.LeastRows()
+		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || now.RowsLeftOf(was.Table) < was.Rows
 		if isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows; hasFallen && isLargest {
 			before, after = was, now
 		}
@@ -89,7 +89,7 @@ func (s Screen) TableHistory(h *TableHistory) {
 		s.more("  ", words.Count(len(h.Spans)-len(rows), "older count is", "older counts are")+" not shown", "-all")
 	}
 	if before == nil {
-		s.printf("  No exact count shows a loss.\n\n")
+		s.printf("  No count shows a loss.\n\n")
 		return
 	}
 	s.printf("  It lost rows between %s and %s.", words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))

@@ -121,7 +121,7 @@ func keepApart(items []retention.Item, backups []*state.Backup) {
 		if newest == nil || newest.Kind == state.DataImage {
 			continue
 		}
-		isInDoubt := func(i int) bool { return copies[i].IsDoubtful() || backups[i].IsDamaged(source) }
+		isInDoubt := func(i int) bool { return !backups[i].Grade(source).IsGood() }
 		marks, of, disturbed := map[string][]string{}, make([]retention.Held, len(items)), map[retention.Held]bool{}
 		for _, d := range copies {
 			if d != nil && !slices.Contains(marks[d.Node], d.Machine) {

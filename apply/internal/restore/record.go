@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -11,6 +12,7 @@ import (
 // Record is what is still to be done of a restore, of which a plan may go on with
 // more than one.
 func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
+	backups := map[string]string{}
 	for _, s := range p.Steps {
 		d := s.DataRestore
 		if d == nil || d.ID != id {
@@ -31,10 +33,13 @@ func Record(p *plan.Plan, id string) (r state.RestoreRecord) {
 		}
 		source := d.Kind + "." + d.Name
 		r.ID, r.Backup, r.Repository, r.Replace = d.ID, d.Backup, s.Repository, d.Replace
-		r.Sources = append(r.Sources, source)
+		r.Sources, backups[source] = append(r.Sources, source), d.Backup
 		if d.Gone {
 			r.Gone = append(r.Gone, source)
 		}
+	}
+	if maps.DeleteFunc(backups, func(_, backup string) bool { return backup == r.Backup }); len(backups) > 0 {
+		r.Borrowed = backups
 	}
 	r.Stopped = StoppedContainers(p, id)
 	if p.Rollback != nil {

@@ -54,8 +54,8 @@ func (s watchedServer) losesRows() {
 	s.prints(s.night(0, 0), losses...)
 
 	_, choices, _ := strings.Cut(s.does("plan", "-restore=latest").stdout, "To decide:")
-	if s.t.Log(choices); !strings.Contains(choices, "To use the suspect copy: -restore=") {
-		s.t.Error("a recovery offers no choice")
+	if choices = strings.Join(strings.Fields(choices), " "); !strings.Contains(choices, "The loss is in ") || !strings.Contains(choices, "restore the older copy") {
+		s.t.Errorf("a recovery names no table, or offers no older copy: %s", choices)
 	}
 	s.applies(0, "-restore=latest", "-only=application.data")
 	s.answers("postgres", "/check", "100000 0")

@@ -138,7 +138,7 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 		Dump: dump, ObjectSHA256: d.object.SHA256, Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace && !d.Fills, Gone: isNew},
 		"Feeds %s from backup %s (%s old, %s) to %s. %s", d.Held.ID(), b.ID, age, words.DecimalSize(d.Held.Bytes), how, current)
 	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
-	p.disturbed(id, r.From, d.Held)
+	p.gradeHazards(id, r, d.Held)
 	if !isNew {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataReplaced, Step: id, Node: d.Place.Node, Remedy: remedy,
 			Text: fmt.Sprintf("The current data of %s are replaced by the dump of %s ago (%s). %s.", dump.Service, age, words.Time(b.TakenAt), current)})

@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/document"
 )
 
 // holderOf returns the backup that holds a source of a completed one: its ID and its time.
@@ -39,21 +38,15 @@ func (r Restore) IsOlder(held state.BackupData) bool {
 	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
 }
 
-// earlierHazard names the data of a restore that are older than its backup.
+// earlierHazard names the data of a restore that its backup was made without.
 func (p *Planner) earlierHazard(r Restore) {
-	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) })
-	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier + d.Held.PassedOver }) {
+	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) || d.Held.PassedOver != "" })
+	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
 		var ids []string
 		for _, d := range group {
 			ids = append(ids, d.Held.ID())
 		}
 		held := group[0].Held
-		if held.PassedOver != "" {
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Remedy: "To use the suspect copy: -restore=" + r.From.Backup.ID,
-				Text: fmt.Sprintf("In backup %s, %s is suspect: %s. Uses backup %s (%s old) for it.",
-					r.From.Backup.ID, words.Few(ids, 8), held.PassedOver, held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)))})
-			continue
-		}
 		p.hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
 			held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
 	}

@@ -39,6 +39,8 @@ type Builder interface {
 	Add(n *cluster.Node, s document.Step) int
 	// NewestUsable returns the newest regular backup on the swarm's branch that has something, or nil.
 	NewestUsable(has lineage.Want) *lineage.Candidate
+	// NewerChoice returns the newest later backup that has something and that latest could have meant, or nil.
+	NewerChoice(than *state.Backup, has lineage.Want) *state.Backup
 	// OtherBranch returns sentences about a backup of another branch that latest has passed over, or "".
 	OtherBranch() string
 	// UsesOneBranch adds those sentences as a hazard.

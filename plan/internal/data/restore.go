@@ -34,30 +34,6 @@ func (p *Planner) stoppedBefore(r Restore) (ids []string) {
 	return ids
 }
 
-// disturbed tells of data that are restored out of a copy of no one moment, and where a better one is.
-func (p *Planner) disturbed(step int, from *lineage.Candidate, held state.BackupData) {
-	holder := p.Holder(from, held.Earlier)
-	isDamaged := holder.Backup.IsDamaged(held.ID())
-	if !held.IsDoubtful() && !held.Busy && !isDamaged {
-		return
-	}
-	better := ""
-	if c := p.builder.NewestUsable(func(b *state.Backup) bool {
-		return b.HoldsWhole(held.ID()) && !b.Source(held.ID()).Busy && !b.IsDamaged(held.ID())
-	}); c != nil {
-		better = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", c.Backup.ID, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), held.ID())
-	}
-	if isDamaged {
-		p.hazard(diag.SourcesDamaged, step, "", "The copy of %s in backup %s is damaged in repository %q. Files that no other repository has will be missing%s", held.ID(), holder.Backup.ID, holder.Repository, better)
-	}
-	if held.IsSuspect() {
-		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataShrunk, Step: step, Remedy: "If that was not meant, restore the better copy afterwards, or name that backup with -restore.",
-			Text: words.Sentence(fmt.Sprintf("The copy of %s in backup %s is suspect: %s%s", held.ID(), holderOf(from.Backup, held).ID, held.Doubt(), better))})
-	} else if held.IsDoubtful() || held.Busy {
-		p.hazard(diag.DataWhileWritten, step, "", "The copy of %s in backup %s may be damaged: %s%s", held.ID(), holderOf(from.Backup, held).ID, held.Doubt(), better)
-	}
-}
-
 func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	b, where := holderOf(r.From.Backup, d.Held), fmt.Sprintf("volume %q", d.Place.Volume)
 	if d.Place.Kind == schema.DataDirectory {
@@ -99,7 +75,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
 	p.plan.Steps[id-1].Origin = &origin
-	p.disturbed(id, r.From, d.Held)
+	p.gradeHazards(id, r, d.Held)
 	p.lackHazards(d.Held)
 	p.readElsewhere(r.From, d.Held)
 	if r.Purpose != Recovery && !back {

@@ -164,7 +164,7 @@ func (p *Planner) BackupNamed(id string) (*lineage.Candidate, string) {
 			case b.Cluster != p.cluster.Declared.Cluster.Name || p.cluster.Identity.ID != "" && b.SwarmID != p.cluster.Identity.ID:
 				return nil, "backup " + id + " belongs to another cluster"
 			default:
-				return p.FirstCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), ""
+				return p.completed(p.usableCopy(&lineage.Candidate{Backup: b, Repository: r.Name}), p.timed.typed != ""), ""
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func (p *Planner) FirstCopy(c *lineage.Candidate) *lineage.Candidate {
 	if c == nil {
 		return nil
 	}
-	return p.completed(p.usableCopy(c))
+	return p.completed(p.usableCopy(c), p.meansLatest())
 }
 
 func (p *Planner) usableCopy(c *lineage.Candidate) *lineage.Candidate {

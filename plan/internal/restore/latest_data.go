@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -16,25 +16,32 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// mostWritesDropped is how far a recovery goes back by itself for lost rows: three nightly backups.
-const mostWritesDropped = 84 * time.Hour
+// serves reports whether requeen may choose a copy by itself. A recovery needs one that can start: a loss may
+// have been on purpose. Whoever asks for parts of a working swarm wants the copy from before the loss.
+func (p *Planner) serves(b *state.Backup, d state.BackupData) bool {
+	grade := data.GradeIn(p.cluster, b, d)
+	if p.wantsPart(data.PartSwarm) {
+		return grade.CanStart()
+	}
+	return grade.IsTrusted() || p.holdsGood(b, d.ID())
+}
 
-// hasOutlivedLoss reports whether a database has run on for days since it lost rows, as after a migration whose alarm
-// nobody has accepted. The copy from before would lack all writes since.
-func hasOutlivedLoss(r *state.Repository, d state.BackupData) bool {
-	isRunning := d.Replaces == "" && len(d.Crashing) == 0
-	return d.HasLostRows() && isRunning && !slices.ContainsFunc(r.Backups, func(before state.Backup) bool {
-		return before.ID == d.LostSince && d.TakenAt.Sub(before.TakenAt) <= mostWritesDropped
-	})
+// NewerChoice returns the newest later backup that has something and that latest could have meant, or nil.
+func (p *Planner) NewerChoice(than *state.Backup, has lineage.Want) *state.Backup {
+	c := p.NewestUsable(func(b *state.Backup) bool { return b.TakenAt.After(than.TakenAt) && p.timed.admits(b) && has(b) })
+	if c == nil || !p.meansLatest() || p.plan.Move != nil {
+		return nil
+	}
+	return c.Backup
 }
 
 // completed returns a backup as a restore sees it. A found source that it was made without, as while a node was
-// down, comes from the newest earlier backup of its branch in the same repository that holds it. So does one that is
-// ruined, unless the backup is named by its ID.
-func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
+// down, comes from the newest earlier backup of its branch in the same repository that holds it. If requeen has chosen
+// the backup, so does a source whose copy does not serve.
+func (p *Planner) completed(c *lineage.Candidate, isChosen bool) *lineage.Candidate {
 	repository := p.cluster.Observed.Repository(c.Repository)
 	isLacking := func(d state.BackupData) bool {
-		isPassedOver := p.meansLatest() && d.IsRuined() && !hasOutlivedLoss(repository, d)
+		isPassedOver := isChosen && !d.Missing && d.Image == nil && !p.serves(c.Backup, d)
 		return d.Found && d.Missing || isPassedOver
 	}
 	lacksContainer := slices.ContainsFunc(c.Backup.Containers, func(o state.BackupContainer) bool { return o.Missing })
@@ -56,25 +63,47 @@ func (p *Planner) completed(c *lineage.Candidate) *lineage.Candidate {
 		if !isLacking(d) {
 			continue
 		}
+		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyIn(repository, o) != nil }
 		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
-			if !o.Holds(d.ID()) || p.CopyIn(repository, o) == nil {
-				return false
-			}
-			held := o.Source(d.ID())
-			if d.HasLostRows() && o.ID > d.LostSince { // the loss had begun by then
-				return false
-			}
-			return !held.IsSuspect() || d.Missing && !isLacking(*held)
+			hasLossBegun := !p.wantsPart(data.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
+			return holds(o) && !hasLossBegun && (!isChosen || p.serves(o, *o.Source(d.ID())))
 		})
-		if earlier == nil {
-			continue
+		if earlier == nil && d.Missing {
+			earlier = p.newestBefore(&b, holds)
 		}
-		b.Data[i] = borrow(&b, earlier.Backup, *earlier.Backup.Source(d.ID()))
-		if !d.Missing { // the data go where the service is
-			b.Data[i].TakePlaceOf(d)
+		if earlier != nil {
+			replaceCopy(&b, &b.Data[i], earlier.Backup)
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}
+}
+
+// replaceCopy replaces a source of b by another backup's copy.
+func replaceCopy(b *state.Backup, d *state.BackupData, other *state.Backup) {
+	listed := *d
+	*d = borrow(b, other, *other.Source(d.ID()))
+	if !listed.Missing { // the data go where the service is
+		d.TakePlaceOf(listed)
+	}
+}
+
+// withRecordedCopies returns a backup with the copies that an interrupted restore has chosen, or why it can't.
+func (p *Planner) withRecordedCopies(c *lineage.Candidate, r *cluster.PendingRestore) (*lineage.Candidate, string) {
+	b := *c.Backup
+	b.Data = slices.Clone(b.Data)
+	for _, source := range r.Sources {
+		id, _ := state.SplitRenamed(source)
+		d, backup := b.Source(id), r.Borrowed[source]
+		if d == nil || backup == "" || backup == d.Earlier {
+			continue
+		}
+		other, why := p.BackupNamed(backup)
+		if other == nil || !other.Backup.Holds(id) {
+			return nil, cmp.Or(why, "backup "+backup+" does not hold "+id)
+		}
+		replaceCopy(&b, d, other.Backup)
+	}
+	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, ""
 }
 
 // borrow returns a source of another backup as a source of b, and adds its stored object to b.
@@ -193,7 +222,7 @@ func doubtOf(b *state.Backup, sources []string) string {
 	if len(sources) == 0 {
 		return (&state.BackupData{}).Doubt()
 	}
-	return b.Source(sources[0]).Doubt()
+	return b.Doubt(sources[0])
 }
 
 // heldApart says where sources are that no backup holds together.

@@ -116,7 +116,7 @@ func (p *Planner) flawOf(name string, b, base *state.Backup, services []state.Ap
 	}
 	for _, d := range b.Data {
 		old := base.CopyOf(d)
-		if isWorse := old != nil && (d.Missing || d.IsDoubtful() && !old.IsDoubtful()); isWorse && isOwn(b, d) {
+		if isWorse := old != nil && (d.Missing || !p.serves(b, d) && p.serves(base, *old)); isWorse && isOwn(b, d) {
 			return "That backup has no good copy of " + d.ID() + "."
 		}
 	}
@@ -141,7 +141,7 @@ func (p *Planner) composed(base *lineage.Candidate, list []newer, services []sta
 		isTaken := func(name string) bool { return slices.Contains(n.applications, name) }
 		taken := state.Backup{Data: lists.Filter(n.Backup.Data, func(d state.BackupData) bool {
 			owners := p.ownersOf(n.Backup, d, services)
-			return !d.Missing && (len(owners) == 0 && !d.IsDoubtful() || slices.ContainsFunc(owners, isTaken))
+			return !d.Missing && (len(owners) == 0 && p.serves(n.Backup, d) || slices.ContainsFunc(owners, isTaken))
 		})}
 		b.Data = lists.Filter(b.Data, func(old state.BackupData) bool { return taken.CopyOf(old) == nil })
 		for _, d := range taken.Data {
@@ -179,7 +179,7 @@ func (p *Planner) withRecordedNewer(base *lineage.Candidate, r *cluster.PendingR
 		p.newer = append(p.newer, newer{p.usableCopy(c), names})
 	}
 	slices.SortStableFunc(p.newer, func(a, b newer) int { return b.Backup.TakenAt.Compare(a.Backup.TakenAt) })
-	return p.composed(base, p.newer, p.cluster.Observed.Swarm.Applications), ""
+	return p.withRecordedCopies(p.composed(base, p.newer, p.cluster.Observed.Swarm.Applications), r)
 }
 
 // noteNewer says in the plan and in the swarm's record which application comes from which backup.

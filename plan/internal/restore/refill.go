@@ -32,7 +32,7 @@ func (p *Planner) ProtectsApplications(b *state.Backup) bool {
 	return block != nil && block.Applications != nil && !b.IsPartial()
 }
 
-// PlanRefill finds out what the empty hosts get. Each source comes from the newest backup with a good copy,
+// PlanRefill finds out what the empty hosts get. Each source comes from its own newest backup,
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
 func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 	hosts := p.refillHosts()
@@ -107,10 +107,15 @@ func (p *Planner) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 	return &u
 }
 
-// bestCopy returns the newest backup with a good copy of a source, else the newest with any, else nil.
+// bestCopy returns the newest backup with a copy of a source that can start, else the newest with any, else nil. An
+// empty or suspect copy from another machine does not count: the service has run there without its data.
 func (p *Planner) bestCopy(listed state.BackupData) *lineage.Candidate {
-	isGood := func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) }
-	if c := p.NewestUsable(isGood); c != nil {
+	trusted := p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil && b.HoldsWhole(b.CopyOf(listed).ID()) })
+	canStart := func(b *state.Backup) bool {
+		d := b.CopyOf(listed)
+		return d != nil && p.serves(b, *d) && (trusted == nil || d.SamePlace(trusted.Backup.CopyOf(listed)))
+	}
+	if c := p.NewestUsable(canStart); c != nil {
 		return c
 	}
 	return p.NewestUsable(func(b *state.Backup) bool { return b.CopyOf(listed) != nil })
@@ -134,7 +139,7 @@ func (p *Planner) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Targe
 
 // withBestCopies returns a backup with the best copy of each source, also of those that only newer partial backups have.
 func (p *Planner) withBestCopies(newest *lineage.Candidate) *lineage.Candidate {
-	b := *p.completed(newest).Backup
+	b := *p.completed(newest, false).Backup
 	b.Data = nil
 	for _, listed := range p.withNewerSources(newest.Backup).Data {
 		if c := p.bestCopy(listed); c != nil && b.Source(c.Backup.CopyOf(listed).ID()) == nil {

@@ -1,0 +1,88 @@
+package plan_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func markDamaged(b *state.Backup) { b.AddDamage(state.Damage{Sources: []string{b.Data[0].ID()}}) }
+
+func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
+	method := func(method string) func(*state.Backup) {
+		return func(b *state.Backup) {
+			b.Data[0].Disturbed, b.Data[0].Databases = true, []state.Database{{Kind: "redis", Name: "db", Method: method}}
+		}
+	}
+	orders, coupons := state.NewTable("shop.orders", 60), state.NewTable("shop.coupons", 2000)
+	for name, c := range map[string]struct {
+		spoil   func(*state.Backup)
+		isOlder bool
+		says    string
+	}{
+		"a dropped table": {func(b *state.Backup) {
+			b.Data[0].Suspect, b.Data[0].LostSince = "has lost a table", heldData(25*time.Hour).ID
+			b.Data[0].Contents = []state.Contents{state.NewContents("mysql", "db", []state.Table{orders}).Public()}
+		}, false, "The loss is in shop.coupons."},
+		"fewer bytes":     {func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }, false, "has shrunk"},
+		"an old snapshot": {method(state.ByOldSnapshot), false, "no new snapshot"},
+		"torn":            {method(state.ByReading), true, "no consistent copy"},
+		"crashing":        {func(b *state.Backup) { b.Data[0].Suspect, b.Data[0].Crashing = "can't start", []string{"db"} }, true, "can't start"},
+		"damaged":         {markDamaged, true, "is damaged"},
+	} {
+		var used, offered state.Backup
+		p := protected(t, of("grades", "", func(st *state.State) {
+			used, offered = withFound(st, 5*time.Hour, "volume.pg w1"), withFound(st, 25*time.Hour, "volume.pg w1")
+			offered.Data[0].Contents = []state.Contents{state.NewContents("mysql", "db", []state.Table{orders, coupons})}
+			c.spoil(&used)
+			lost(st)
+			for _, node := range []string{"m1", "m2", "m3"} {
+				wiped(st, node)
+			}
+			keep(st, used, offered)
+		}).with(ruled(3, allRungs, "")), "")
+		if c.isOlder {
+			used, offered = offered, used
+		}
+		h := lists.Find(p.Hazards, func(h plan.Hazard) bool {
+			return h.Task.Commands == "requeen apply -restore="+offered.ID+" -only=volume.pg"
+		})
+		isExplained := strings.Contains(h.Text, c.says) && strings.Contains(h.Text+h.Remedy, "lacks 20 h of later work")
+		if !slices.Equal(restoredFrom(p), []string{used.ID}) || !isExplained || (h.Code == diag.OlderCopyUsed) != c.isOlder {
+			t.Errorf("%s: the data are from %v; %+v", name, restoredFrom(p), p.Hazards)
+		}
+	}
+}
+
+func TestARestoreOfPartsSkipsASuspectOrDamagedCopy(t *testing.T) {
+	for _, spoil := range []func(*state.Backup){markDamaged, func(b *state.Backup) { b.Data[0].ShrunkFrom = 1 << 40 }} {
+		for _, part := range []string{"volume.pgdata", "volume.*"} {
+			in, older := given(t, heldCase("grades", "", []string{part}, func(_ *state.State, b *state.Backup) { spoil(b) })), heldData(25*time.Hour)
+			in.State.Repositories[0].Backups = append(in.State.Repositories[0].Backups, older)
+			p, err := plan.Build(in)
+			if err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !warns(p, diag.DataReplaced, "lacks 20 h of later work") {
+				t.Errorf("%s: %v, %+v", part, err, p)
+			}
+		}
+	}
+}
+
+func TestAnInterruptedRestoreKeepsItsChoiceOfCopies(t *testing.T) {
+	newest, older := heldData(5*time.Hour), heldData(25*time.Hour)
+	for want, borrowed := range map[string]map[string]string{newest.ID: nil, older.ID: {"volume.pgdata": older.ID}} {
+		in := given(t, heldCase("grades", "", nil, func(st *state.State, b *state.Backup) {
+			b.Data[0].Replaces = "volume.pgdata"
+			st.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: b.ID, Sources: []string{"volume.pgdata"}, Borrowed: borrowed}}
+		}))
+		in.Restore, in.State.Repositories[0].Backups = "", append(in.State.Repositories[0].Backups, older)
+		if p, err := plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{want}) {
+			t.Errorf("want %s: %v, %+v", want, err, p)
+		}
+	}
+}

@@ -1,0 +1,116 @@
+package data
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// GradeIn returns the grade of a source of b, which may be borrowed, in the best of the repositories: a run reads a
+// damaged part from another one.
+func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.Grade {
+	var grades []state.Grade
+	for _, r := range c.Observed.Repositories {
+		o := lists.Pointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
+		if o != nil && o.Holds(held.ID()) {
+			grades = append(grades, o.Grade(held.ID()))
+		}
+	}
+	if len(grades) == 0 {
+		return held.Grade()
+	}
+	return slices.Max(grades)
+}
+
+// gradeHazards reports the faults of a restored copy, and a newer copy that was passed over.
+func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
+	holder := p.Holder(r.From, held.Earlier)
+	p.olderCopyHazard(step, r, holder.Backup, held)
+	id, _ := state.SplitRenamed(held.ID())
+	grade, isDamaged := held.Grade(), holder.Backup.IsDamaged(id)
+	if grade == state.GradeGood && !isDamaged {
+		return
+	}
+	better := p.builder.NewestUsable(func(b *state.Backup) bool {
+		isBeforeLoss := held.LostSince == "" || b.ID <= held.LostSince
+		return b.HoldsAny(id) && b.Grade(id).IsGood() && (isDamaged || b.Grade(id) > grade) && isBeforeLoss
+	})
+	offer, subject := "", fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
+	if better != nil {
+		offer = fmt.Sprintf(". Backup %s (%s old) has a better copy: requeen plan -restore=%[1]s -only=%[3]s", better.Backup.ID, words.Span(p.in.Now.Sub(better.Backup.TakenAt)), held.ID())
+	}
+	if isDamaged {
+		p.hazard(diag.SourcesDamaged, step, "", "%s is damaged in repository %q. Files that no other repository has will be missing%s", subject, holder.Repository, offer)
+	}
+	if grade == state.GradeBusy {
+		p.hazard(diag.DataWhileWritten, step, "", "%s may be damaged: %s%s", subject, held.Doubt(), offer)
+	}
+	if grade.IsGood() {
+		return
+	}
+	h := document.Hazard{Code: diag.DataWhileWritten, Step: step, Text: subject + " may be damaged: " + held.Doubt() + ".", Remedy: "Check the application's data. No backup has a better copy"}
+	if held.IsSuspect() {
+		h.Code, h.Text = diag.DataShrunk, subject+" is suspect: "+held.Doubt()+"."+p.lostTablesWords(holder, id)
+	}
+	var commands []string
+	if better != nil {
+		h.Remedy, commands = "If data are missing, restore the good copy", []string{restoreCommand(better.Backup, held.ID())}
+		if gap := holder.Backup.TakenAt.Sub(better.Backup.TakenAt); gap > 0 {
+			h.Remedy = "If data are missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
+		}
+	}
+	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(document.TaskOptional, commands...))
+}
+
+func restoreCommand(b *state.Backup, source string) string {
+	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
+}
+
+// lostTablesWords returns a sentence on the tables that a copy has lost, or "" if their names were not decrypted.
+func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
+	held := c.Backup.Source(source)
+	if held == nil || !held.HasLostRows() {
+		return ""
+	}
+	names := held.LostTableNames(p.Holder(c, held.LostSince).Backup.Source(source))
+	if len(names) == 0 {
+		return ""
+	}
+	return " The loss is in " + words.Some(names) + "."
+}
+
+// olderCopyHazard asks for an approval if requeen has chosen a copy although there is a newer one.
+func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, held state.BackupData) {
+	id, _ := state.SplitRenamed(held.ID())
+	newer := p.builder.NewerChoice(holder, func(b *state.Backup) bool {
+		d := b.Source(id)
+		hasFailedInUse := d != nil && d.Missing && !d.Skipped && r.Purpose == Recovery
+		return hasFailedInUse || b.HoldsAny(id) && !b.Grade(id).IsTrusted() || b.ID == r.From.Backup.ID && held.PassedOver != ""
+	})
+	if newer == nil || r.Purpose == Continuation {
+		return
+	}
+	h := document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave it out with -exclude.",
+		Text: fmt.Sprintf("%s comes from the older backup %s, and lacks %s of later work. In backup %s %s.",
+			id, holder.ID, words.Span(newer.TakenAt.Sub(holder.TakenAt)), newer.ID, newer.Doubt(id))}
+	if isApprovedAsReplacement := r.Purpose != Recovery && p.plan.Steps[step-1].Risk == document.Destructive; isApprovedAsReplacement {
+		h.Code, h.Step = diag.DataReplaced, step
+	}
+	if newer.Holds(id) {
+		h.Remedy = "To use the newer copy anyway: -restore=" + newer.ID
+	}
+	if newer.Holds(id) && h.Code == diag.OlderCopyUsed {
+		h.Remedy = "To try the newer copy afterwards"
+		h = h.AsTask(document.TaskOptional, restoreCommand(newer, held.ID()))
+	}
+	p.plan.Hazards = append(p.plan.Hazards, h)
+}
