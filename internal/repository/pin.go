@@ -96,7 +96,7 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		at = last.Add(time.Millisecond)
 	}
 	name := prefix + at.Format(checksTime)
-	err = r.store.CreateOnce(ctx, r.key(id, name), text)
+	err = r.addNote(ctx, r.key(id, name), text)
 	if prefix == unpinPrefix && errors.Is(err, syscall.ENOSPC) { // a backup that may go makes room
 		err = nil
 		for _, o := range old {
@@ -120,6 +120,16 @@ func (r *Repository) tellPin(ctx context.Context, id, prefix string, text []byte
 		_ = r.store.Remove(ctx, r.key(id, name)) // nothing is left that it contradicts
 	}
 	return nil
+}
+
+// addNote writes a small object whose name has its time. Nobody competes for that name, so a storage without
+// conditional writes gets a plain write.
+func (r *Repository) addNote(ctx context.Context, key string, text []byte) error {
+	err := r.store.CreateOnce(ctx, key, text)
+	if errors.Is(err, repoerr.ErrNoConditionalWrites) {
+		return store.WriteAll(ctx, r.store, key, text)
+	}
+	return err
 }
 
 // pinnedAs pins a copy where the backup that it is of is pinned.

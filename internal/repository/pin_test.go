@@ -1,12 +1,14 @@
 package repository
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -103,5 +105,25 @@ func TestCopyIsPinnedToo(t *testing.T) {
 		if err != nil || (b.Pinned != nil) != pinned || (pinIn(t, to) != nil) != pinned {
 			t.Errorf("pinned: %v, the copy is %+v, %v", pinned, b.Pinned, err)
 		}
+	}
+}
+
+// unconditional refuses conditional writes, as Backblaze does.
+type unconditional struct{ store.Store }
+
+func (unconditional) CreateOnce(context.Context, string, []byte) error {
+	return repoerr.ErrNoConditionalWrites
+}
+
+func TestPinWithoutConditionalWrites(t *testing.T) {
+	t.Parallel()
+	r, _ := newRepository(t)
+	storedIn(t, r)
+	r.store = unconditional{r.store}
+	if err := r.Pin(ctx, testID, upgrade); err != nil || pinIn(t, r) == nil {
+		t.Fatalf("it is not pinned: %v", err)
+	}
+	if err := r.Unpin(ctx, testID); err != nil || pinIn(t, r) != nil {
+		t.Errorf("it is still pinned: %v", err)
 	}
 }
