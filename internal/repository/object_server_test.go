@@ -57,6 +57,10 @@ func TestMisleadingServers(t *testing.T) {
 		"a wrong clock":      {storetest.S3Refusal(403, "RequestTimeTooSkewed"), []string{"set this machine's clock"}},
 		"no word":            {storetest.S3Refusal(400, ""), []string{"the server answered 400"}},
 		"a strange word":     {storetest.S3Refusal(400, "Strange"), []string{"400 Strange: as it is"}},
+		"a cap": {func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprint(w, "<Error><Code>AccessDenied</Code><Message>Transaction cap exceeded</Message></Error>")
+		}, []string{"Transaction cap exceeded", "the account's cap"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := s3Server(t, c.answer)

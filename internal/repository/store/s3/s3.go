@@ -168,6 +168,12 @@ func s3Answer(err error) (a object.Answer, ok bool) {
 	if errors.As(err, &api) {
 		a.Code, a.Message, ok = api.ErrorCode(), api.ErrorMessage(), true
 	}
+	if !strings.EqualFold(strings.NewReplacer(" ", "", ".", "").Replace(a.Message), a.Code) {
+		a.Cause = a.Message
+	}
+	if strings.Contains(strings.ToLower(a.Message), "cap exceeded") { // Backblaze's code for it is AccessDenied
+		a.Remedy = "raise the account's cap at the provider, then run it again"
+	}
 	return a, ok
 }
 
