@@ -53,6 +53,9 @@ func restoreContainers(ctx context.Context, t *task) error {
 // adaptServices changes the services as the step says. One that has finished would run again, and is left alone
 // unless its data were asked for.
 func adaptServices(ctx context.Context, t *task) error {
+	if len(t.step.Adapt.Connections) > 0 {
+		return t.connectNeighbours(ctx)
+	}
 	successions := t.successions()
 	for _, a := range t.seen.Swarm.Applications {
 		if only := t.step.DataRestore.Services; len(only) > 0 && !slices.Contains(only, a.Name) {

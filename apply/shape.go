@@ -97,6 +97,11 @@ func (t *task) shape() Shape {
 		Token: t.highestLock(), Through: t.through(), Service: t.step.Service,
 		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.req.Digest), t.step.ID)}
 	s.Host = t.host(t.step.Node)
+	for _, h := range t.seen.Hosts {
+		if h.Engine.Answered == state.Present {
+			s.Engines = append(s.Engines, h.Name)
+		}
+	}
 	switch t.step.Kind {
 	case plan.Join:
 		s.Role, s.Availability = t.step.Join.Role, t.step.Join.Availability

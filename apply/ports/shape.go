@@ -25,6 +25,8 @@ type Shape struct {
 	// Through are the managers by which the swarm is asked and told, the likeliest
 	// to answer first; the node itself is the last.
 	Through []Manager
+	// Engines are the names of the nodes whose engines answered last.
+	Engines []string
 
 	Role         string            // of a join, and the one that a node is to take on
 	Availability string            // "" leaves it as it is

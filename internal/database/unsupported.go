@@ -12,8 +12,6 @@ type Unsupported struct {
 	Images []string // patterns of the end of its images' names, without a tag
 	Reason string   // a clause
 	Remedy string   // sentences
-	// NeedsHostname reports that the warning applies only to a container whose hostname changes.
-	NeedsHostname bool
 }
 
 const (
@@ -24,9 +22,6 @@ const (
 var unsupported = []Unsupported{
 	{Title: "Elasticsearch", Images: []string{"elasticsearch", "elasticsearch-oss"}, Reason: noFileCopy, Remedy: ownSnapshot},
 	{Title: "OpenSearch", Images: []string{"opensearch"}, Reason: noFileCopy, Remedy: ownSnapshot},
-	{Title: "RabbitMQ", Images: []string{"rabbitmq"}, NeedsHostname: true,
-		Reason: "it finds its data by its hostname, and the next container gets another",
-		Remedy: "Give it a fixed hostname. Export its definitions first: it starts empty under the new name."},
 	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
 		Reason: "its manual supports no copy of its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},

@@ -5,9 +5,20 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/state"
 )
 
 var _ ports.Applications = (*World)(nil)
+
+var _ ports.Connector = (*World)(nil)
+
+// Connect implements ports.Connector.
+func (w *World) Connect(ctx context.Context, s ports.Shape, a state.Attachment) error {
+	if a.Node == "" {
+		return w.tells(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectService(ctx, a) })
+	}
+	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectContainer(ctx, a) })
+}
 
 // AdaptService changes a service through a manager.
 func (w *World) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {

@@ -103,7 +103,7 @@ func (w *World) StopContainers(ctx context.Context, s ports.Shape, names []strin
 func (w *World) StartContainers(ctx context.Context, s ports.Shape, names []string) (map[string]string, error) {
 	problems := map[string]string{}
 	return problems, w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		failures, err := stoppedContainers{w, s.Node, c}.start(ctx, names)
+		failures, err := stoppedContainers{w, s.Node, c}.start(ctx, names, s.ID)
 		for name, failure := range failures {
 			if problems[name] = diag.Hide(failure.Error()); engineSilent(failure) {
 				err = failure
@@ -151,6 +151,10 @@ func (w *World) MakeContainers(ctx context.Context, r ports.ContainerRestore) ([
 	}
 	made := make([]ports.ContainerMade, len(list))
 	return made, w.onContainers(ctx, r.Shape, func(ctx context.Context, c *engine.Client) error {
+		c.Hostnames = w.hostnamesOn(r.Node)
+		if err := c.NameRecreations(ctx, list); err != nil {
+			return err
+		}
 		var starting []engine.Recreation
 		for _, i := range ownersFirst(list) {
 			aside, err := c.Recreate(ctx, list[i])
@@ -203,7 +207,8 @@ func (w *World) recreations(ctx context.Context, r ports.ContainerRestore) ([]en
 				return nil, damaged(b.ID, "it does not hold "+c.Source)
 			default:
 				list[i] = engine.Recreation{Definition: definitions[c.Source], Name: c.Name, Image: held.Image, RestoreID: r.RestoreID, Volumes: c.Volumes,
-					NodeNetworks: engine.NetworksOf(definitions, held.Node), Login: h.RegistryLogin}
+					NodeNetworks: engine.NetworksOf(definitions, held.Node), Login: h.RegistryLogin,
+					NodeHostname: lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == held.Node }).Hostname}
 			}
 		}
 	}

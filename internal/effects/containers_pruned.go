@@ -57,12 +57,14 @@ func (s stoppedContainers) keep(ctx context.Context, list []engine.Recreation) e
 	return h.KeepStopped(ctx, lists.Map(list, func(r engine.Recreation) string { return r.Name }), lines.String())
 }
 
-// start starts containers, and first makes those again that are gone. It returns the errors by their names.
-func (s stoppedContainers) start(ctx context.Context, names []string) (map[string]error, error) {
+// start starts containers, and first makes those again that are gone or need another hostname. It returns the
+// errors by their names.
+func (s stoppedContainers) start(ctx context.Context, names []string, runID string) (map[string]error, error) {
 	h, err := s.w.host(s.node)
 	if err != nil {
 		return nil, err
 	}
+	s.engine.Hostnames = s.w.hostnamesOn(s.node)
 	failures, pending := map[string]error{}, names
 	for try := range startTries {
 		states, err := s.engine.ContainerStates(ctx, names)
@@ -79,7 +81,12 @@ func (s stoppedContainers) start(ctx context.Context, names []string) (map[strin
 		if err := s.recreate(ctx, h, gone, failures); err != nil {
 			return nil, err
 		}
-		unstarted, err := s.engine.StartContainers(ctx, pending)
+		unnamed, err := s.engine.NameContainers(ctx, pending, runID)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(failures, unnamed)
+		unstarted, err := s.engine.StartContainers(ctx, lists.Filter(pending, func(name string) bool { return unnamed[name] == nil }))
 		if err != nil {
 			return nil, err
 		}

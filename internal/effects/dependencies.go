@@ -11,33 +11,49 @@ import (
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
-// HeldDependencies returns the dependencies between a backup's applications. With an error it returns those that it found.
-func (w *World) HeldDependencies(ctx context.Context, repository string, b *state.Backup) (map[string][]string, error) {
+// HeldDependencies returns the dependencies between a backup's applications, and who is on which network. A partial
+// backup lacks the containers of other applications, so those come from complete, which may be nil. With an error it
+// returns what it has found.
+func (w *World) HeldDependencies(ctx context.Context, repository string, b, complete *state.Backup) (map[string][]string, []state.Attachment, error) {
 	objects, err := w.objectsOf(ctx, repository, b.ID)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	var containers map[string]engine.Definition
-	if len(b.Containers) > 0 {
-		repo, failure := w.repository(ctx, repository)
-		if failure != nil {
-			return nil, failure
-		}
-		defer func() { _ = repo.Close() }()
-		containers, err = storedJSON[map[string]engine.Definition](ctx, repo, b.ID, state.ContainersObject, state.ContainersFile)
+	containers := map[string]engine.Definition{}
+	err = w.addDefinitions(ctx, containers, repository, b.ID, b.Containers)
+	if complete != nil && !w.o.Isolated {
+		others := lists.Filter(complete.Containers, func(c state.BackupContainer) bool { return !state.Includes(b.Only, c.Application) })
+		err = errors.Join(err, w.addDefinitions(ctx, containers, repository, complete.ID, others))
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), err
+	return applications.Dependencies(engine.Workloads(objects, containers)), engine.Attachments(objects, containers), err
+}
+
+// addDefinitions adds those of some containers of a backup to a map.
+func (w *World) addDefinitions(ctx context.Context, to map[string]engine.Definition, repository, backup string, list []state.BackupContainer) error {
+	if len(list) == 0 {
+		return nil
+	}
+	repo, err := w.repository(ctx, repository)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = repo.Close() }()
+	stored, err := storedJSON[map[string]engine.Definition](ctx, repo, backup, state.ContainersObject, state.ContainersFile)
+	for _, c := range list {
+		to[c.ID()] = stored[c.ID()]
+	}
+	return err
 }
 
 // LiveDependencies is HeldDependencies for the swarm that a manager serves, and the containers of the observed hosts.
-func (w *World) LiveDependencies(ctx context.Context, manager string, hosts []state.Host) (map[string][]string, error) {
+func (w *World) LiveDependencies(ctx context.Context, manager string, hosts []state.Host) (map[string][]string, []state.Attachment, error) {
 	var objects *swarmobjects.Objects
 	err := w.onEngineFor(ctx, manager, specsTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 		objects, err = c.Objects(ctx)
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	containers := map[string]engine.Definition{}
 	for _, h := range hosts {
@@ -55,5 +71,5 @@ func (w *World) LiveDependencies(ctx context.Context, manager string, hosts []st
 			containers[state.ContainerID(name, h.Name)] = d
 		}
 	}
-	return applications.Dependencies(engine.Workloads(objects, containers)), err
+	return applications.Dependencies(engine.Workloads(objects, containers)), engine.Attachments(objects, containers), err
 }

@@ -148,6 +148,14 @@ func (s Side) ResetServices(ctx context.Context, m *state.Move) error {
 	return s.eachService(ctx, m.Stopped(), func(ctx context.Context, c *engine.Client, o state.MovedService) error { return c.ResetService(ctx, o) })
 }
 
+// NameServices sets the hostnames under which the stopped services find their data on some nodes.
+func (s Side) NameServices(ctx context.Context, m *state.Move, nodes []string) error {
+	return s.call(ctx, func(ctx context.Context, c *engine.Client) error {
+		c.Hostnames = s.w.hostnamesOn(nodes...)
+		return c.NameServices(ctx, lists.Map(m.Stopped(), func(o state.MovedService) string { return o.Name }))
+	})
+}
+
 // StartServices gives the stopped services their scale back. homes has the IDs of the nodes with the data, by the
 // names of the old nodes. A second call unties the services that run.
 func (s Side) StartServices(ctx context.Context, m *state.Move, homes map[string]string) error {
@@ -201,7 +209,7 @@ func (s Side) HoldContainers(ctx context.Context, m *state.Move) error {
 func (s Side) StartContainers(ctx context.Context, m *state.Move) error {
 	return s.eachNode(ctx, m, func(ctx context.Context, c *engine.Client, list []state.MovedContainer) error {
 		err := c.SetRestartPolicies(ctx, list, true)
-		_, failure := stoppedContainers{s.w, list[0].Node, c}.start(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })))
+		_, failure := stoppedContainers{s.w, list[0].Node, c}.start(ctx, containerNames(lists.Filter(list, func(o state.MovedContainer) bool { return o.Running })), m.ID)
 		return errors.Join(err, failure, c.SetRestartPolicies(ctx, list, true)) // one that is made again may lack its policy
 	})
 }

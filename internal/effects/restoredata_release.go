@@ -45,6 +45,9 @@ func withholdAll(ctx context.Context, c *engine.Client, services []string, label
 
 // releaseAll gives services their scale back. A service that the swarm does not have is passed over.
 func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string) error {
+	if err := c.NameServices(ctx, services); err != nil {
+		return err
+	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
 	return cmp.Or(eachAtOnce(services, releasesAtOnce, func(name string) error {
 		if err := c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...); !errors.Is(err, engine.ErrNoSuchService) {

@@ -29,7 +29,10 @@ func (w *World) asks(ctx context.Context, s ports.Shape, f func(context.Context,
 func (w *World) tells(ctx context.Context, s ports.Shape, f func(context.Context, *engine.Client) error) error {
 	return eachManager(ctx, s, func(m ports.Manager) error {
 		guard := host.Guard{Cluster: s.Cluster, Token: s.Token, MachineID: m.MachineID}
-		return w.guardedEngine(ctx, m.Name, guard, func(ctx context.Context, c *engine.Client) error { return ofSwarm(ctx, c, s, f) })
+		return w.guardedEngine(ctx, m.Name, guard, func(ctx context.Context, c *engine.Client) error {
+			c.Hostnames = w.hostnamesOn(s.Engines...)
+			return ofSwarm(ctx, c, s, f)
+		})
 	})
 }
 

@@ -42,6 +42,11 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 		if len(changes) == 0 && slices.Equal(was, placedBy(spec)) {
 			return errUnchanged
 		}
+		if startsOnOtherData := len(a.Volumes) > 0 && !resting(spec); startsOnOtherData {
+			h, err := c.Hostnames.searched(ctx, mountsToSearch(swarm.Service{Spec: *spec}))
+			h.nameService(spec)
+			return err
+		}
 		return nil
 	})
 	return changes, err

@@ -12,12 +12,14 @@ import (
 
 // Client speaks to one engine. Its calls may be made side by side.
 type Client struct {
-	Node   string // whose engine it is, for the log
-	api    *client.Client
-	dial   *dialer
-	turn   chan struct{} // held while the API version is agreed on
-	agreed bool
-	newest string // version of the API that the engine has, which may be newer than api's
+	// Hostnames is set where the client starts services or containers on restored data.
+	Hostnames Hostnames
+	Node      string // whose engine it is, for the log
+	api       *client.Client
+	dial      *dialer
+	turn      chan struct{} // held while the API version is agreed on
+	agreed    bool
+	newest    string // version of the API that the engine has, which may be newer than api's
 }
 
 // New makes a client that reaches its engine by dial, which gives a stream to

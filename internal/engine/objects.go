@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
@@ -46,8 +47,21 @@ func (c *Client) BringBack(ctx context.Context, held *swarmobjects.Objects, kind
 	if err != nil {
 		return err
 	}
+	var waiting []string // they get their hostnames when they are released
+	for _, s := range now.Services {
+		if s.Spec.Labels[state.ScaleWaitsLabel] != "" {
+			waiting = append(waiting, s.Spec.Name)
+		}
+	}
 	now.Awake()
 	held.NoSwap = !c.knowsSwap()
+	starting := lists.Filter(held.Services, func(s swarm.Service) bool {
+		isWanted := slices.ContainsFunc(list, func(w Wanted) bool { return w.ID == s.ID })
+		return isWanted && !slices.Contains(waiting, s.Spec.Name)
+	})
+	if c.Hostnames, err = c.Hostnames.searched(ctx, lists.Map(starting, mountsToSearch)...); err != nil {
+		return err
+	}
 	bring := map[string]func(context.Context, *swarmobjects.Objects, *swarmobjects.Objects, Wanted) error{
 		"network": c.bringNetwork, "config": c.bringConfig, "secret": c.bringSecret, "service": c.bringService,
 	}[kind]
@@ -199,6 +213,7 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 	if err != nil {
 		return &Error{Call: "create service " + was.Spec.Name, Cause: err}
 	}
+	c.Hostnames.nameService(spec)
 	at := slices.IndexFunc(now.Services, func(s swarm.Service) bool { return s.Spec.Name == spec.Name })
 	switch {
 	case at < 0 && w.Version != 0:

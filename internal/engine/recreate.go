@@ -28,6 +28,8 @@ type Recreation struct {
 	Name, Image string
 	RestoreID   string
 	Volumes     map[string]string // the new names of anonymous volumes
+	// Hostname replaces the one that its engine would choose. NodeHostname is that of its former host.
+	Hostname, NodeHostname string
 	// NodeNetworks are the local networks that the backup has of its node. No other network gets their subnets.
 	NodeNetworks []network.Summary
 	// Login returns the host's login for the registry of an image. It may be nil.
@@ -52,7 +54,7 @@ var ownName = regexp.MustCompile(unfinishedEnding + `$|` + asideInfix + `\d{8}T\
 // Recreate makes a container unless the engine has it, and does not start it. Another one of its name is stopped, and
 // stays under the name that is returned. A call that was interrupted can be repeated.
 func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
-	asked, err := r.creation(r.Volumes)
+	asked, err := r.request()
 	if err != nil {
 		return "", err
 	}

@@ -62,12 +62,7 @@ func (c *Client) StartContainers(ctx context.Context, names []string) (map[strin
 		}
 	}
 	failures := map[string]error{}
-	for i, err := range inOrder(list, follows, await, func(one container.InspectResponse) error {
-		if one.State.Running {
-			return nil
-		}
-		return c.do(ctx, "start container", func(ctx context.Context) error { return c.api.ContainerStart(ctx, one.ID, container.StartOptions{}) })
-	}) {
+	for i, err := range inOrder(list, follows, await, func(one container.InspectResponse) error { return c.startContainer(ctx, one) }) {
 		if err != nil {
 			failures[names[i]] = err
 		}

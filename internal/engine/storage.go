@@ -14,7 +14,6 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
-	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -51,7 +50,6 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 			return s, err
 		}
 		one := localContainer(o, isTemporary)
-		one.ChangingHostname = c.hasChangingHostname(ctx, one)
 		for _, m := range one.Mounts {
 			isMounted[m.Source] = true
 		}
@@ -116,22 +114,6 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 		return err == nil && found.HostConfig != nil && found.HostConfig.AutoRemove, err
 	})
 }
-
-// hasChangingHostname returns LocalContainer.ChangingHostname. That is only for a warning, so a failure counts as no.
-func (c *Client) hasChangingHostname(ctx context.Context, o state.LocalContainer) bool {
-	if store, _ := database.UnsupportedOf(state.ImageRepository(o.Image)); !store.NeedsHostname || !o.Running {
-		return false
-	}
-	found, err := call(ctx, c, "inspect container", func(ctx context.Context) (container.InspectResponse, error) { return c.api.ContainerInspect(ctx, o.ID) })
-	if err != nil || found.Config == nil || slices.ContainsFunc(found.Config.Env, fixedNodeName.MatchString) {
-		return false
-	}
-	task := found.Config.Labels["com.docker.swarm.task.id"]
-	return found.Config.Hostname == o.ID[:min(12, len(o.ID))] || task != "" && strings.Contains(found.Config.Hostname, task)
-}
-
-// fixedNodeName matches the variable by which RabbitMQ does without its hostname.
-var fixedNodeName = regexp.MustCompile(`^RABBITMQ_NODENAME=.*@`)
 
 // projectPaths returns the paths in a label of Compose. Relative ones begin at dir.
 func projectPaths(dir, label string) (paths []string) {

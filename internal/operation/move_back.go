@@ -96,7 +96,7 @@ func (c *cutOver) StartOld(ctx context.Context, m *state.Move) (err error) {
 	if !m.Whole {
 		err = errors.Join(err, c.old.PlaceServices(ctx, m, func(s state.MovedService) []string { return s.Constraints }))
 	}
-	if err := errors.Join(err, c.old.ResetServices(ctx, m)); err != nil {
+	if err := errors.Join(err, c.old.ResetServices(ctx, m), c.old.NameServices(ctx, m, m.Origins())); err != nil {
 		return err
 	}
 	if err := errors.Join(c.old.StartServices(ctx, m, homes), c.old.StartContainers(ctx, m)); err != nil {

@@ -188,6 +188,9 @@ func (c *cutOver) StartNew(ctx context.Context, m *state.Move) (err error) {
 		homes, err = c.switchNodes(ctx, m)
 	}
 	if err == nil {
+		err = side.NameServices(ctx, m, m.Targets())
+	}
+	if err == nil {
 		err = side.StartServices(ctx, m, homes)
 	}
 	if err == nil {

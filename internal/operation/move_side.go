@@ -14,7 +14,7 @@ import (
 
 // side returns a session that sees the nodes of one view of a move, and shares the connections.
 func (s *Session) side(cfg *schema.Config) *Session {
-	return &Session{Options: s.Options, cfg: cfg, pool: s.pool, journal: s.journal, isSide: true}
+	return &Session{Options: s.Options, cfg: cfg, pool: s.pool, journal: s.journal, isSide: true, parent: s}
 }
 
 // declared returns the configuration as it was loaded, also where the session has followed a move.

@@ -164,9 +164,16 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 // findDependencies adds the applications' dependencies to parts. A restore can do without them, so a failure is a warning.
 func (s *Session) findDependencies(ctx context.Context, st *state.State, b *state.Backup, parts *state.Parts) {
 	var heldErr, liveErr error
-	parts.HeldUses, heldErr = s.world.HeldDependencies(ctx, parts.Repository, b)
+	var complete *state.Backup
+	for _, o := range st.Repository(parts.Repository).Backups {
+		isEarlier := o.Backup == b.Backup && o.ID < b.ID && !o.IsPartial() && o.Problem == nil
+		if isEarlier && (complete == nil || o.ID > complete.ID) {
+			complete = &o
+		}
+	}
+	parts.HeldUses, parts.HeldAttachments, heldErr = s.world.HeldDependencies(ctx, parts.Repository, b, complete)
 	if manager := cluster.Join(s.cfg, st).Through(); manager != nil {
-		parts.LiveUses, liveErr = s.world.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
+		parts.LiveUses, parts.LiveAttachments, liveErr = s.world.LiveDependencies(ctx, manager.Declared.Name, st.Hosts)
 	}
 	if err := errors.Join(heldErr, liveErr); err != nil && ctx.Err() == nil {
 		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: "The plan may not name all that the applications depend on",

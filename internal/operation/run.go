@@ -241,6 +241,7 @@ func (s *Session) effects() effects.Options {
 			o.Nodes[n.Name] = effects.Node{Address: n.Address, Manager: n.Role == schema.RoleManager, Service: n.Engine.Service, DownMax: n.Engine.DownMax, Replaces: n.Replaces}
 		}
 	}
+	o.OnHostname = s.noteHostname
 	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
 		options := repositoryOptions(s.cfg, r, s.journal)

@@ -100,6 +100,9 @@ type Session struct {
 	rollback *plan.Rollback // the last one that was run, see showUndo
 	tasks    []plan.Hazard  // see ShowEnding
 
+	parent       *Session   // of a side
+	hostnameLock sync.Mutex // see noteHostname
+
 	isSide     bool           // it sees one view of a move, whatever becomes of that
 	beforeMove *schema.Config // as it was loaded, where cfg has followed a move
 

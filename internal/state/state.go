@@ -76,6 +76,8 @@ type Parts struct {
 	Damaged bool
 	// HeldUses and LiveUses are the applications that each application depends on, in the backup and now.
 	HeldUses, LiveUses map[string][]string
+	// HeldAttachments and LiveAttachments say who is on which network, in the backup and now.
+	HeldAttachments, LiveAttachments []Attachment
 }
 
 // PartsOf finds what was read of a backup; nil where that was not tried.

@@ -50,7 +50,7 @@ type LocalContainer struct {
 	MayShrink string `json:"may_shrink,omitempty"`
 	// HealthCheck reports that it runs with a health check.
 	HealthCheck bool `json:"health_check,omitempty"`
-	// ChangingHostname reports that it runs a store that finds its data by its hostname, and that its successor gets another.
+	// ChangingHostname is set only in states that older releases have saved.
 	ChangingHostname bool `json:"changing_hostname,omitempty"`
 
 	// The rest is known only of a container outside the swarm.

@@ -11,10 +11,13 @@ import (
 )
 
 // Awake gives every service the scale that it is to have where it was at rest for its data, and
-// takes the labels away that say so.
+// takes the labels away that say so. It also undoes SetHostname.
 func (o *Objects) Awake() *Objects {
 	for i := range o.Services {
 		spec := &o.Services[i].Spec
+		if spec.TaskTemplate.ContainerSpec != nil {
+			SetHostname(spec, DeployedHostname(spec))
+		}
 		value, rests := spec.Labels[state.ScaleLabel]
 		p := spec.TaskTemplate.Placement
 		if !rests && (p == nil || state.HomeIn(p.Constraints) == "") {

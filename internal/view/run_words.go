@@ -41,6 +41,8 @@ func activityOf(step plan.Step, node string) string {
 		return "restoring data"
 	case step.Kind == plan.RestoreVolume:
 		subjects = []string{sourceID(step)}
+	case step.Adapt != nil && len(step.Adapt.Connections) > 0:
+		return "connecting to networks"
 	case step.Objects != nil:
 		subjects = []string{step.Objects.Kind + "s"}
 	case scales && step.RestoresData():

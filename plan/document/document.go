@@ -53,6 +53,8 @@ type Plan struct {
 	AsOf string `json:"as_of,omitempty"`
 	// Rollback is set where the plan takes applications back to a backup.
 	Rollback *Rollback `json:"rollback,omitempty"`
+	// Dependencies has, for each restored application, the others whose restored data it depends on. They fail together.
+	Dependencies map[string][]string `json:"dependencies,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
 	Move *Move `json:"move,omitempty"`
 	// Recovery is what the steps with its ID bring back; nil in a plan of backups.

@@ -38,6 +38,8 @@ type Adaptation struct {
 	Dropped []DroppedConstraints `json:"dropped,omitempty"`
 	// Stopped are the services that lose their tasks for good, because a rollback's backup does not have them.
 	Stopped []string `json:"stopped,omitempty"`
+	// Connections are the services and containers that return to networks. A step that has any changes nothing else.
+	Connections []Connection `json:"connections,omitempty"`
 }
 
 // DroppedConstraints are the placement constraints that a service loses.

@@ -66,6 +66,11 @@ func DependentsOf(p *plan.Plan, st *state.State, aliases map[string][]string) De
 	for _, w := range workloads {
 		d.join(w.part, ApplicationPrefix+cmp.Or(w.application, w.spec.Name))
 	}
+	for name, used := range p.Dependencies {
+		for _, other := range used {
+			d.join(ApplicationPrefix+name, ApplicationPrefix+other)
+		}
+	}
 	for _, s := range p.Steps {
 		for _, c := range s.Containers {
 			if c.Source != "" { // its name in the backup may be of another node

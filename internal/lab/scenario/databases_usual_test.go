@@ -123,7 +123,7 @@ func (s databases) usualNight(night int) result {
 		s.prints(r, fmt.Sprintf("of data_%s in volume.data_%[1]s was copied from a snapshot of its own", service))
 	}
 	s.prints(r, "volume.data_cache was copied without its keys", "volume.data_postgres was copied by pg_basebackup, "+postgresLacks,
-		"unlogged tables: postgres.u", "replication slots: standby", "RabbitMQ of data_broker may not come back")
-	s.omits(r, "Redis of data_sentinel", "RabbitMQ of data_named", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
+		"unlogged tables: postgres.u", "replication slots: standby")
+	s.omits(r, "Redis of data_sentinel", "may not come back", "from-flags", "from-file", strings.TrimSpace(lab.Payload(s.lab.Name(), lab.DatabasesSecret)))
 	return r
 }

@@ -99,7 +99,7 @@ func (s *shop) followsCapRoverAdvice() {
 
 	s.on(s.manager, "docker tag "+image+":1 "+image+":2; docker service update -q --no-resolve-image --env-add MODE=new --image "+image+":2 srv-captain--shop")
 	planned := s.run("plan", "-restore=latest", only)
-	s.prints(planned, "shop at version 1 (then set back env.MODE)", "srv-captain--shop uses srv-captain--db", "add -only=application.srv-captain--db")
+	s.prints(planned, "shop at version 1 (then set back env.MODE)", "srv-captain--shop uses srv-captain--db", "-only=application.srv-captain--db")
 	file := filepath.Join(s.t.TempDir(), "state.json")
 	s.does("observe", "-out", file)
 	observed, err := os.ReadFile(file)
@@ -125,5 +125,5 @@ func (s *shop) namesDependencyOfContainer() {
 	s.on(s.manager, "docker network create notes; "+run+"--name store --network-alias kv -v store:/etc"+idle+"; "+run+"--name notes -e KV_HOST=kv"+idle)
 	s.applies(0, "-backup")
 	s.on(s.manager, "docker rm -f notes")
-	s.prints(s.run("plan", "-restore=latest", "-only=application.notes"), "notes uses store", "add -only=application.store")
+	s.prints(s.run("plan", "-restore=latest", "-only=application.notes"), "notes uses store", "-only=application.store")
 }

@@ -79,8 +79,7 @@ func (p *Planner) unsupportedHazards(s document.Step) {
 		}
 		for _, c := range p.cluster.WritersOf(d.Node, d.Volume, d.Path) {
 			store, found := database.UnsupportedOf(state.ImageRepository(c.Image))
-			applies := store.NeedsHostname && c.ChangingHostname || !store.NeedsHostname && !isKeptAtRest
-			if found && applies {
+			if found && !isKeptAtRest {
 				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.StoreUnsupported, Step: s.ID, Node: d.Node, Remedy: store.Remedy,
 					Text: fmt.Sprintf("%s of %s may not come back from %s: %s.", store.Title, cmp.Or(c.Service, c.Name), d.ID(), store.Reason)})
 				break

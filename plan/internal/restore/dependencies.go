@@ -15,6 +15,23 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
+// noteDependencies records which restored applications depend on the restored data of others, in the backup or now.
+func (b *objectsBack) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
+	var owners []string
+	for _, d := range r.List {
+		if owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application}); d.IsDump() {
+			owners = append(owners, b.cluster.ApplicationOf(d.Place.Dump.Service))
+		}
+	}
+	dependencies := map[string][]string{}
+	for _, name := range lists.AppendNew(slices.Clone(restored), owners...) {
+		used := lists.Set(slices.Concat(applications.Required(held, name), applications.Required(b.parts.LiveUses, name)))
+		if used = lists.Filter(used, func(other string) bool { return slices.Contains(owners, other) }); len(used) > 0 {
+			dependencies[name], b.plan.Dependencies = used, dependencies
+		}
+	}
+}
+
 // warnOfDependencies names the applications that the restored releases use and that are gone, or whose data a
 // rollback leaves as they are.
 func (b *objectsBack) warnOfDependencies(r data.Restore) {
@@ -27,13 +44,18 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 			uses[name] = slices.Concat(uses[name], used)
 		}
 	}
+	b.noteDependencies(r, uses, restored)
 	for _, name := range applications.Required(uses, restored...) {
 		users := lists.Filter(restored, func(user string) bool { return slices.Contains(applications.Required(uses, user), name) })
 		text := fmt.Sprintf("%s %s %s, ", words.Some(users), words.Plural(len(users), "uses", "use"), name)
 		kept := b.keptData(r, func(application string) bool { return application == name })
+		kind := document.TaskOptional
 		switch {
 		case !hasApplication(live, name):
 			text += "which is gone and does not come back."
+			if !state.NamedBy(b.in.Exclude, ApplicationPrefix+name) {
+				kind = document.TaskMissing
+			}
 		case len(kept) > 0 && slices.ContainsFunc(users, b.wantsApplication):
 			text += "whose data are not rolled back: " + words.Some(kept) + "."
 		default:
@@ -45,10 +67,11 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 		if len(others) > 0 {
 			text += fmt.Sprintf(" %s also %s %s.", words.Some(others), words.Plural(len(others), "uses", "use"), name)
 		}
-		remedy := "To take it along, add -only="
+		backup := b.parts.Backup
 		if !state.Includes(b.from.Backup.Only, name) {
-			remedy = "This backup does not hold it. To take it along, name another backup, and add -only="
+			text, backup = text+" This backup does not hold it.", "latest"
 		}
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: remedy + ApplicationPrefix + name})
+		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
+		b.plan.Hazards = append(b.plan.Hazards, hazard.AsTask(kind, "requeen apply -restore="+backup+" "+words.Argument("-only="+ApplicationPrefix+name)))
 	}
 }

@@ -154,6 +154,7 @@ func (b *objectsBack) chooseData() (r data.Restore, u *cluster.Unmet) {
 		isMissing := slices.Contains(b.in.Only, PartMissing) && b.cluster.ContainerPresence(c.Held) == state.Absent
 		return isMissing || b.wantsPart(c.Held.ID())
 	})
+	b.chooseNetworks(r)
 	return r, u
 }
 

@@ -32,6 +32,8 @@ type objectsBack struct {
 	// withData tells that data are asked for, too.
 	withData bool
 	lacks    []string // say which containers do not come back
+
+	connections []document.Connection
 }
 
 // objectMade is an object that is made, or a service that is updated.
@@ -240,6 +242,7 @@ func (b *objectsBack) steps(r data.Restore) {
 			r.Wait.Services, r.Objects.Services = append(r.Wait.Services, o.Name), append(r.Objects.Services, document.ObjectBack{Name: o.Name, ID: o.ID})
 		}
 	}
+	b.connect(&r)
 	b.data.RestoreSteps(r)
 	b.warnOfObjects()
 }

@@ -65,7 +65,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	if b.refused {
 		return
 	}
-	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(r.InPlaceOf) == 0 && !r.Brings() {
+	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(b.connections)+len(r.InPlaceOf) == 0 && !r.Brings() {
 		b.changeNothing(r)
 		return
 	}
@@ -179,6 +179,7 @@ func (b *rollback) planSteps(r data.Restore) {
 	r.Objects.Rest.Steps = append(b.stopAdded(r), r.Objects.Rest.Steps...)
 	r.Objects.StayStopped = lists.Map(b.addedContainers(), liveContainer.id)
 	r.Wait.Services = b.heldServices(func(s state.Spec) bool { return applicationOf(s).Ran() })
+	b.connect(&r)
 	b.data.RestoreSteps(r)
 	b.warnOfObjects()
 }
