@@ -16,7 +16,8 @@ test-decrypted. If it may have changes that were never backed up, requeen delete
 only with -without-copy.
 
 Old application data, set aside by data restores: it may exist nowhere else, so requeen
-deletes it only with -without-copy.
+deletes it only with -without-copy. A directory with files that your configuration
+excludes from backups always stays.
 
 Containers that protect anonymous volumes (requeen-RECOVERY-CONTAINER): requeen deletes
 only the containers, the volumes stay. Check them on that host, then use docker volume

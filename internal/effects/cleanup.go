@@ -2,6 +2,7 @@ package effects
 
 import (
 	"context"
+	"strconv"
 
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
@@ -19,6 +20,16 @@ type Aside struct {
 	Path string
 	// Restore is the restore of data that left it, "" of a swarm's state.
 	Restore string
+	// Place is where those data were, and Exclude are the patterns of the files that backups leave out there.
+	Place   string
+	Exclude []string
+}
+
+// ExcludedFileError reports that a directory was not removed, since it has a file that backups leave out.
+type ExcludedFileError struct{ File string }
+
+func (e *ExcludedFileError) Error() string {
+	return "it has the only copy of files that backups leave out, such as " + strconv.Quote(e.File)
 }
 
 // RemoveAside removes one. A directory of another name, or of a recovery that
@@ -31,6 +42,11 @@ func (w *World) RemoveAside(ctx context.Context, a Aside) error {
 	}
 	if a.Restore != "" {
 		return w.inRestoredVolume(ctx, h, a.Node, a.Restore, func(in host.MountedVolume) error {
+			if file, err := h.ExcludedFileIn(ctx, a.Path, a.Place, a.Exclude); err != nil {
+				return err
+			} else if file != "" {
+				return &ExcludedFileError{File: file}
+			}
 			return h.RemoveMountedAside(ctx, host.Guard{Cluster: a.Cluster, Token: a.Token, MachineID: a.Host.MachineID}, a.Restore, a.Path, in)
 		})
 	}

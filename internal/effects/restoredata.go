@@ -186,7 +186,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		}
 		r := hostRestore(d, place)
 		r.File, r.Backup, r.SHA256, r.Bytes, r.Files = held.File, d.Backup, stored.SHA256, held.SizeOnDisk(), held.Files
-		r.Apart, r.OnlyStage = held.Apart, d.OnlyStage
+		r.Apart, r.Exclude, r.OnlyStage = held.Apart, held.Exclude, d.OnlyStage
 		if isTree(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
@@ -236,6 +236,7 @@ func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held s
 	}
 	if i := slices.IndexFunc(all, is); i >= 0 {
 		held.Driver, held.Labels, held.Options, held.Apart = all[i].Driver, all[i].Labels, all[i].Options, all[i].Apart
+		held.Exclude = all[i].Exclude
 	}
 	stored = b.Stored[in]
 	stored.Snapshot = stored.Snapshot.Of(held)

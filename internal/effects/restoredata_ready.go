@@ -25,7 +25,7 @@ func (w *World) readyPlace(ctx context.Context, d ports.DataRestore, held state.
 			return err
 		}
 		r := hostRestore(d, place)
-		r.File, r.Bytes, r.Files, r.Apart = held.File, held.SizeOnDisk(), held.Files, held.Apart
+		r.File, r.Bytes, r.Files, r.Apart, r.Exclude = held.File, held.SizeOnDisk(), held.Files, held.Apart, held.Exclude
 		return h.ReadyData(ctx, r)
 	}
 	if d.Kind != state.DataVolume {

@@ -29,6 +29,9 @@ var dialect = regexp.MustCompile(`\\.|\[!|\*+`)
 // portable returns a pattern that means to restic and to Go what it does to tar: they don't know [!x], and
 // restic takes ** for any number of directories.
 func portable(pattern string) string {
+	if !strings.Contains(pattern, "[!") && !strings.Contains(pattern, "**") { // it is called for each file
+		return pattern
+	}
 	return dialect.ReplaceAllStringFunc(pattern, func(part string) string {
 		switch part[0] {
 		case '[':
@@ -65,4 +68,21 @@ func IsExcluded(relative string, patterns []string) bool {
 // LiteralPattern returns the pattern that matches a path and nothing else.
 func LiteralPattern(p string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(p)
+}
+
+// PatternsBelow returns the patterns that leave out the same files with a folder as the top. The folder is relative, and not excluded.
+func PatternsBelow(patterns []string, folder string) (below []string) {
+	folder = path.Join("/", folder)
+	depth := strings.Count(folder, "/")
+	for _, pattern := range patterns {
+		if !strings.Contains(pattern, "/") || folder == "/" {
+			below = append(below, pattern)
+			continue
+		}
+		parts := strings.Split(path.Clean("/"+pattern), "/")
+		if len(parts) > depth+1 && IsExcluded(folder, []string{strings.Join(parts[:depth+1], "/")}) {
+			below = append(below, "/"+strings.Join(parts[depth+1:], "/"))
+		}
+	}
+	return below
 }

@@ -30,7 +30,7 @@ const (
 // that the binary runs, "dial-socket PATH" relays standard input and output to a
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
 // "count DIR FILE…" counts the rows of SQLite files, "dial-port PORT" relays to a local TCP port,
-// "stage STAGE PLACE" and "unshare ASIDE PLACE" are those of package staging,
+// "stage STAGE PLACE", "excluded …" and "unshare ASIDE PLACE" are those of package staging,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
@@ -52,6 +52,8 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 		return helperSays(countMain(args[1:], stdout))
 	case "dial-port":
 		return helperSays(relayPort(args[len(args)-1], stdin, stdout))
+	case "excluded":
+		return helperSays(excludedMain(args[1:], stdout))
 	case "fill":
 		return helperSays(fill.Serve(stdin, stdout))
 	case "put-back":

@@ -38,6 +38,8 @@ type DataRestore struct {
 	Mounted MountedVolume
 	// Apart are the directories in Place of which the archive holds nothing. What is mounted there stays.
 	Apart []string
+	// Exclude are the patterns of the files in Place that the backup left out. Those files stay.
+	Exclude []string
 	// Fill leaves a place that holds anything as it is.
 	Fill bool
 	// Backup and SHA256 say what is restored: the backup's ID, and the digest of the
@@ -55,6 +57,8 @@ type DataRestore struct {
 	OnlyStage bool
 	// IsIncomplete reports that the data lack files of the backup. A later attempt compares them with its own.
 	IsIncomplete bool
+
+	helper, leftOut string // set by withExclusions
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -114,6 +118,10 @@ func (r DataRestore) meta() (before, after string) {
 // hold gives another error.
 func (h *Host) RestoreData(ctx context.Context, r DataRestore, open func(context.Context) (io.ReadCloser, error)) (DataRestored, error) {
 	if err := r.validate(); err != nil {
+		return DataRestored{}, err
+	}
+	r, err := h.withExclusions(ctx, r)
+	if err != nil {
 		return DataRestored{}, err
 	}
 	random := make([]byte, 8)
@@ -294,7 +302,7 @@ func (h *Host) dataCommandTo(ctx context.Context, r DataRestore, stdin io.Reader
 
 // restoreCommand returns one of the commands of restore_data.sh.
 func (h *Host) restoreCommand(r DataRestore, act string, more ...string) ssh.Command {
-	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
+	args := []string{digit(r.File), r.Mounted.Name, r.Mounted.Witness, strings.Join(r.Apart, "\n"), r.helper, r.leftOut, h.pool.stateDir(), r.ID, r.Cluster, strconv.FormatUint(r.Token, 10), r.MachineID, r.Place, act}
 	return ssh.Command{Script: scripts.RestoreData, Args: append(args, more...), Root: true}
 }
 

@@ -16,11 +16,11 @@ func (h *Host) ReadyData(ctx context.Context, r DataRestore) error {
 	if err := r.names(); err != nil {
 		return err
 	}
-	fill := "0"
-	if r.Fill {
-		fill = "1"
+	r, err := h.withExclusions(ctx, r)
+	if err != nil {
+		return err
 	}
-	_, _, err := h.dataCommand(ctx, r, nil, "ready", strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), fill)
+	_, _, err = h.dataCommand(ctx, r, nil, "ready", strconv.FormatInt(r.Bytes, 10), strconv.FormatInt(r.Files, 10), digit(r.Fill))
 	return err
 }
 

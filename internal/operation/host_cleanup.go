@@ -2,11 +2,13 @@ package operation
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/state"
@@ -213,7 +215,13 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", a.Node, a.Path)
 		return nil
 	}
-	if err := r.world.RemoveAside(ctx, effects.Aside{Cluster: r.s.cfg.Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore}); err != nil {
+	err := r.world.RemoveAside(ctx, effects.Aside{Cluster: r.s.cfg.Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore,
+		Place: a.DataOf, Exclude: excludedFrom(cluster.Join(r.s.cfg, r.seen), a)})
+	if errors.As(err, new(*effects.ExcludedFileError)) {
+		_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: %v. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, err, a.DataOf)
+		return err
+	}
+	if err != nil {
 		return err
 	}
 	return r.removed(map[string]any{"type": "removed", "node": a.Node, "path": a.Path, "bytes": a.Bytes}, a.Node+": "+a.Path+" was deleted.")

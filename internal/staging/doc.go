@@ -5,5 +5,6 @@
 // A build starts from whatever the stage holds, so it also completes an interrupted one. The application can write to
 // a linked file, so the build is repeated once the application has stopped; it then reads only the changed files.
 //
-// The package never writes to a file of the place, and swaps nothing: restore_data.sh renames the whole tree.
+// The package never writes to a file of the place, and swaps nothing: restore_data.sh renames the whole tree. A Swap
+// then moves the files that the backup left out back into the place.
 package staging

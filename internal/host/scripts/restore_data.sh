@@ -3,14 +3,14 @@
 # in the place is renamed beside it and never overwritten. The upload goes without the
 # host's lock, as that of a swarm directory.
 # A mount point, and a directory with one in it, are restored from the inside, by restore_inside.sh.
-# Arguments: FILE VOLUME WITNESS APART DIR ID CLUSTER TOKEN MACHINE PLACE. FILE is 1 for a single file;
-# APART are the directories of which the archive holds nothing, one a line;
+# Arguments: FILE VOLUME WITNESS APART HELPER LEFT-OUT DIR ID CLUSTER TOKEN MACHINE PLACE. FILE is 1 for a single file;
+# APART are the directories of which the archive holds nothing, one a line; HELPER and LEFT-OUT are for restore_excluded.sh;
 # VOLUME and WITNESS are of a volume that a container holds mounted. Then ready BYTES FILES FILL, look, forget,
 # or begin|unpack|finish ATTEMPT FILL, and of begin BYTES FILES META META: what is kept of
 # the restore, before the place and after it. With FILL 1 a place that holds anything is
 # left as it is. lay is finish without the swap; build, of restore_stage.sh, takes the place of unpack.
-single=$1 volume=$2 witness=$3 apart=$4
-shift 4
+single=$1 volume=$2 witness=$3 apart=$4 helper=$5 left_out=$6
+shift 6
 dir=$1 id=$2 cluster=$3 token=$4 machine=$5
 act=$7
 need tar mv stat df readlink base64 sync timeout head
@@ -56,6 +56,8 @@ if [ -f "$rec/meta" ]; then
 elif [ "$single" != 1 ] && [ -n "$witness$mounted_at$mounted_below" ] && [ -d "$place" ]; then
 	inside=1
 	[ -n "$witness$mounted_at" ] || around=1
+elif [ -n "$left_out" ] && [ -d "$place" ] && [ "$(stat -c %d "$place")" != "$(stat -c %d "$parent")" ]; then
+	inside=1 around=1 # no file can be renamed out of a subvolume
 fi
 [ -z "$inside" ] || parent=$place
 stem=$place${inside:+/}.requeen-
@@ -63,6 +65,7 @@ aside=$stem$id new=$stem$id.new
 
 mark() { # PHASE: durably, once
 	reached "$rec" "$1" && return
+	[ "$1" != restored ] || keep_excluded
 	{ note "$rec" "$1" '' && sync "$rec/status"; } || refuse 104 "$rec/status can't be written"
 }
 
@@ -127,8 +130,9 @@ exchange() { # RECORD PLACE BASE
 		{ mv -T "$3.new" "$2" && sync "${2%/*}/"; } || refuse 101 "$3.new can't be moved to $2"
 	fi
 	reached "$rec" swapping || refuse 101 "nothing is unpacked at $3.new"
-	unshare_aside "$3"
 	command -v restorecon >/dev/null 2>&1 && restorecon -R "$2" 2>/dev/null
+	keep_excluded
+	unshare_aside "$3"
 	mark restored
 }
 
@@ -340,7 +344,9 @@ finish() { # ATTEMPT FILL
 			unused
 			guard_place
 			[ "$2" != 1 ] || reached "$rec" swapping || ! filled || kept
+			prepare_excluded "$new"
 		fi
+		record_excluded
 		exchange "$rec" "$place" "$aside"
 	fi
 	tell
@@ -395,6 +401,7 @@ forget() {
 	fi
 	reached "$rec" restored || guard_mounted
 	if replaced; then
+		keep_excluded
 		echo state=restored
 		exit
 	elif [ -n "$inside" ]; then
@@ -427,7 +434,11 @@ forget) forget ;;
 ready) ready "$8" "$9" "${10}" ;;
 begin) begin "$8" "$9" "${10}" "${11}" "${12}" "${13}" "${14}" "${15}" ;;
 build) build_tree "$8" "$9" "${10}" "${11}" ;;
-lay) guard_begun && { [ -f "$rec/linked" ] || lay "$8"; } ;; # a tree with links is built again before the swap
+lay)
+	guard_begun
+	[ -z "$8" ] || prepare_excluded "$aside.part.$8/data" # to refuse while the application still runs
+	[ -f "$rec/linked" ] || lay "$8"                      # a tree with links is built again before the swap
+	;;
 unpack) unpack "$8" "$9" "${10}" "${11}" "${12}" ;;
 finish) finish "$8" "$9" ;;
 *) exit 2 ;;

@@ -144,6 +144,7 @@ exchange_inside() { # RECORD BASE
 		rm -rf "$2.new" || refuse 101 "$2.new can't be removed"
 	fi
 	[ -f "$rec/cleared" ] || refuse 101 "nothing is unpacked at $2.new"
+	keep_excluded
 	unshare_aside "$2"
 	mark restored
 }

@@ -61,7 +61,7 @@ var (
 	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
-	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_stage", "restore_data")
+	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
 
 	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
