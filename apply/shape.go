@@ -94,14 +94,9 @@ func (t *task) awaitWorker(ctx context.Context) error {
 // shape is what a port is told of the step.
 func (t *task) shape() Shape {
 	s := Shape{ID: t.shapeID(), Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Node: t.step.Node, Entry: t.entry(),
-		Token: t.highestLock(), Through: t.through(), Service: t.step.Service,
+		Token: t.highestLock(), Through: t.through(), Engines: t.answeringEngines(), Service: t.step.Service,
 		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.req.Digest), t.step.ID)}
 	s.Host = t.host(t.step.Node)
-	for _, h := range t.seen.Hosts {
-		if h.Engine.Answered == state.Present {
-			s.Engines = append(s.Engines, h.Name)
-		}
-	}
 	switch t.step.Kind {
 	case plan.Join:
 		s.Role, s.Availability = t.step.Join.Role, t.step.Join.Availability
