@@ -174,6 +174,11 @@ func (t *task) heldSource(backup, source string) state.BackupData {
 				return d
 			}
 		}
+		for _, s := range t.plan.Steps {
+			if d := s.DataRestore; d != nil && d.Inside != nil && sourceOf(s) == source {
+				return t.heldSource(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+			}
+		}
 	}
 	return state.BackupData{}
 }

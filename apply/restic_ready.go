@@ -82,7 +82,7 @@ func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
 	switch o := restoredObject(s, seen); {
 	case o.Snapshot.Stream:
 		return []string{""}
-	case o.InRestic() && s.Kind != plan.RestoreFiles: // requeen reads single files itself
+	case o.InRestic() && s.Kind != plan.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
 		return []string{s.Node}
 	}
 	return nil

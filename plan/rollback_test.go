@@ -106,10 +106,10 @@ func TestRollback(t *testing.T) {
 	sameSpecs := func(in *plan.Input) { fromRegistry(in); in.State.Parts[0].Held = in.State.Parts[0].Live }
 	binds := func(path string) state.DataMount { return state.DataMount{Type: state.MountBind, Source: path} }
 	// inPanel has shop_web mount a path of /etc/panel, and blog another path.
-	inPanel := func(own, blogs string, databases ...state.Database) func(*plan.Input) {
+	inPanel := func(own, blogs string) func(*plan.Input) {
 		return func(in *plan.Input) {
 			b, web := backup(in), in.State.Swarm.Application("shop_web")
-			d := state.BackupData{Kind: "directory", Name: "/etc/panel", Node: "w1", Found: true, Files: 5, Application: "shop", Object: "panel.tar", Databases: databases}
+			d := state.BackupData{Kind: "directory", Name: "/etc/panel", Node: "w1", Found: true, Files: 5, Application: "shop", Object: "panel.tar"}
 			b.Data, b.Stored = append(b.Data, d), append(b.Stored, state.StoredObject{Name: d.Object})
 			in.State.Host("w1").Storage.Paths = []state.LocalPath{{Path: "/etc/panel", Kind: state.PathDirectory}}
 			in.State.Parts[0].Held[1].Binds, web.Mounts = []state.DataMount{binds(own)}, append(web.Mounts, binds(own))
@@ -160,15 +160,11 @@ func TestRollback(t *testing.T) {
 			parts := &in.State.Parts[0]
 			parts.Held, parts.Live = append(parts.Held, shop()[0]), append(parts.Live, shop()[0])
 		}, says: "-only=application.shop"},
-		"later writes":                 {steps: whole, says: "What is written in between is in no backup"},
-		"an unknown image":             {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not say which image was behind shop:1"},
-		"only an unknown image":        {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
-		"an unknown image is excluded": {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},
-		"a panel's directory":          {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), steps: whole, says: " -only=directory./etc/panel -files=shop/files"},
-		"a database in a panel's directory": {edit: inPanel("/etc/panel/db", "/etc/panel", state.Database{Kind: state.PostgreSQL, Directory: "./db"}),
-			says: "RQ281 blog also uses directory./etc/panel"},
-		"SQLite in a panel's directory": {edit: inPanel("/etc/panel/shop/data", "/etc/panel", state.Database{Kind: state.SQLite, Name: "blog"}),
-			says: "RQ281 blog also uses directory./etc/panel"},
+		"later writes":                            {steps: whole, says: "What is written in between is in no backup"},
+		"an unknown image":                        {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not say which image was behind shop:1"},
+		"only an unknown image":                   {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
+		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},
+		"a panel's directory that was not opened": {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
 		"a removed application": {only: "application.wiki", says: "An older backup has its data: -restore=2025", edit: func(in *plan.Input) {
 			withNewer(func(*state.Backup) {})(in)
 			backup(in).Data[1].Application = "wiki"

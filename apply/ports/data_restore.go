@@ -34,6 +34,8 @@ type DataRestore struct {
 	Kind, Name   string // state.DataVolume or state.DataDirectory, and the label of its block
 	Volume, Path string
 	ObjectSHA256 string // of the stored archive
+	// Inside is set where the source is a path inside a directory of the backup.
+	Inside *state.Inside
 	// Replace sets aside what is in the place. Otherwise data are put only where
 	// nothing is.
 	Replace bool

@@ -35,7 +35,7 @@ var walls = map[string]struct {
 	"internal/retention":             {[]string{"internal/words"}, "which backups stay is a pure function of their times"},
 	"internal/compose":               {nil, "the files that a Compose project names: pure"},
 	"internal/panels":                {[]string{"internal/state", "internal/words"}, "the known panels, each a row; it reads none of their data"},
-	"internal/applications":          {[]string{"schema", "internal/state", "internal/words", "internal/database"}, "what services and containers use, and which block takes it: pure"},
+	"internal/applications":          {[]string{"schema", "internal/state", "internal/words", "internal/database", "internal/panels"}, "what services and containers use, and which block takes it: pure"},
 	"internal/cluster":               {[]string{"internal/cluster/lineage", "internal/applications", "schema", "internal/state", "internal/diag", "internal/words", "internal/database"}, "what the cluster is like is judged once: pure, and knows no plan"},
 	"internal/cluster/lineage":       {[]string{"internal/state", "internal/diag", "internal/words"}, "which backup is the latest is decided once, for the plan and for every command"},
 	"plan/document":                  {[]string{"internal/cluster", "internal/retention", "internal/state", "internal/words"}, "what a plan says, as plain data: it decides nothing"},

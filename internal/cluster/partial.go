@@ -21,7 +21,7 @@ func (n *Need) Only() []string {
 // MakeQuick limits a backup to some applications. It then stops no manager, is neither drilled nor copied, and deletes nothing.
 func (n *Need) MakeQuick(only []string) {
 	n.Quick, n.Reason = only, "you asked for a quick one of "+words.List(only)
-	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return state.Includes(only, s.Applications...) })
+	n.Sources = lists.Filter(n.Sources, func(s *Source) bool { return s.hasFilesOf(only) })
 	n.Coverage = lists.Filter(n.Coverage, func(s Coverage) bool { return slices.Contains(n.Sources, s.Source) })
 	n.Block.Consistency, n.Block.Keep, n.Block.Drill, n.Block.Copies, n.Unlooked = schema.ConsistencyLive, nil, nil, nil, nil
 }

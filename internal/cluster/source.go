@@ -26,11 +26,13 @@ type Source struct {
 	Bytes        int64
 	Layout       *state.Layout
 	IsAnonymous  bool // the volume has no name of its own
+	IsInner      bool // see state.Inside
 	// Replaces is set of the named volume to which a service's anonymous one is restored.
 	Replaces *state.ServiceVolume
 
 	// Whose it is. A backup block without an applications block knows of no users.
 	Users
+	Owned []state.OwnedPath
 
 	// How it is made consistent.
 	Consistency string // state.DataLive, DataPaused, DataQuiesced or DataCommands
@@ -132,6 +134,9 @@ func (c *Cluster) declaredSource(b *schema.Backup, d schema.Data) *Source {
 func (c *Cluster) applyDefaults(s *Source, b *schema.Backup) {
 	s.Block, s.Incremental, s.Direct = b.Name, b.Incremental, b.Direct
 	s.Applications, s.Consistency = c.applicationsOf(s), state.DataLive
+	if applications.MayBeDivided(state.BackupData{Kind: s.Kind, Path: s.Path, Found: s.Found, OtherApplications: s.Applications[min(1, len(s.Applications)):]}) {
+		s.Owned = c.OwnedIn(s)
+	}
 	c.resolveShrinking(s, b)
 	switch {
 	case len(s.Quiesce) > 0 && s.Dump == nil:

@@ -72,7 +72,8 @@ func (c *Cluster) lastCopy(id, node string) state.BackupData {
 	return state.BackupData{}
 }
 
-// applicationsOf returns Users.Applications. A volume belongs to the stack or the project after which it is named.
+// applicationsOf returns Users.Applications. A volume belongs to the stack or the project after which it is named,
+// and a directory to the application that mounts all of it.
 func (c *Cluster) applicationsOf(d *Source) (names []string) {
 	for _, service := range d.Services {
 		names = append(names, cmp.Or(c.stackOf(service), service))
@@ -86,7 +87,7 @@ func (c *Cluster) applicationsOf(d *Source) (names []string) {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	if at := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(d.Volume, name+"_") }); at > 0 {
+	if at := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(d.Volume, name+"_") || c.mountsWhole(name, d) }); at > 0 {
 		return slices.Concat(names[at:at+1], names[:at], names[at+1:])
 	}
 	return names

@@ -30,6 +30,7 @@ func (w DrillWorkload) ID() string { return w.Kind + "." + w.Name }
 // DrillContents is all that a backup knows of its applications.
 type DrillContents struct {
 	backup    state.Backup // its Data have the encrypted fields
+	divided   state.Backup // its Data are the shared directories, with their Owned measured
 	workloads []DrillWorkload
 	uses      map[string][]string
 }
@@ -93,7 +94,9 @@ func (w *World) DrillContents(ctx context.Context, repository string, b state.Ba
 		}
 		return d
 	})
-	return newDrillContents(b, objects, definitions), err
+	c := newDrillContents(b, objects, definitions)
+	c.measureOwned(ctx, repo, private.Data, objects, definitions)
+	return c, err
 }
 
 func newDrillContents(b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition) *DrillContents {
@@ -130,6 +133,7 @@ func (c *DrillContents) Subject(application string) *DrillSubject {
 	s := &DrillSubject{Backup: c.backup}
 	s.Backup.Data, s.Backup.Containers = nil, nil
 	names := append(applications.Required(c.uses, application), application)
+	backup := c.backupFor(names)
 	for _, w := range c.workloads {
 		switch {
 		case !slices.Contains(names, w.Owner), w.Needs != "" && !w.IsToRun():
@@ -138,7 +142,7 @@ func (c *DrillContents) Subject(application string) *DrillSubject {
 		case w.Needs != "":
 			s.NotStarted = append(s.NotStarted, w.Name+" needs "+w.Needs)
 		default:
-			s.add(&c.backup, w)
+			s.add(backup, w)
 		}
 	}
 	for i, d := range s.Backup.Data { // a shared directory also has the databases of other applications

@@ -190,6 +190,8 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		if isTree(stored) {
 			r.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 			r.Snapshot.Tree = treeOf(repo, d.Backup, held, progress)
+		} else if held.Inside != nil && !held.Stream {
+			r.Snapshot = &host.ResticSnapshot{ID: stored.SHA256, Tree: treeOf(repo, d.Backup, held, progress)}
 		}
 		r.Unused = func(ctx context.Context) error {
 			if err := w.unusedPlace(ctx, d, place); err != nil {
@@ -213,6 +215,9 @@ type dataReader interface {
 
 // heldData is what the backup holds of the source, with all its fields.
 func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held state.BackupData, stored state.StoredObject, err error) {
+	if d.Inside != nil {
+		return innerData(ctx, repo, d)
+	}
 	b, err := repo.Get(ctx, d.Backup)
 	if err != nil {
 		return held, stored, err
@@ -311,6 +316,10 @@ type userLister interface {
 
 // beside asks the host of the data which directories are the same.
 func (w *World) beside(d ports.DataRestore) engine.Beside {
+	if d.Inside != nil {
+		d.Inside = nil
+		return withoutOuterMounts(w.beside(d))
+	}
 	return func(ctx context.Context, place string, dirs []string) (map[string]string, error) {
 		h, err := w.host(d.Node)
 		if err != nil {

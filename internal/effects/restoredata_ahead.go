@@ -49,7 +49,7 @@ type copyUpdate struct {
 
 // add adds a source, unless no snapshot has it in a folder.
 func (u *copyUpdate) add(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
-	if held.Folder != "" && held.Dump == nil && r.Place != "" && r.Mounted.Name == "" {
+	if held.Folder != "" && held.Inside == nil && held.Dump == nil && r.Place != "" && r.Mounted.Name == "" {
 		u.copies = append(u.copies, &aheadCopy{Copy: r.CopyOrder(copyKey(d)), backup: d.Backup, held: held})
 	}
 }

@@ -36,6 +36,10 @@ func (w *World) restoreReadable(ctx context.Context, repo *repository.Repository
 		if r.Snapshot == nil || !isAny(err, []error{host.ErrUnpack, repoerr.ErrDigest, repoerr.ErrUnavailable}) {
 			return done, err
 		}
+		if held.Inside != nil { // its archive is completed from other repositories, or fails
+			r.Snapshot = nil
+			return h.RestoreData(ctx, r, openCounted(repo, d.Backup, held, progress))
+		}
 		if s, err = w.salvage(ctx, repo, d, held, err, reads); err != nil {
 			return done, err
 		}

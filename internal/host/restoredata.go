@@ -51,7 +51,7 @@ type DataRestore struct {
 	// while the host's lock is held: its error says who uses the place, and ends the
 	// restore with nothing moved. The next try goes on from there.
 	Unused func(context.Context) error
-	// Snapshot is set where the host's restic restores the data, and no archive is opened.
+	// Snapshot is set where the host's restic restores the data, and no archive is opened. One without Serve is only compared.
 	Snapshot *ResticSnapshot
 	// OnlyStage ends the restore once the data lie beside the place, which may be in use. Unused is not asked.
 	OnlyStage bool
@@ -194,7 +194,7 @@ func (h *Host) finishData(ctx context.Context, r DataRestore, attempt, fill stri
 
 // unpackData sends the archive. Only when all of it was read may it be taken for whole.
 func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, open func(context.Context) (io.ReadCloser, error)) error {
-	if r.Snapshot != nil {
+	if r.Snapshot != nil && r.Snapshot.Serve != nil {
 		return h.restoreSnapshot(ctx, r, attempt, r.Snapshot.Folder, "")
 	}
 	archive, err := open(ctx)

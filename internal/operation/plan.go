@@ -255,7 +255,7 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 	s.tryNewHosts(ctx, st)
 	for {
 		p, err := s.planned(st, s.Now(), w)
-		if err == nil && (s.comparesParts(ctx, p, st, w, quiet) || s.choosesFiles(ctx, p, st, quiet)) {
+		if err == nil && (s.comparesParts(ctx, p, st, w, quiet) || s.choosesFiles(ctx, p, st, quiet) || s.findsOwnedPaths(ctx, p, st)) {
 			continue
 		}
 		if err != nil || !s.opens(ctx, p, st, quiet) && !s.asksRegistries(ctx, p, st) {

@@ -107,8 +107,12 @@ func replacedAndLacking(p *plan.Plan, b *state.Backup) (ids []string) {
 		if step.Kind != plan.RestoreVolume || step.DataRestore.Gone {
 			continue
 		}
-		if d := b.Source(step.DataRestore.Kind + "." + step.DataRestore.Name); d != nil && d.Missing {
-			ids = append(ids, d.ID())
+		id := step.DataRestore.Kind + "." + step.DataRestore.Name
+		if in := step.DataRestore.Inside; in != nil {
+			id = in.OuterID()
+		}
+		if d := b.Source(id); d != nil && d.Missing {
+			ids = lists.AppendNew(ids, id)
 		}
 	}
 	return ids

@@ -35,6 +35,7 @@ func (r *Repository) CopyChosen(ctx context.Context, id string, d state.BackupDa
 	}
 	out := &ResumingWriter{To: to}
 	copyFrom := func(repo restic.Repository, snapshot string) error {
+		choice.OnlyCounts = to == nil
 		chosen, err := repo.Choose(ctx, snapshot, o.Snapshot.Folder, choice)
 		if err == nil && choice.Err() == nil && to != nil {
 			err = chosen.WriteArchive(ctx, out, func(in io.Reader) io.Reader { return &counting{ctx: ctx, r: in, tell: r.opts.Reads} })

@@ -32,6 +32,9 @@ type sourceTree struct {
 
 func (t *sourceTree) Listing(ctx context.Context) (list []staging.Directory, err error) {
 	err = t.read(ctx, func() (err error) {
+		if t.held.Inside != nil {
+			t.opened.Below = t.held.Inside.Path
+		}
 		list, err = t.opened.Listing(ctx)
 		return err
 	})

@@ -38,6 +38,9 @@ func (r *Repository) OpenObject(ctx context.Context, id, name string) (io.ReadCl
 
 // OpenSource is OpenObject of the archive of one of a backup's sources.
 func (r *Repository) OpenSource(ctx context.Context, id string, d state.BackupData) (io.ReadCloser, error) {
+	if d.Inside != nil {
+		return r.openInner(ctx, id, d), nil
+	}
 	b, object, err := r.object(ctx, id, d.Object)
 	if err != nil {
 		return nil, err

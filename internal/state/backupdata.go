@@ -116,6 +116,10 @@ type BackupData struct {
 	Anonymous string `json:"anonymous,omitempty"`
 	// Layout is set where a found source lay behind links, on a share, or on a file system of its own.
 	Layout *Layout `json:"layout,omitempty"`
+	// Owned are the paths of applications inside a found directory that several use.
+	Owned []OwnedPath `json:"owned,omitempty"`
+	// Inside is set of an inner source. No file has it.
+	Inside *Inside `json:"-"`
 	// Image is set for the kind DataImage.
 	Image *BackupImage `json:"image,omitempty"`
 	// Dump is set for the kind DataDatabase.

@@ -27,6 +27,8 @@ type State struct {
 	Parts []Parts `json:"-"`
 	// Chosen are set while a plan is made that puts single files back; no file has them.
 	Chosen []ChosenFiles `json:"-"`
+	// Owned are set while a plan is made that restores paths inside a shared directory; no file has them.
+	Owned []OwnedAnswer `json:"-"`
 	// Registries are the answers to the questions of a restore's plan, by image reference; no file has them.
 	Registries map[string]RegistryAnswer `json:"-"`
 }

@@ -118,6 +118,8 @@ type DataSource struct {
 	Application string `json:"application,omitempty"`
 	// OtherApplications use it too, sorted.
 	OtherApplications []string `json:"other_applications,omitempty"`
+	// Owned are the paths that they mount inside a found directory. Each is watched for losses on its own.
+	Owned []state.OwnedPath `json:"owned,omitempty"`
 }
 
 // ID names a source as the command line does: volume.pgdata.
@@ -162,6 +164,8 @@ type DataRestore struct {
 	// Paths are the files and folders that a restore-files step puts back, from the top of their source. Bytes and
 	// Files count only these then.
 	Paths []string `json:"paths,omitempty"`
+	// Inside is set where the source is an application's path inside a directory of the backup.
+	Inside *state.Inside `json:"inside,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.
 	Dump *state.Dump `json:"dump,omitempty"`
 	// Replace sets aside what is in the place. Otherwise data are put only where

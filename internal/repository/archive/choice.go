@@ -11,14 +11,24 @@ import (
 
 // Choice picks files and directories of a source by their paths, with the directories above them, and counts them.
 type Choice struct {
-	Files, Bytes int64 // of what was picked, without directories
+	Files, Bytes int64  // of what was picked, without directories
+	Sizes        []Size // by the index of a path
+	OnlyCounts   bool   // no archive is written
 
 	paths, missing []string
 	unlinked       *UnlinkedError
 }
 
 // NewChoice takes clean paths that are relative to the top of a source.
-func NewChoice(paths []string) *Choice { return &Choice{paths: paths, missing: slices.Clone(paths)} }
+func NewChoice(paths []string) *Choice {
+	return &Choice{paths: paths, missing: slices.Clone(paths), Sizes: make([]Size, len(paths))}
+}
+
+// Size is the kind of a chosen path, and how much it holds.
+type Size struct {
+	Kind           EntryKind
+	Entries, Bytes int64
+}
 
 // Paths returns the chosen paths.
 func (c *Choice) Paths() []string { return c.paths }
@@ -47,6 +57,13 @@ func (c *Choice) Takes(e Entry) bool {
 		return e.Kind == EntryDirectory && slices.ContainsFunc(c.paths, func(p string) bool { return isWithin(p, e.Name) })
 	}
 	c.missing = slices.DeleteFunc(c.missing, func(p string) bool { return p == e.Name })
+	for i, p := range c.paths {
+		if size := &c.Sizes[i]; isWithin(e.Name, p) {
+			if size.Entries, size.Bytes = size.Entries+1, size.Bytes+e.Size; p == e.Name {
+				size.Kind = e.Kind
+			}
+		}
+	}
 	if target := path.Clean(e.Target); e.Kind == EntrySame && !c.holds(target) {
 		c.unlinked = &UnlinkedError{Path: e.Name, Target: target}
 		return false

@@ -59,12 +59,16 @@ func (c *Chosen) add(ctx context.Context, above, tree string) error {
 		entry := archive.Entry{Name: f.path, Kind: archive.EntryFile, Size: int64(f.node.Size)}
 		if f.node.Type == "dir" {
 			entry.Kind = archive.EntryDirectory
+		} else if f.node.Type != "file" {
+			entry.Kind = archive.EntryOther
 		}
 		if _, isStorable := tarTypes[f.node.Type]; !isStorable || !c.choice.Takes(entry) {
 			continue
 		}
-		f.blobs = dir[name].blobs()
-		c.files = append(c.files, f)
+		if !c.choice.OnlyCounts {
+			f.blobs = dir[name].blobs()
+			c.files = append(c.files, f)
+		}
 		if err := c.add(ctx, f.path, f.node.Subtree); err != nil {
 			return err
 		}

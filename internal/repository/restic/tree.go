@@ -20,6 +20,9 @@ import (
 // Tree is a source's directory in a snapshot, as a staging.Source.
 type Tree struct {
 	composer
+	// Below is the path of the directory that is listed, "" for the source's top.
+	Below string
+
 	snapshot, folder string
 	chunks           map[staging.ChunkID]chunkPlace
 
@@ -72,9 +75,19 @@ func (t *Tree) Listing(ctx context.Context) ([]staging.Directory, error) {
 	if len(top) != 1 || top[0].fields().Subtree == "" {
 		return nil, fmt.Errorf("the snapshot %.8s holds something else than one directory", t.snapshot)
 	}
+	self := top[0].fields()
+	for name := range strings.FieldsFuncSeq(t.Below, func(r rune) bool { return r == '/' }) {
+		content, err := t.directory(ctx, self.Subtree)
+		if err != nil {
+			return nil, err
+		}
+		if self = content[name].fields(); self.Subtree == "" {
+			return nil, fmt.Errorf("the snapshot %.8s has no directory %s", t.snapshot, t.Below)
+		}
+	}
 	t.linked = map[changes.FileID]staging.Position{}
 	defer func() { t.listing, t.linked, t.packs = nil, nil, nil }()
-	err = t.list(ctx, ".", top[0].fields())
+	err = t.list(ctx, ".", self)
 	return t.listing, err
 }
 

@@ -69,7 +69,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
 	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
-		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, ObjectSHA256: d.object.SHA256,
+		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
 		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)

@@ -110,6 +110,11 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 	if d.Kind == schema.DataVolume {
 		return a.MountsVolume(d.Volume) || d.Replaces != nil && d.Replaces.Service == a.Name
 	}
+	if d.IsInner { // a panel or a file manager that mounts a directory around it keeps running
+		return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path)
+		})
+	}
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)
 }
 

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,11 +70,16 @@ func (p *Planner) restoreDataAsked() {
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return
 	}
-	list, u := p.data.Restorable(c, p.wantsPart)
-	if u != nil {
+	c, unread := p.withGoneInner(c, nil)
+	list, u := p.data.Restorable(c, func(id string) bool { return p.wantsPart(id) || isInner(c.Backup, id) })
+	if u = cmp.Or(unread, u); u != nil {
 		p.unmet(*u)
 		return
 	}
+	for i, d := range list {
+		list[i].Fills = d.Held.Inside != nil && !p.wantsPart(d.Held.ID())
+	}
+	slices.SortStableFunc(list, func(x, y data.Restored) int { return fillRank(y) - fillRank(x) })
 	if !data.Holds(c.Backup, p.wantsPart) {
 		p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: goal, Reason: fmt.Sprintf("Backup %s holds none of the data that you asked for. It holds %s.", c.Backup.ID, words.Few(data.PartsOf(c.Backup), data.MostParts)),
 			Remedy: "Name something that it holds with -only, or leave out -exclude."})

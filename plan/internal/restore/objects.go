@@ -154,6 +154,10 @@ func (p *Planner) restorePartsAsked() {
 	}
 	from := p.candidateOf(parts)
 	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
+	if u := b.addGoneInner(); u != nil {
+		p.unmet(*u)
+		return
+	}
 	b.choose()
 	r, u := b.chooseData()
 	for _, o := range b.updated {

@@ -85,7 +85,7 @@ func (b *objectsBack) gone() (ids []string) {
 		isNeeded := slices.ContainsFunc(services, func(a *state.Application) bool { return b.fillsFor(a, held) })
 		switch {
 		case b.wantsPart(held.ID()) || !b.mayFill(held) || held.Dump != nil:
-		case isNeeded:
+		case isNeeded || held.Inside != nil:
 			ids = append(ids, held.ID())
 		case !slices.Contains(b.in.Only, PartMissing):
 		case b.cluster.Presence(b.from.Backup, held) == state.Absent:

@@ -22,7 +22,7 @@ type rollback struct {
 	only, exclude []string // as they were typed
 	names         []string // of the applications
 	added         []string // the services that they have got since
-	common        []commonDirectory
+	divided       []string // the IDs of the directories of which only their own paths go back
 	// continued is the interrupted rollback whose place this one takes, nil for none.
 	continued *state.RollbackRecord
 }
@@ -49,6 +49,10 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	}
 	b.names = b.limitToHeld()
 	b.added = b.addedServices(p.wantsApplication)
+	if u := b.divideDirectories(); u != nil {
+		p.unmet(*u)
+		return
+	}
 	b.expandApplications()
 	b.choose()
 	r, u := b.chooseData()

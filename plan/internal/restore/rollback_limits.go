@@ -39,7 +39,9 @@ func (b *rollback) refuseShared(r data.Restore) {
 
 // usersOfSource returns the applications that use the place of a source now, and those with files in a directory that are down.
 func (b *rollback) usersOfSource(d data.Restored) (names []string) {
-	if d.Held.Kind == state.DataDirectory {
+	if d.Held.Inside != nil {
+		names = append([]string{d.Held.Application}, d.Held.OtherApplications...)
+	} else if d.Held.Kind == state.DataDirectory {
 		live := b.cluster.ApplicationNames()
 		names = slices.DeleteFunc(append([]string{d.Held.Application}, d.Held.OtherApplications...), func(name string) bool { return name == "" || slices.Contains(live, name) })
 	}
@@ -114,7 +116,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 
 // warnOfKept names the data and images that do not go back with the applications.
 func (b *rollback) warnOfKept(r data.Restore) {
-	kept := slices.DeleteFunc(b.keptData(r, b.wantsApplication), b.isInCommon)
+	kept := b.keptData(r, b.wantsApplication)
 	excluded, unknown := b.keptImages()
 	for _, image := range excluded {
 		kept = append(kept, "the image "+image)
@@ -127,7 +129,6 @@ func (b *rollback) warnOfKept(r data.Restore) {
 		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
 			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."})
 	}
-	b.warnOfCommon()
 }
 
 const oldImageRemedy = `Deploy the old image by its digest or by a tag of its own. For later backups to hold such images: applications { images = "all" }`
@@ -164,9 +165,6 @@ func (b *rollback) changeNothing(r data.Restore) {
 	b.warnOfKept(r)
 	b.warnOfDependencies(r)
 	b.AllThere = "all that you ask for is as in backup " + b.parts.Backup
-	if len(b.common) > 0 {
-		b.AllThere += ", but for " + words.Some(lists.Map(b.common, func(dir commonDirectory) string { return dir.path })) + ", which is not compared"
-	}
 }
 
 // warnOfStacks says what -only=stack.NAME leaves as it is.

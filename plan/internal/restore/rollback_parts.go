@@ -175,12 +175,7 @@ func (b *rollback) expandApplications() {
 	backup, users := b.from.Backup, b.heldUsers()
 	var own, ids []string
 	for _, held := range backup.Data {
-		if !b.isOfApplications(held, users) || state.NamedBy(b.in.Exclude, held.ID()) {
-			continue
-		}
-		if dir, isCommon := b.commonDirectory(held, users); isCommon {
-			b.common = append(b.common, dir)
-		} else {
+		if b.isOfApplications(held, users) && !state.NamedBy(b.in.Exclude, held.ID()) && !slices.Contains(b.divided, held.ID()) {
 			own = append(own, held.ID())
 		}
 	}

@@ -1,0 +1,81 @@
+package archive
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// CopySubtree writes one directory or file of an archive as the archive of a source of its own. Only names change,
+// so holes and attributes stay.
+func CopySubtree(to io.Writer, from io.Reader, top string) error {
+	tee := &gate{w: io.Discard}
+	for in := NewEntries(io.TeeReader(from, tee)); ; {
+		pax := map[string]string{}
+		block, size, err := in.header(pax)
+		if errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return err
+		}
+		var holes bytes.Buffer // entry reads their list
+		tee.w = &holes
+		e, err := in.entry(block, size, pax)
+		if tee.w = io.Discard; err != nil {
+			return err
+		}
+		if !isWithin(e.Name, top) {
+			continue
+		}
+		rename(pax, e, top)
+		if _, err := to.Write(slices.Concat(paxHeader(block, pax), block, holes.Bytes())); err != nil {
+			return err
+		}
+		if _, err := io.CopyN(to, in.r, in.left+in.pad); err != nil {
+			return early(err)
+		}
+		in.has(0)
+	}
+	if _, err := io.Copy(io.Discard, from); err != nil { // so that the source checks itself
+		return err
+	}
+	_, err := to.Write(make([]byte, 2*tarBlock))
+	return err
+}
+
+// rename sets the records that name an entry from another top.
+func rename(pax map[string]string, e Entry, top string) {
+	if pax["path"] = "." + strings.TrimPrefix(e.Name, top); e.Name == top && e.Kind != EntryDirectory {
+		pax["path"] = "./" + path.Base(top)
+	}
+	if pax["GNU.sparse.name"] != "" {
+		pax["GNU.sparse.name"] = pax["path"]
+	}
+	if e.Kind == EntrySame {
+		pax["linkpath"] = "." + strings.TrimPrefix(path.Clean(e.Target), top)
+	}
+}
+
+// paxHeader returns the extended header for an entry's block. archive/tar would drop the records of holes.
+func paxHeader(block []byte, pax map[string]string) []byte {
+	header := slices.Clone(block)
+	for _, key := range slices.Sorted(maps.Keys(pax)) {
+		record := " " + key + "=" + pax[key] + "\n"
+		digits := len(strconv.Itoa(len(record) + len(strconv.Itoa(len(record))))) // the length counts itself
+		header = fmt.Appendf(header, "%d%s", len(record)+digits, record)
+	}
+	copy(header[124:], fmt.Sprintf("%011o\x00", len(header)-tarBlock))
+	copy(header[148:], "        x") // a blank checksum, and the type
+	sum := 0
+	for _, b := range header[:tarBlock] {
+		sum += int(b)
+	}
+	copy(header[148:], fmt.Sprintf("%06o\x00", sum))
+	return append(header, zeroBlock[:-len(header)&(tarBlock-1)]...)
+}

@@ -1,0 +1,160 @@
+package restore
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// A directory such as /etc/dokploy is stored as one source. This file adds the paths that applications own in it to a
+// backup as inner sources, which are then restored like any other directory or file.
+
+// innerChoice selects inner sources.
+type innerChoice struct {
+	named    []string // as in -only
+	replaced []string // the applications that get all their paths
+	filled   []string // the applications that get the paths that are gone
+	// isWhole reports whether a directory is restored as a whole. It may be nil.
+	isWhole func(outer state.BackupData) bool
+}
+
+// WithInner returns a backup with the inner sources of some IDs.
+func (p *Planner) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candidate, *cluster.Unmet) {
+	c, _, u := p.withInner(c, innerChoice{named: ids})
+	return c, u
+}
+
+// withInner returns a backup with the chosen inner sources, and the IDs of the directories that they stand for.
+func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
+	b := *c.Backup
+	for _, outer := range c.Backup.Data {
+		place, isPlaced := p.cluster.PlaceOf(c.Backup, outer)
+		outer.Path = place.Path
+		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.in.Exclude, outer.ID())
+		if !isPlaced || isDecided || !applications.MayBeDivided(outer) || choice.isWhole != nil && choice.isWhole(outer) {
+			continue
+		}
+		named := lists.Filter(choice.named, func(id string) bool {
+			return c.Backup.Source(id) == nil && strings.HasPrefix(id, state.DataDirectory+"."+state.SourceName(outer.Path, "")+"/")
+		})
+		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.replaced, choice.filled)) {
+			continue
+		}
+		parts := slices.Concat(named, lists.Map(choice.replaced, func(name string) string { return ApplicationPrefix + name }))
+		answer := p.ownedPaths(state.OwnedQuery{Repository: c.Repository, Backup: b.ID, Outer: outer, Node: place.Node, Parts: parts})
+		switch {
+		case answer == nil && len(named) == 0: // a rollback then refuses to replace the shared directory
+			continue
+		case answer == nil:
+			return c, nil, unreadDirectory(&b, outer, "it was not opened")
+		case answer.Problem != nil:
+			return c, nil, unreadDirectory(&b, outer, answer.Problem.Text)
+		}
+		if !outer.Found && outer.Node != place.Node { // its block names another node now
+			outer.Node, outer.NodeID = place.Node, ""
+		}
+		chosen := p.chosenPaths(&b, outer, p.cluster.OwnedIn(place), answer.Paths, choice)
+		if lists.Count(chosen, outer.IsSeparable) == len(chosen) {
+			b.Data, divided = slices.Concat(b.Data, lists.Map(chosen, outer.Inner)), append(divided, outer.ID())
+		}
+	}
+	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
+}
+
+// ownedPaths returns the answer to a query. Without one it asks for it in the plan, and returns nil.
+func (p *Planner) ownedPaths(q state.OwnedQuery) *state.OwnedAnswer {
+	answer := lists.Pointer(p.cluster.Observed.Owned, func(a *state.OwnedAnswer) bool {
+		return a.Backup == q.Backup && a.Outer.Name == q.Outer.Name && slices.Equal(a.Parts, q.Parts)
+	})
+	if answer == nil {
+		p.plan.OwnedQueries = append(p.plan.OwnedQueries, q)
+	}
+	return answer
+}
+
+func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *cluster.Unmet {
+	return &cluster.Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "restore the applications' files in " + outer.Path},
+		Reason: words.Sentence(fmt.Sprintf("%s of backup %s can't be read: %s", outer.ID(), b.ID, why)),
+		Remedy: "Fix that, or name another backup. To keep the current files, add -exclude=" + words.Argument(outer.ID())}
+}
+
+// chosenPaths returns the outermost of the chosen paths. A project's folder gives way to the paths in it if one of those
+// is excluded, or if another application has moved in since the backup.
+func (p *Planner) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
+	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return state.NamedBy(p.in.Exclude, outer.InnerID(o.Path)) })
+	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
+		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
+		overlaps := func(e state.OwnedPath) bool {
+			return state.Within(o.Path, e.Path) || o.IsFolder && state.Within(e.Path, o.Path)
+		}
+		isForeign := func(l state.OwnedPath) bool {
+			return state.Within(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
+		}
+		switch {
+		case slices.ContainsFunc(excluded, overlaps):
+			return false
+		case state.NamedBy(choice.named, outer.InnerID(o.Path)):
+			return true
+		case slices.ContainsFunc(choice.replaced, isOwner):
+			return !o.IsFolder || !slices.ContainsFunc(live, isForeign)
+		}
+		return slices.ContainsFunc(choice.filled, isOwner) && outer.IsSeparable(o) && p.cluster.Presence(b, outer.Inner(o)) == state.Absent
+	}))
+}
+
+// withGoneInner returns a backup with the inner sources that -only names, and with those that are gone of the
+// applications whose services or containers are asked for. A directory that is gone comes back whole.
+func (p *Planner) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*lineage.Candidate, *cluster.Unmet) {
+	filled := lists.Map(lists.Filter(objects, func(s state.Spec) bool { return isService(s) && !excluded(p.in.Exclude, s) }), ownerOf)
+	for _, held := range c.Backup.Containers {
+		isAskedFor := slices.Contains(p.in.Only, PartMissing) || state.NamedBy(p.in.Only, held.ID())
+		if isAskedFor && !state.NamedBy(p.in.Exclude, held.ID()) && !state.NamedBy(p.in.Exclude, ApplicationPrefix+held.Application) {
+			filled = append(filled, held.Application)
+		}
+	}
+	isGone := func(outer state.BackupData) bool { return p.cluster.Presence(c.Backup, outer) == state.Absent }
+	with, _, u := p.withInner(c, innerChoice{named: p.in.Only, filled: filled, isWhole: isGone})
+	return with, u
+}
+
+func isInner(b *state.Backup, id string) bool {
+	return b.Source(id) != nil && b.Source(id).Inside != nil
+}
+
+// addGoneInner is withGoneInner for a restore of objects.
+func (b *objectsBack) addGoneInner() (u *cluster.Unmet) {
+	objects, _ := askedObjects(b.in.Only, b.in.Exclude, b.parts)
+	if slices.Contains(b.in.Only, PartMissing) {
+		objects = b.parts.Held
+	}
+	b.from, u = b.withGoneInner(b.from, objects)
+	return u
+}
+
+// divideDirectories lets the applications' own paths stand for the directories that they share with others.
+func (b *rollback) divideDirectories() (u *cluster.Unmet) {
+	users := b.heldUsers()
+	isWhole := func(outer state.BackupData) bool {
+		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool { return applications.MountsWhole(a.Mounts, outer.Path) })
+		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
+	}
+	b.from, b.divided, u = b.withInner(b.from, innerChoice{named: b.only, replaced: b.names, isWhole: isWhole})
+	return u
+}
+
+// hasOtherUsers reports whether an application that is not rolled back uses a declared directory.
+func (b *rollback) hasOtherUsers(outer state.BackupData) bool {
+	place, _ := b.cluster.PlaceOf(b.from.Backup, outer)
+	isOther := func(name string) bool { return !b.wantsApplication(name) }
+	return slices.ContainsFunc(place.Applications, isOther) || slices.ContainsFunc(b.cluster.Observed.Swarm.Applications, func(a state.Application) bool {
+		return usesSource(&a, outer, place) && isOther(b.cluster.ApplicationOf(a.Name))
+	})
+}
