@@ -109,7 +109,7 @@ func (p *planner) checkTaken(m *cluster.Move) {
 			p.refuseMove(m, fmt.Sprintf("%s has a container %s already", name, c.Name), "Remove or rename it.")
 		}
 	}
-	for _, d := range p.cluster.SourcesOf(m.Block) {
+	for _, d := range p.cluster.MovableSources(m) {
 		others := lists.Filter(d.Applications, func(application string) bool { return !slices.Contains(m.Applications, application) })
 		switch {
 		case !slices.Contains(m.Sources, d.ID()):

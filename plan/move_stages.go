@@ -107,7 +107,7 @@ func (s staging) limitToLast(n *cluster.Need, m *cluster.Move) {
 	var sources []*cluster.Source
 	for _, d := range s.cluster.SourcesOf(m.Block) {
 		own := *d
-		isMoved := slices.Contains(s.move.Sources, d.ID())
+		isMoved := slices.Contains(s.move.StoredSources(), d.ID())
 		hasCommands := d.Before != nil || d.After != nil || len(d.Quiesce) > 0
 		switch {
 		case isMoved && hasCommands:
@@ -151,11 +151,16 @@ func (s staging) redirected() data.Restore {
 		}
 	}
 	s.cluster.Redirect(s.move.Successors())
+	c, unread := s.restores.WithInner(c, s.move.Inner)
+	if lacking := slices.DeleteFunc(slices.Clone(s.move.Inner), c.Backup.Holds); unread == nil && len(lacking) > 0 && s.move.Backup != "" {
+		s.refuse(diag.MoveUnfit, words.Some(lacking)+" can't be restored apart from "+words.Some(s.move.Divided), "Move all applications that use that directory.")
+		return data.Restore{}
+	}
 	list, u := s.data.Restorable(c, func(id string) bool {
 		held := c.Backup.Source(id)
 		return slices.Contains(s.move.Sources, id) && !held.Shared && (!held.Missing || s.move.Backup != "")
 	})
-	if u != nil {
+	if u = cmp.Or(unread, u); u != nil {
 		s.unmet(*u)
 		return data.Restore{}
 	}
@@ -250,7 +255,7 @@ func (s staging) copyAhead() {
 	for _, n := range s.targets() {
 		work := AheadWork{Pulls: s.pulls(n, r.From.Backup)}
 		for _, d := range r.List {
-			if d.Node == n {
+			if d.Node == n && d.Held.Inside == nil {
 				work.Copies = append(work.Copies, DataRestore{Kind: d.Held.Kind, Name: d.Held.Name, Volume: d.Place.Volume, Path: d.Place.Path})
 			}
 		}

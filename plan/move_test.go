@@ -74,6 +74,15 @@ func TestCutOver(t *testing.T) {
 			storage.Containers = append(storage.Containers, c)
 		}
 	}
+	inPanel := func(others string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			web := in.State.Swarm.Application("shop_web")
+			web.Mounts = append(web.Mounts, bindMounts("/etc/panel/shop")...)
+			onWorker(state.LocalContainer{Name: "panel", Running: true, Mounts: bindMounts("/etc/panel")})(in)
+			onWorker(state.LocalContainer{Name: "other", Running: true, Mounts: bindMounts(others)})(in)
+			in.State.Host("w1").Storage.Paths = []state.LocalPath{{Path: "/etc/panel", Kind: state.PathDirectory}, {Path: "/etc/panel/shop", Kind: state.PathDirectory}}
+		}
+	}
 	for name, c := range map[string]struct {
 		config      string
 		edit        func(*plan.Input)
@@ -97,8 +106,10 @@ func TestCutOver(t *testing.T) {
 			}},
 		"a writer of another application": {config: taken, code: "RQ290", says: "volume.shop_files also belongs to importer",
 			edit: onWorker(state.LocalContainer{Name: "importer", Running: true, Mounts: []state.DataMount{{Type: state.MountVolume, Source: "shop_files"}}})},
-		"interrupted in the stop":  {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},
-		"interrupted in the start": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, retire-old w1", says: "stays open"},
+		"a folder in a panel's directory":  {config: taken, steps: "catch-up m2, stop-old w1, start-new m2, retire-old w1", says: "Stops 1 service (shop_web)", edit: inPanel("/etc/panel")},
+		"a folder that another mounts too": {config: taken, code: "RQ290", says: "directory./etc/panel/shop also belongs to other", edit: inPanel("/etc/panel/shop")},
+		"interrupted in the stop":          {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStopping}), steps: "go-back w1, " + all},
+		"interrupted in the start":         {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true}), steps: "start-new w2, retire-old w1", says: "stays open"},
 		"interrupted in a return": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveReturning, HasStarted: true}),
 			steps: "go-back w1, " + all, code: "RQ152", says: "What was written on w2"},
 		"a recovery without some data": {config: replaced, edit: interrupted(state.Move{Phase: state.MoveStarting, HasStarted: true, LacksData: true}),

@@ -82,6 +82,9 @@ func (t *Tree) compare() (isSame bool, _ error) {
 // HasChanged reports whether the last step has found the tree changed since it was observed.
 func (t *Tree) HasChanged() bool { return len(t.differing) > 0 }
 
+// ChangedPaths returns the paths that the last step has found changed, relative to the top.
+func (t *Tree) ChangedPaths() []string { return slices.Collect(maps.Keys(t.differing)) }
+
 // Step is one try to get a tree as it is at one moment.
 type Step struct {
 	// Into is the directory for the copies. With "" the tree is only compared.

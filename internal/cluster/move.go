@@ -181,7 +181,7 @@ func (m *Move) CanRead(d *Source) bool {
 
 func (c *Cluster) addMovedSources(m *Move) {
 	successors := m.Successors()
-	for _, d := range c.SourcesOf(m.Block) {
+	for _, d := range c.MovableSources(m) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
 		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
 		switch {
@@ -190,6 +190,10 @@ func (c *Cluster) addMovedSources(m *Move) {
 			m.Behind = append(m.Behind, d.ID())
 		default:
 			m.Sources, m.Users = append(m.Sources, d.ID()), append(m.Users, d.Applications...)
+			if d.Found && d.origin.ID() != d.ID() {
+				m.Divided = lists.AppendNew(m.Divided, d.origin.ID())
+				m.Inner = append(m.Inner, d.ID())
+			}
 			if !d.Found && len(d.Exclude) > 0 {
 				m.Behind = append(m.Behind, words.List(d.Exclude)+" in "+d.ID())
 			}
@@ -244,7 +248,7 @@ func (c *Cluster) addMovedContainers(m *Move, block schema.Backup) {
 
 // WritesToMoved reports whether a container of a node may write to data that move.
 func (c *Cluster) WritesToMoved(m *Move, node string, o state.LocalContainer) bool {
-	return slices.ContainsFunc(c.SourcesOf(m.Block), func(d *Source) bool {
+	return slices.ContainsFunc(c.MovableSources(m), func(d *Source) bool {
 		writes := func(mount state.DataMount) bool {
 			isSame := mount.Source == cmp.Or(d.Volume, d.Path) || d.Path != "" && state.Within(mount.Directory(), d.Path)
 			return isSame && !mount.ReadOnly

@@ -167,15 +167,17 @@ func usersAmong(list []container.Summary, p Place, names map[string]string) (use
 type Writer struct {
 	ID, Name               string
 	IsTask, HasHealthCheck bool
+	Paths                  []string // of the host, through which it may write there
 }
 
 // Writers returns the Users that may write.
 func (c *Client) Writers(ctx context.Context, name, place string, beside Beside) (writers []Writer, err error) {
 	list, err := c.mounters(ctx, place, beside)
 	for _, s := range list {
-		if slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool { return m.RW && uses(m, name, place) }) {
+		if mounts := lists.Filter(s.Mounts, func(m container.MountPoint) bool { return m.RW && uses(m, name, place) }); len(mounts) > 0 {
 			writers = append(writers, Writer{ID: s.ID, Name: strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/"),
-				IsTask: s.Labels[labelServiceName] != "", HasHealthCheck: strings.Contains(s.Status, "health")})
+				IsTask: s.Labels[labelServiceName] != "", HasHealthCheck: strings.Contains(s.Status, "health"),
+				Paths: lists.Map(mounts, func(m container.MountPoint) string { return m.Source })})
 		}
 	}
 	return writers, err

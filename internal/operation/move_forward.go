@@ -97,7 +97,7 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, id := range m.Sources {
+	for _, id := range m.StoredSources() {
 		if d := b.Source(id); d == nil || d.Missing {
 			return "", fmt.Errorf("the last backup lacks %s", id)
 		} else if d.Changed || d.Busy {
@@ -120,7 +120,7 @@ func (c *cutOver) refuseUnsaved(m *state.Move, name string, cause error) error {
 		return cause
 	}
 	for _, d := range cluster.Join(c.before.cfg, c.before.seen).SourcesOf(m.Block) {
-		isMoved := d.Shared || slices.Contains(m.Sources, d.ID())
+		isMoved := d.Shared || slices.Contains(m.StoredSources(), d.ID())
 		if isMoved && slices.Contains(slices.Concat(d.Services, d.Containers), name) {
 			return diag.Diagnostic{Severity: diag.Error, Code: diag.MoveFailed, Summary: cause.Error(),
 				Remedy: "If requeen can't log in to it, give it appendonly yes, or stop it yourself before the move."}

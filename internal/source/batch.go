@@ -71,11 +71,12 @@ type item struct {
 	place           dataPlace
 	databases       []foundDatabase
 	stores          stores
-	census          *census // of the helper's last walk
-	isTree          bool    // restic reads its files
-	hasDatabase     bool    // which needs one moment, whatever the configuration says
-	mayHaveDatabase bool    // one that did not run may start
-	hasChanged      bool    // since it was observed
+	census          *census  // of the helper's last walk
+	isTree          bool     // restic reads its files
+	hasDatabase     bool     // which needs one moment, whatever the configuration says
+	mayHaveDatabase bool     // one that did not run may start
+	hasChanged      bool     // since it was observed
+	changed         []string // the paths that have, of a shared directory
 	vanished        string
 	beside          *item // its liveFiles, where it has become a stream
 }
@@ -209,7 +210,7 @@ const entrySize = 1792
 func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (observed, error) {
 	d := &it.out.Data
 	d.TakenAt = b.doors.Now().UTC()
-	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles}})
+	a, err := b.helper.call(ctx, request{Observe: &observeRequest{Folder: it.folder.Name, Source: files, MayShrink: it.req.MayShrinkFiles, Owned: d.Owned}})
 	if err != nil {
 		return a.Observed, it.failed(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/imagetar"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // requeen and "host-helper read" are the same program, and exchange gob over the helper's standard input and output.
@@ -38,6 +39,7 @@ type observeRequest struct {
 	Folder    string
 	Source    host.DataSource
 	MayShrink []string // patterns of files
+	Owned     []state.OwnedPath
 }
 
 type spoolRequest struct {
@@ -80,7 +82,8 @@ type located struct {
 
 type treeAnswer struct {
 	IsStill, IsTooSlow bool
-	HasChanged         bool // since it was observed
+	HasChanged         bool     // since it was observed
+	Changed            []string // the paths that have, of a shared directory
 	Error, CopyError   string
 	Size               changes.Size
 	Census             *census

@@ -167,7 +167,7 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 	candidates := map[string]bool{}
 	s, own := place.Source(), &hostTree{place: place}
 	s.BeginCount = func() func(changes.File) {
-		own.counter = newFileCounter(q.MayShrink)
+		own.counter = newFileCounter(q.MayShrink, q.Owned...)
 		return own.counter.addFile
 	}
 	s.Visit = func(relative string) {
@@ -292,7 +292,10 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 			case err != nil:
 				a.Error = err.Error()
 			}
-			a.HasChanged = h.tree(folder).HasChanged()
+			t := h.tree(folder)
+			if a.HasChanged = t.HasChanged(); len(t.counter.census.Owned) > 0 {
+				a.Changed = t.ChangedPaths()
+			}
 		})
 	}
 	settling.Wait()

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -22,6 +23,7 @@ const oldFileAge = 7*24*time.Hour + 12*time.Hour
 // census is what the files of a source show, for the comparison with its last good copy.
 type census struct {
 	Lasting     state.Lasting
+	Owned       map[string]state.Lasting // by state.OwnedPath.Path
 	Instances   []state.Instance
 	HasDatabase bool // also one without an identifier
 }
@@ -30,6 +32,10 @@ type census struct {
 func (c *census) describe(d *state.BackupData) {
 	if c != nil {
 		d.Lasting, d.Instances = &c.Lasting, c.Instances
+		d.Owned = slices.Clone(d.Owned)
+		for i, o := range d.Owned {
+			d.Owned[i].Lasting = new(c.Owned[o.Path])
+		}
 		d.MayShrink = d.MayShrink || d.HasLogOrCacheName() && !c.HasDatabase
 	}
 }
@@ -45,8 +51,12 @@ type fileCounter struct {
 	identifying []string                // of a walk: the files that finder still needs
 }
 
-func newFileCounter(mayShrink []string) *fileCounter {
-	return &fileCounter{mayShrink: mayShrink, linked: map[changes.FileID]bool{}, census: census{Lasting: state.Lasting{Rule: ruleMark(mayShrink)}}}
+func newFileCounter(mayShrink []string, owned ...state.OwnedPath) *fileCounter {
+	sizes := map[string]state.Lasting{}
+	for _, o := range owned {
+		sizes[o.Path] = state.Lasting{}
+	}
+	return &fileCounter{mayShrink: mayShrink, linked: map[changes.FileID]bool{}, census: census{Owned: sizes, Lasting: state.Lasting{Rule: ruleMark(mayShrink)}}}
 }
 
 // count notes a regular file, and reports whether it may hold a database's identifier. Several goroutines may call it.
@@ -61,6 +71,11 @@ func (c *fileCounter) count(f changes.File) (mayIdentify bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.census.HasDatabase = c.census.HasDatabase || isOfDatabase
+		for p := f.Path; len(c.census.Owned) > 0 && p != path.Dir(p); p = path.Dir(p) {
+			if size, isOwned := c.census.Owned[p]; isOwned {
+				c.census.Owned[p] = state.Lasting{Files: size.Files + 1, Bytes: size.Bytes + f.Size}
+			}
+		}
 		if !c.linked[f.Linked] { // an archive has its content once, too
 			c.census.Lasting.Files++
 			c.census.Lasting.Bytes += f.Size

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"time"
 
@@ -75,24 +76,60 @@ func (m *moment) settle(ctx context.Context) {
 	if !slices.ContainsFunc(m.items, needsMoment) { // they are to be read live, and their stores are idle
 		return
 	}
-	containers, spared, err := m.writers(ctx)
+	// A shared directory joins many applications in one moment. The idle ones are paused only if that does not suffice.
+	isShared := slices.ContainsFunc(m.items, func(it *item) bool { return len(it.req.Source.Owned) > 0 })
+	err := m.settlePaused(ctx, aside, isShared)
+	if err == nil && isShared && len(m.moving) > 0 {
+		err = m.settlePaused(ctx, aside, false)
+	}
+	for _, it := range m.moving {
+		it.markFlawed(cmp.Or(err, errUnpausedWriter))
+	}
+}
+
+// settlePaused sets the last changes aside while all writers are paused, or only those whose files have changed.
+func (m *moment) settlePaused(ctx context.Context, aside settleRequest, onlyBusy bool) error {
+	containers, spared, err := m.writers(ctx, onlyBusy)
 	if len(spared) > 0 || len(containers) == 0 { // a writer goes on anyway, so a quiet instant has to do
 		for range triesWithoutPause {
 			if m.step(ctx, aside) {
-				return
+				return nil
 			}
 		}
 	}
 	if err == nil {
-		aside.IsPaused = len(containers) > 0 && len(spared) == 0
+		aside.IsPaused = len(containers) > 0 && len(spared) == 0 && !onlyBusy
 		err = m.pause(ctx, containers, aside)
 	}
 	if err == nil && len(spared) > 0 {
 		err = fmt.Errorf("it changes all the time, and %s is not paused: with its health check a proxy would drop its route", words.List(spared))
 	}
-	for _, it := range m.moving {
-		it.markFlawed(cmp.Or(err, errUnpausedWriter))
+	return err
+}
+
+// busyAmong returns the writers of an item that has changed. In a shared directory those are the ones with the
+// innermost mount around a changed path.
+func (it *item) busyAmong(writers []engine.Writer) (busy []engine.Writer) {
+	if it.hasChanged && len(it.changed) == 0 {
+		return writers
 	}
+	byMount := map[string][]engine.Writer{}
+	for _, w := range writers {
+		for _, p := range w.Paths {
+			byMount[p] = append(byMount[p], w)
+		}
+	}
+	isBusy := map[string]bool{}
+	for _, changed := range it.changed {
+		p := path.Join(it.place.path, changed)
+		for byMount[p] == nil && p != path.Dir(p) {
+			p = path.Dir(p)
+		}
+		if !isBusy[p] {
+			isBusy[p], busy = true, append(busy, byMount[p]...)
+		}
+	}
+	return busy
 }
 
 var errUnpausedWriter = errors.New("it has changed while its containers on this node were paused. If a program of the host or of " +
@@ -107,7 +144,9 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 	list := m.items
 	m.items, m.moving = nil, nil
 	for i, it := range list {
-		it.hasChanged = err == nil && a.Trees[i].HasChanged
+		if it.hasChanged, it.changed = err == nil && a.Trees[i].HasChanged, nil; it.hasChanged {
+			it.changed = a.Trees[i].Changed
+		}
 		switch {
 		case err != nil:
 			it.err = err
@@ -130,11 +169,14 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 // writers returns the IDs of the containers to pause, and the names of those that are spared. Docker calls a
 // container unhealthy from a pause until its next probe. The swarm keeps such a task, but a proxy drops the route of
 // any other container, so only a database or a busy store is worth that.
-func (m *moment) writers(ctx context.Context) (containers, spared []string, err error) {
+func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared []string, err error) {
 	names := map[string]string{}
 	for _, it := range m.items {
 		err := m.doors.OnEngine(ctx, m.node, askLimit, func(ctx context.Context, c *engine.Client) error {
 			writers, err := c.Writers(ctx, it.req.Source.Volume, it.place.path, m.beside(it.req))
+			if onlyBusy {
+				writers = it.busyAmong(writers)
+			}
 			for _, w := range writers {
 				if names[w.ID] = w.Name; it.hasDatabase || w.IsTask || !w.HasHealthCheck {
 					containers = lists.AppendNew(containers, w.ID)

@@ -96,7 +96,7 @@ func (r *Reader) storePlace(ctx context.Context, req ports.DataRequest, place da
 	if place.head != nil {
 		whole = io.MultiReader(place.head, stream)
 	}
-	counter := newFileCounter(req.MayShrinkFiles)
+	counter := newFileCounter(req.MayShrinkFiles, d.Owned...)
 	listed := archive.NewFileListing(whole, counter.addEntry)
 	out.Object, err = repo.PutAhead(ctx, req.ID, state.DataArchive(d.Kind, d.Name), listed, func(n int64) {
 		progress(ports.StoreProgress{Stage: "data", Bytes: n})

@@ -46,6 +46,10 @@ type Move struct {
 	Services   []MovedService   `json:"services,omitempty"`   // that are stopped, or get other constraints
 	Containers []MovedContainer `json:"containers,omitempty"` // outside the swarm
 	Sources    []string         `json:"sources,omitempty"`    // the IDs of the volumes and directories
+	// Inner are those of Sources that lie in shared directories.
+	Inner []string `json:"inner,omitempty"`
+	// Divided are the IDs of those directories.
+	Divided []string `json:"divided,omitempty"`
 }
 
 // MovedNode is a node that applications leave, as it was before.
@@ -144,6 +148,11 @@ func (m *Move) Targets() []string {
 
 // ReplacesNodes reports whether nodes leave a swarm that stays.
 func (m *Move) ReplacesNodes() bool { return !m.Whole && len(m.Applications) == 0 }
+
+// StoredSources returns the IDs under which a backup holds the data that move.
+func (m *Move) StoredSources() []string {
+	return slices.DeleteFunc(slices.Concat(m.Sources, m.Divided), func(id string) bool { return slices.Contains(m.Inner, id) })
+}
 
 // Stopped returns the services that lose their tasks for the move.
 func (m *Move) Stopped() []MovedService {

@@ -64,7 +64,8 @@ func (d BackupData) innerName(relative string) string {
 
 // Inner returns an owned path of a directory, whose Path is set, as a source.
 func (d BackupData) Inner(o OwnedPath) BackupData {
-	inner := d.Narrowed(d.innerName(o.Path), Inside{Source: d.Name, Path: o.Path, File: o.File, Files: o.Files, Bytes: o.Bytes})
+	isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
+	inner := d.For(isOwner).Narrowed(d.innerName(o.Path), Inside{Source: d.Name, Path: o.Path, File: o.File, Files: o.Files, Bytes: o.Bytes})
 	inner.Application, inner.OtherApplications = o.Applications[0], slices.Concat(o.Applications[1:], o.Neighbours)
 	return inner
 }

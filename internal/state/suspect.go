@@ -71,6 +71,10 @@ func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted f
 	for i := range marked {
 		d := &marked[i]
 		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
+		d.Owned = slices.Clone(d.Owned)
+		for i := range d.Owned {
+			d.Owned[i].Shrunk = false
+		}
 		last := h.last(d.ID(), func(*BackupData) bool { return true })
 		crashing := h.crashingDatabase(d, cmp.Or(last, &BackupData{}))
 		if d.Missing || d.Kind == DataImage {

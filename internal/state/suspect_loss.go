@@ -77,12 +77,8 @@ func (h history) markLoss(d *BackupData) {
 				d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
 			}
 		}
-		was, now := sizesOf(c.BackupData, d)
-		// A database shrinks when it is compacted. Its size matters only where other files may have been lost.
-		isOnlyDatabase := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Directory == "." })
-		isJudgedByRows := isCounted && (isOnlyDatabase || now.Files >= was.Files) && reported.ShrunkFrom == 0
-		if d.Suspect == "" && !isJudgedByRows {
-			if d.Suspect = lossWords(was, now, reported.ShrunkFrom > 0); d.Suspect != "" {
+		if d.Suspect == "" {
+			if d.Suspect = d.lostFiles(c.BackupData, reported, isCounted); d.Suspect != "" {
 				d.ShrunkFrom = max(c.Bytes, 1)
 			}
 		}

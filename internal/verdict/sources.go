@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
@@ -67,7 +68,9 @@ func applicationsOf(d *state.BackupData) []string {
 func (j *judge) source(n *cluster.Need, s source) {
 	isNew := j.isNewSource(n, s)
 	if !isNew || s.good != nil {
-		j.holds(s.applications, s.id, s.good)
+		for _, name := range s.applications {
+			j.holds([]string{name}, s.id, s.goodFor(name))
+		}
 	} else { // the application did not have it at the time of its other copies
 		for _, name := range s.applications {
 			j.application(name).isTaken = true
@@ -84,6 +87,18 @@ func (j *judge) source(n *cluster.Need, s source) {
 	if s.newest != nil {
 		j.doubts(n, s, s.newest.Source(s.id))
 	}
+}
+
+func copyFor(d *state.BackupData, application string) *state.BackupData {
+	return d.For(func(name string) bool { return name == application })
+}
+
+// goodFor returns the newest backup with a copy that is good for one application, or nil.
+func (s source) goodFor(application string) *state.Backup {
+	if s.newest != nil && !s.newest.IsDamaged(s.id) && copyFor(s.newest.Source(s.id), application).Grade().IsGood() {
+		return s.newest
+	}
+	return s.good
 }
 
 // isNewSource reports whether a found source has appeared since the newest backup, and the next one can take it.
@@ -124,7 +139,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		j.flaws = append(j.flaws, f)
 	}
 	if d.IsSuspect() {
-		add(Flaw{Kind: Suspect, Applications: s.applications, Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d, s.good)})
+		add(Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(d, name).IsSuspect() }), Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d, s.good)})
 	}
 	if s.newest.IsDamaged(s.id) {
 		add(Flaw{Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id}, cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow})
@@ -158,7 +173,11 @@ func suspectRemedy(d *state.BackupData, good *state.Backup) string {
 	if good != nil && good.ID != cmp.Or(d.LostSince, good.ID) { // the loss began before the last good copy
 		from = d.LostSince
 	}
-	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=" + from + " -only=" + words.Argument(d.ID())
+	parts := d.ID()
+	if shrunk, outer := d.ShrunkPaths(), (state.BackupData{Name: d.Name, Path: d.Subject()}); len(shrunk) > 0 {
+		from, parts = d.LostSince, strings.Join(lists.Map(shrunk, func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
+	}
+	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=" + from + " -only=" + words.Argument(parts)
 	if d.HasLostRows() {
 		restore = "To see the tables: requeen backup rows. " + restore
 	} else if len(d.Crashing) > 0 {

@@ -31,7 +31,8 @@ type Application struct {
 	State State  `json:"state"` // protected, at-risk, not-protected or left-out
 	// AsOf is the time of the oldest of its parts' last good copies. It is absent where a part has no good copy.
 	AsOf time.Time `json:"as_of,omitzero"`
-	// Bytes is the size of its sources in their last good copies, before compression. A shared source counts for each user.
+	// Bytes is the size of its sources in their last good copies, before compression. A shared source counts for each user,
+	// and a path inside a shared directory for its owner.
 	Bytes int64 `json:"bytes,omitempty"`
 	// Sources are its volumes, directories, images and dumps that a backup takes.
 	Sources []Copy `json:"sources,omitempty"`
@@ -142,11 +143,11 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	held := Copy{Source: source}
 	if good != nil {
 		held.BackupID, held.takenAt = good.ID, good.TakenAt
-		if d := good.Source(source); d != nil {
-			held.bytes = d.Bytes
-		}
 	}
 	for _, name := range names {
+		if good != nil && good.Source(source) != nil {
+			held.bytes = good.Source(source).BytesOf(name)
+		}
 		a := j.application(name)
 		a.isTaken = true
 		switch known := lists.Pointer(a.Sources, func(c *Copy) bool { return c.Source == source }); {

@@ -97,6 +97,11 @@ func (p *Planner) dataSource(d *cluster.Source) document.DataSource {
 	if len(d.Applications) > 0 {
 		s.Application, s.OtherApplications = d.Applications[0], append([]string(nil), d.Applications[1:]...)
 	}
+	for _, o := range d.Owned {
+		if d.Found && !o.IsFolder { // a panel clones a project's folder anew for each deployment
+			s.Owned = append(s.Owned, state.OwnedPath{Path: o.Path, Applications: o.Applications})
+		}
+	}
 	if d.IsAutomatic {
 		s.Services, s.Containers, s.Databases = slices.Clone(d.Services), slices.Clone(d.Containers), slices.Clone(d.Databases)
 	}

@@ -65,7 +65,8 @@ func (p *Planner) latestOfApplications() (*lineage.Candidate, string) {
 // flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
 func (p *Planner) flawedCopies(b *state.Backup) (ids []string) {
 	for _, held := range b.Data {
-		if b.Grade(held.ID()).IsTrusted() || state.NamedBy(p.in.Exclude, held.ID()) {
+		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.wantsApplication).Grade().IsTrusted()
+		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.in.Exclude, held.ID()) {
 			continue
 		}
 		place, _ := p.cluster.PlaceOf(b, held) // a manifest names no application of a declared source

@@ -1,0 +1,19 @@
+package source
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/lists"
+)
+
+func TestOnlyTheOwnersOfChangedFilesAreBusy(t *testing.T) {
+	writers := []engine.Writer{{Name: "panel", Paths: []string{"/srv"}}, {Name: "wiki", Paths: []string{"/srv/wiki"}}, {Name: "blog", Paths: []string{"/srv/wiki2"}}}
+	for changed, want := range map[string]string{"": "", "wiki wiki/a/b": "wiki", "wiki2/a .": "blog panel"} {
+		it := item{place: dataPlace{path: "/srv"}, hasChanged: changed != "", changed: strings.Fields(changed)}
+		if got := strings.Join(lists.Map(it.busyAmong(writers), func(w engine.Writer) string { return w.Name }), " "); got != want {
+			t.Errorf("changes of %q pause %q, want %q", changed, got, want)
+		}
+	}
+}
