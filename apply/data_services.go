@@ -18,7 +18,7 @@ import (
 
 // serviceShape is what a port is told of a service.
 func (t *task) serviceShape(name string) Shape {
-	s := Shape{Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Token: t.highestLock(), Through: t.through(), Engines: t.answeringEngines(), Service: name, Scale: t.journal.Rested[name]}
+	s := Shape{Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Token: t.highestLock(), Through: t.through(), Engines: t.engineNodes(), Service: name, Scale: t.journal.Rested[name]}
 	if t.step.Data == nil { // the data are restored, and are on its own nodes
 		return s
 	}
@@ -28,16 +28,6 @@ func (t *task) serviceShape(name string) Shape {
 		}
 	}
 	return s
-}
-
-// answeringEngines returns the nodes whose engines answered at the last observation.
-func (t *task) answeringEngines() (nodes []string) {
-	for _, h := range t.seen.Hosts {
-		if h.Engine.Answered == state.Present {
-			nodes = append(nodes, h.Name)
-		}
-	}
-	return nodes
 }
 
 // tellService has an effect on a service through those managers that may take it.
