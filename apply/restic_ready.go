@@ -94,10 +94,11 @@ func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
 	if r == nil {
 		return state.StoredObject{}
 	}
+	source, _ := state.SplitRenamed(sourceOf(s))
 	for i := range r.Backups {
 		for _, o := range r.Backups[i].Stored {
 			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {
-				if held := r.Backups[i].Source(sourceOf(s)); held != nil {
+				if held := r.Backups[i].Source(source); held != nil {
 					o.Snapshot = o.Snapshot.Of(*held)
 				}
 				return o

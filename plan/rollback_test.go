@@ -165,10 +165,6 @@ func TestRollback(t *testing.T) {
 		"only an unknown image":                   {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
 		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},
 		"a panel's directory that was not opened": {edit: inPanel("/etc/panel/shop/files", "/etc/panel"), says: "RQ281 blog also uses directory./etc/panel"},
-		"a removed application": {only: "application.wiki", says: "An older backup has its data: -restore=2025", edit: func(in *plan.Input) {
-			withNewer(func(*state.Backup) {})(in)
-			backup(in).Data[1].Application = "wiki"
-		}},
 		"a directory of an application that is down": {says: "RQ281 wiki also uses directory./etc/panel", edit: func(in *plan.Input) {
 			inPanel("/etc/panel", "/srv/blog")(in)
 			backup(in).Source("directory./etc/panel").OtherApplications = []string{"wiki"}

@@ -18,7 +18,7 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 	cmd.Flags().StringVar(&w.Restore, "restore", "", when+"restore the backup `ID`, or latest, or the newest before a time such as yesterday or 3d; recovery.allow must permit restore")
 	cmd.Flags().BoolVar(&w.CutOver, "cut-over", false, when+"stop the applications, and start them on the nodes that replace or take them")
 	cmd.Flags().StringVar(&w.Onto, "onto", "", "with -restore: restore on the manager `NODE` (default recovery.restore_onto, or the backup's own manager)")
-	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
+	cmd.Flags().StringSliceVar(&w.Only, "only", nil, "with -restore: restore only these `PARTS`: application.NAME rolls back its specs, images and data; swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, container.NAME (NAME@NODE where several nodes have one); volume.OLD=NEW and directory./OLD=/NEW restore into another place; or into a running swarm: secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME, missing (* is a wildcard)")
 	cmd.Flags().StringSliceVar(&w.Exclude, "exclude", nil, when+"don't restore these `PARTS` (names as in -only)")
 	cmd.Flags().BoolVar(&w.SkipBackup, "skip-backup", false, "with -only=application.NAME: make no backup first, so that no command undoes the rollback")
 	cmd.Flags().StringArrayVar(&w.Files, "files", nil, "with -restore and one volume or directory in -only: put only this file or folder back, and stop nothing; `PATH` begins at the top of that source; may be repeated")
@@ -34,6 +34,9 @@ func requestFlags(cmd *cobra.Command, w *operation.Request, when string) {
 // completeParts offers how the last of a list of parts may begin.
 func completeParts(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
 	before := typed[:strings.LastIndex(typed, ",")+1]
+	if strings.Contains(typed[len(before):], "=") {
+		return cobra.AppendActiveHelp(nil, "Type the new name or path, without its kind"), cobra.ShellCompDirectiveNoFileComp
+	}
 	list := []string{before + plan.PartSwarm, before + plan.PartMissing}
 	for _, kind := range slices.Concat(operation.DataKinds, []string{"application", "stack", "service", "secret", "config", "network"}) {
 		list = append(list, before+kind+".")

@@ -14,6 +14,9 @@ import (
 // A block that has its name wins: that of its own backup block, else that of another. A found source belongs where
 // its application works with it now, else on the successor of the node that it was read on.
 func (c *Cluster) PlaceOf(b *state.Backup, held state.BackupData) (place *Source, ok bool) {
+	if _, into := state.SplitRenamed(held.Name); into != "" {
+		return c.renamedPlace(held, into), true
+	}
 	var declared, found *Source
 	for _, s := range c.Sources {
 		switch {

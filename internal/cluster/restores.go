@@ -98,5 +98,10 @@ func (c *Cluster) CameWith(r *PendingRestore) bool {
 
 // IsPending reports whether an interrupted restore is still to bring a source back.
 func (c *Cluster) IsPending(source string) bool {
-	return slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.Contains(r.Sources, source) && !r.Ending })
+	fills := func(id string) bool {
+		kind, _, _ := strings.Cut(id, ".")
+		_, into := state.SplitRenamed(id)
+		return id == source || kind+"."+into == source
+	}
+	return slices.ContainsFunc(c.PendingRestores(), func(r *PendingRestore) bool { return slices.ContainsFunc(r.Sources, fills) && !r.Ending })
 }

@@ -215,6 +215,11 @@ type dataReader interface {
 
 // heldData is what the backup holds of the source, with all its fields.
 func heldData(ctx context.Context, repo dataReader, d ports.DataRestore) (held state.BackupData, stored state.StoredObject, err error) {
+	if old, into := state.SplitRenamed(d.Name); into != "" {
+		d.Name = old
+		held, stored, err = heldData(ctx, repo, d)
+		return held.WithoutPlace(), stored, err
+	}
 	if d.Inside != nil {
 		return innerData(ctx, repo, d)
 	}

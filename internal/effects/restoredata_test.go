@@ -55,6 +55,14 @@ func newShelf(t *testing.T) shelf {
 		Data: []state.BackupData{whole[0].Public()}}, map[string][]byte{state.DataObject: b.Bytes()}}
 }
 
+func TestAnotherVolumeGetsNoDriverOrLabels(t *testing.T) {
+	d := ports.DataRestore{Kind: "volume", Name: "pgdata=stage", Volume: "stage", Backup: "b1"}
+	held, _, err := heldData(t.Context(), newShelf(t), d)
+	if diff := cmp.Diff(state.Volume{Name: "stage", Driver: "local"}, volumeAsHeld(d, held)); err != nil || held.Name != "pgdata" || diff != "" {
+		t.Errorf("%+v, %v: %s", held, err, diff)
+	}
+}
+
 func TestHeldData(t *testing.T) {
 	want := ports.DataRestore{Kind: "volume", Name: "pgdata", Backup: "b1", ObjectSHA256: "aa"}
 	s := newShelf(t)

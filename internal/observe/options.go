@@ -42,6 +42,7 @@ type Options struct {
 	// it may then take to measure those that no backup lists; 0 measures nothing.
 	Storage  bool
 	SizeTime time.Duration
+	Paths    []string // that Storage also asks for
 	// Usage measures what each repository holds. That lists all its objects, which no plan or scheduled run should do.
 	Usage bool
 	// SeenRepositories is repository.Options.Seen.

@@ -28,7 +28,7 @@ func (l *look) storage(ctx context.Context, rows []row, s *state.State) {
 		return
 	}
 	listed := applications.NewestData(s.Cluster, s.OwnRepositories())
-	recorded := applications.RecordedPaths(s.Cluster, s.Repositories)
+	recorded := append(applications.RecordedPaths(s.Cluster, s.Repositories), l.o.Paths...)
 	for i := range rows {
 		r := &rows[i]
 		// An engine asks the swarm for its cluster volumes, and waits long where that has no leader.

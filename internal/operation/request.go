@@ -51,7 +51,7 @@ func (w Request) Check(noLock bool) error {
 	if err := checkLatest(w.Restore, "-restore="); err != nil {
 		return err
 	}
-	if err := cmp.Or(w.checkFiles(), w.checkParts()); err != nil {
+	if err := cmp.Or(w.checkFiles(), w.checkRenamed(), w.checkParts()); err != nil {
 		return err
 	}
 	others := w
@@ -165,12 +165,12 @@ func (w Request) checkParts() error {
 			named && name != "" && (slices.Contains(DataKinds, kind) || plan.IsObject(pattern))
 		renames := strings.Contains(part, "=")
 		mayRename := (kind == "secret" || kind == "config") && as != "" && !strings.ContainsAny(pattern, "*?[") && i < len(w.Only)
-		if known && bad == nil && (!renames || mayRename) {
+		if known && bad == nil && (!renames || mayRename || isVolumeOrDirectory(part)) {
 			continue
 		}
 		return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("%q is not a part of a backup", part),
 			Detail: "You can use the swarm, a volume, directory, image or container of the backup, or a single object of the swarm. requeen contacted nothing.",
-			Remedy: "use application.NAME, swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, container.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret or config. To see what a backup contains: requeen backup show"}
+			Remedy: "use application.NAME, swarm, volume.NAME, directory.NAME, directory./PATH, image.NAME, database.NAME, container.NAME, secret.NAME, config.NAME, network.NAME, service.NAME, stack.NAME or missing (-only). * is a wildcard; NAME@NODE picks the copy of one node; secret.OLD=NEW renames a secret, config, volume or directory. To see what a backup contains: requeen backup show"}
 	}
 	return w.partsFit()
 }

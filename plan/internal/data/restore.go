@@ -68,6 +68,10 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if d.Held.Node != d.Place.Node {
 		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
 	}
+	those := "those of"
+	if old, into := state.SplitRenamed(d.Held.ID()); into != "" {
+		moved, those = moved+", the copy of "+old, "those that "+old+" had"
+	}
 	id := p.Step(d.Node, document.RestoreVolume, risk, restoreDataTimeout, document.DataRestore{ID: r.ID, Backup: b.ID, Services: slices.Clone(d.Place.Quiesce),
 		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
@@ -96,8 +100,8 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		if p.in.Restore == "latest" {
 			unseen = p.builder.UnseenRepositories() + other
 		}
-		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by those of %s ago (%s). They are moved aside, not deleted%s",
-			where, d.Place.Node, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), unseen)
+		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
+			where, d.Place.Node, those, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), unseen)
 	default:
 		p.hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. To replace them: requeen plan -restore=%s -only=%s",
 			where, d.Place.Node, b.ID, d.Held.ID())

@@ -70,10 +70,15 @@ func (p *Planner) restoreDataAsked() {
 			Remedy: "Bring the swarm back first: requeen plan. Or restore the swarm together with its data: requeen plan -restore=" + c.Backup.ID})
 		return
 	}
+	c, u := p.withRenamed(c, p.in.Only)
+	if u != nil {
+		p.unmet(p.withHolder(*u, c.Backup))
+		return
+	}
 	c, unread := p.withGoneInner(c, nil)
 	list, u := p.data.Restorable(c, func(id string) bool { return p.wantsPart(id) || isInner(c.Backup, id) })
 	if u = cmp.Or(unread, u); u != nil {
-		p.unmet(*u)
+		p.unmet(p.withHolder(*u, c.Backup))
 		return
 	}
 	for i, d := range list {

@@ -115,7 +115,7 @@ func (p *Planner) AskedBackup() (*lineage.Candidate, string) {
 		}
 	}
 	if p.in.Restore == "latest" {
-		return p.NewestBackup(false)
+		return p.latestWithNamedData()
 	}
 	return p.backupByID(p.in.Restore)
 }

@@ -144,7 +144,7 @@ func (p *Planner) deletedEarlier(b *state.Backup) {
 		})
 	}
 	older := p.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
-	if older == nil {
+	if older == nil || len(p.earlierLosses) > 0 {
 		return
 	}
 	for _, d := range deleted(older.Backup) {
@@ -162,10 +162,10 @@ func (p *Planner) latestData() []string {
 	if p.in.Restore != "latest" || p.wantsPart(data.PartSwarm) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.in.Only), func(id string) bool {
+	return lists.Map(slices.DeleteFunc(slices.Clone(p.in.Only), func(id string) bool {
 		isContainer := strings.HasPrefix(id, state.ContainerPart+".")
 		return id == data.PartSwarm || IsObject(id) || isContainer || strings.Contains(id, "*") || !p.wantsPart(id)
-	})
+	}), storedName)
 }
 
 // latestHolding is the newest verified backup that holds all of the sources, and anything
@@ -184,9 +184,10 @@ func (p *Planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 			bar[id] = len(bars) - 1 // another branch may hold it
 		}
 	}
+	isHeldTogether := p.NewestUsable(p.hasNamedData) != nil // with the named containers
 	all := func(lowest int) func(*state.Backup) bool {
 		return func(b *state.Backup) bool {
-			return !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
+			return (!isHeldTogether || p.hasNamedData(b)) && !slices.ContainsFunc(sources, func(id string) bool { return !bars[max(bar[id], lowest)](b, id) })
 		}
 	}
 	best, why := p.latest(p.selector, all(whole), all(some)) // the second with one that was disturbed
@@ -198,6 +199,8 @@ func (p *Planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 	lacks := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bars[max(bar[id], some)](newest.Backup, id) })
 	switch {
 	case !newest.Backup.TakenAt.After(best.Backup.TakenAt):
+	case len(lacks) == 0 && !p.hasNamedData(newest.Backup):
+		p.noteLastHolder(best.Backup)
 	case len(lacks) == 0:
 		disturbed := slices.DeleteFunc(slices.Clone(sources), func(id string) bool { return bar[id] != whole || p.holdsGood(newest.Backup, id) })
 		p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old). In the newest one, %s, %s may be damaged: %s. To use that all the same: -restore=%[3]s",

@@ -18,8 +18,8 @@ type timed struct {
 	refusal *cluster.Unmet
 }
 
-// admits reports whether a backup is from before the time, if one is named.
-func (t timed) admits(b *state.Backup) bool { return t.typed == "" || b.Taken().Before(t.before) }
+// admits reports whether a backup is from before the named time, or from before the loss of the parts that are asked for.
+func (t timed) admits(b *state.Backup) bool { return t.before.IsZero() || b.Taken().Before(t.before) }
 
 // meansLatest reports whether requeen chooses the backup: nobody has named one by its ID.
 func (p *Planner) meansLatest() bool {

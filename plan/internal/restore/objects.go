@@ -147,12 +147,18 @@ func (p *Planner) restorePartsAsked() {
 		return
 	}
 	withData := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != data.PartSwarm && !IsObject(part) })
-	parts, u := p.partsToUse(goal, withData)
+	parts, u := p.partsToUse(goal)
+	if u == nil && p.in.Restore == "latest" && slices.Contains(p.in.Only, PartMissing) {
+		parts, u = p.partsWithMissing(goal, parts)
+	}
 	if u != nil {
 		p.unmet(*u)
 		return
 	}
 	from := p.candidateOf(parts)
+	if !withData && p.in.Restore == "latest" {
+		p.UsesOneBranch(from.Backup, p.OtherBranch())
+	}
 	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
 	if u := b.addGoneInner(); u != nil {
 		p.unmet(*u)
@@ -174,9 +180,15 @@ func (p *Planner) restorePartsAsked() {
 		p.unmet(*u)
 	case b.refused:
 	case len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0:
-		b.nothingToDo()
+		for _, h := range p.earlierLosses {
+			p.unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
+		}
+		if len(p.earlierLosses) == 0 {
+			b.nothingToDo()
+		}
 	default:
 		b.steps(r)
+		p.plan.Hazards = append(p.plan.Hazards, p.earlierLosses...)
 		b.warnOfDependencies(r)
 		b.warnOfPanels(r)
 		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
@@ -188,100 +200,6 @@ func (p *Planner) candidateOf(parts *state.Parts) *lineage.Candidate {
 	backups := p.cluster.Observed.Repository(parts.Repository).Backups
 	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
 	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
-}
-
-// mostSearched is how many backups are opened to find an object in.
-const mostSearched = 10
-
-// partsToUse are what was read of the backup that is asked for. Of latest that is the newest that
-// holds all that is named: a backup that was made after the loss lacks it.
-func (p *Planner) partsToUse(goal cluster.Goal, data bool) (*state.Parts, *cluster.Unmet) {
-	if data || p.in.Restore != "latest" {
-		c, why := p.AskedBackup()
-		if c == nil {
-			return nil, new(p.NoBackup(goal, why))
-		}
-		parts, u := p.opened(goal, c)
-		if u == nil {
-			_, nothing := askedObjects(p.in.Only, nil, parts)
-			u = p.holdsNot(goal, parts, nothing, "Backup "+parts.Backup+" does")
-			if older := p.olderWith(c.Backup); u != nil && older != nil {
-				u.Remedy = "If it was lost before that backup was made, name an older one with the data: -restore=" + older.ID + ". " + u.Remedy
-			}
-		}
-		return parts, u
-	}
-	var searched []string
-	var newest *state.Parts
-	var damaged *cluster.Unmet // of the newest backup that is
-	further := false
-	for {
-		c, why := p.latest(p.selector, func(b *state.Backup) bool { return !slices.Contains(searched, b.ID) })
-		if isExhausted := len(searched) > 0 && p.choice.IsAmbiguous(); why != "" && !isExhausted {
-			return nil, new(p.NoBackup(goal, why))
-		}
-		if further = c != nil && len(searched) == mostSearched; c == nil || further {
-			break
-		}
-		searched = append(searched, c.Backup.ID)
-		parts, u := p.opened(goal, p.FirstCopy(c))
-		if u != nil && (parts == nil || !parts.Damaged) {
-			return nil, u
-		}
-		if u != nil { // an older one may serve
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData, Text: u.Reason, Remedy: "An older backup is searched instead. To check this one: requeen backup verify " + c.Backup.ID})
-			if damaged == nil {
-				damaged = u
-			}
-			continue
-		}
-		_, nothing := askedObjects(p.in.Only, nil, parts)
-		if len(nothing) == 0 {
-			if newest != nil || damaged != nil {
-				p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(p.in.Only))
-			}
-			p.UsesOneBranch(c.Backup, p.OtherBranch())
-			return parts, nil
-		}
-		if newest == nil {
-			newest = parts
-		}
-	}
-	switch {
-	case newest == nil && damaged != nil:
-		return nil, damaged
-	case newest == nil:
-		_, why := p.NewestBackup(false)
-		return nil, new(p.NoBackup(goal, why))
-	}
-	_, nothing := askedObjects(p.in.Only, nil, newest)
-	who := "The newest backup, " + newest.Backup + ", does"
-	if len(searched) > 1 {
-		who = fmt.Sprintf("The %d newest backups do", len(searched))
-	}
-	u := p.holdsNot(goal, newest, nothing, who)
-	if p.choice.IsAmbiguous() {
-		u.Remedy = "A backup of another branch of the swarm may hold it: -restore=" + p.choice.Others[0].Backup.ID + ". " + u.Remedy
-	}
-	if further {
-		u.Remedy = "There are older ones. If it was lost earlier, name one of them (requeen backup list): -restore=ID. " + u.Remedy
-	}
-	return nil, u
-}
-
-// olderWith is the newest backup before another that holds the data which are asked for, too.
-func (p *Planner) olderWith(than *state.Backup) *state.Backup {
-	data := p.latestData()
-	if len(data) == 0 {
-		return nil
-	}
-	c := p.NewestUsable(func(b *state.Backup) bool {
-		return b.TakenAt.Before(than.TakenAt) && !slices.ContainsFunc(data, func(id string) bool { return !b.HoldsAny(id) })
-	})
-	if c == nil {
-		return nil
-	}
-	return c.Backup
 }
 
 // opened is what was read of a backup, or why it was not.
@@ -307,7 +225,7 @@ func firstOf(text, otherwise string) string {
 }
 
 // holdsNot names what no object of a backup is called, with the names that are near.
-func (p *Planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string, who string) *cluster.Unmet {
+func (p *Planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string) *cluster.Unmet {
 	if len(nothing) == 0 {
 		return nil
 	}
@@ -315,7 +233,7 @@ func (p *Planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []stri
 	if near := near(nothing[0], parts.Held); len(near) > 0 {
 		remedy = "It has " + words.Few(near, 8) + ". " + remedy
 	}
-	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("%s not hold %s. Nothing is changed.", who, words.List(nothing)), Remedy: remedy}
+	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(nothing)), Remedy: remedy}
 }
 
 // near are the parts that may have been meant: of the same kind, those that share most with the

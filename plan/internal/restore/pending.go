@@ -98,13 +98,14 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	if p.awaitsRefill(r) {
 		return
 	}
+	c, unfit := p.withRenamed(c, wanted)
 	c, unread := p.WithInner(c, wanted)
 	choose, possible := p.data.Restorable, p.restorableAlone(c, r, wanted)
 	if len(r.Again) == 0 && len(possible) > 0 {
 		choose = p.data.Recoverable
 	}
 	list, u := choose(c, func(id string) bool { return slices.Contains(wanted, id) })
-	if u = cmp.Or(unread, u); u != nil {
+	if u = cmp.Or(unfit, unread, u); u != nil {
 		if len(possible) > 0 && len(r.Newer) == 0 {
 			without = " To restore the other data now: requeen apply -restore=" + r.Backup + data.Flags("only", possible) + "." + without
 		}

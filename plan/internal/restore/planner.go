@@ -65,6 +65,8 @@ type Planner struct {
 	selector lineage.Selector
 	choice   lineage.Choice // the last answer to "latest"
 	timed    timed
+	// earlierLosses are the tasks for missing parts that only older backups have.
+	earlierLosses []document.Hazard
 	// askedDatabases are the services whose databases -only names, by the sources that hold them.
 	askedDatabases map[string][]string
 }
@@ -75,7 +77,7 @@ func NewPlanner(in Input, c *cluster.Cluster, plan *document.Plan, swarm Swarm) 
 	p.limitToTime()
 	p.in.Only, p.askedDatabases = p.withDatabaseSources(in.Only)
 	p.in.Exclude, _ = p.withDatabaseSources(in.Exclude)
-	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.in.Only) }
+	p.selector.Partial = func(b *state.Backup) bool { return b.HoldsParts(p.storedParts()) }
 	p.resolveTime()
 	p.resetData()
 	return p

@@ -29,12 +29,7 @@ type rollback struct {
 
 // rollBack plans -only=application.NAME.
 func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
-	c, why := p.AskedBackup()
-	if c == nil {
-		p.unmet(p.NoBackup(goal, why))
-		return
-	}
-	parts, u := p.opened(goal, c)
+	parts, u := p.partsToUse(goal)
 	if u != nil {
 		p.unmet(*u)
 		return
@@ -42,8 +37,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	from := p.candidateOf(parts)
 	b := &rollback{only: p.in.Only, exclude: p.in.Exclude,
 		objectsBack: &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: true}}
-	_, unknown := askedObjects(p.in.Only, nil, parts)
-	if u := cmp.Or(b.unknownApplications(), p.holdsNot(goal, parts, unknown, "Backup "+parts.Backup+" does")); u != nil {
+	if u := b.unknownApplications(); u != nil {
 		p.unmet(*u)
 		return
 	}

@@ -123,12 +123,6 @@ func (b *objectsBack) unknownApplications() *cluster.Unmet {
 		has = "It has " + words.Few(held, MostApplications) + "."
 	}
 	remedy := "Name one of those, or another backup: requeen backup list"
-	isOfUnknown := func(d state.BackupData) bool {
-		return !d.Missing && d.Application != "" && state.NamedBy(unknown, ApplicationPrefix+d.Application)
-	}
-	if older := b.NewestUsable(func(o *state.Backup) bool { return o.ID < b.parts.Backup && slices.ContainsFunc(o.Data, isOfUnknown) }); older != nil {
-		remedy = "An older backup has its data: -restore=" + older.Backup.ID
-	}
 	return &cluster.Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
 }
 

@@ -1,0 +1,82 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+)
+
+// recentLoss is how long -only=missing searches for a deleted part. A part that nobody has missed for longer was
+// probably deleted on purpose.
+const recentLoss = 7 * 24 * time.Hour
+
+// partsWithMissing returns the backup from before the latest loss. One plan restores from one backup, so each earlier
+// loss becomes a task.
+func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
+	used, known := newest, p.goneParts(newest, true)
+	isChosen := len(known) > 0 || len(p.in.Only) > 1 || len(p.cluster.PendingRestores()) > 0
+	all, _ := p.pastBackups()
+	recent := lists.Filter(all, func(b *pastBackup) bool {
+		return b.Backup.ID < newest.Backup && b.precedesChange() && p.in.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= recentLoss
+	})
+	for _, b := range recent {
+		parts, u := p.opened(goal, b.Candidate)
+		if parts == nil {
+			return nil, u
+		}
+		if u != nil {
+			p.hazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
+			continue
+		}
+		gone := lists.Filter(p.goneParts(parts, false), func(part string) bool { return !slices.Contains(known, part) })
+		known = append(known, gone...)
+		switch age := words.Span(p.in.Now.Sub(b.Backup.TakenAt)); {
+		case len(gone) == 0:
+		case !isChosen:
+			used, isChosen, p.choice, p.timed.before = parts, true, b.choice, b.Backup.Taken().Add(time.Nanosecond)
+			p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, age, words.Few(gone, mostNamed))
+		default:
+			h := document.Hazard{Code: diag.OlderHoldsData, Remedy: "Unless that was on purpose, restore from that backup too",
+				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, mostNamed))}
+			flags := lists.Map(partFlags([]string{PartMissing}, p.in.Exclude), words.Argument)
+			p.earlierLosses = append(p.earlierLosses, h.AsTask(document.TaskRequired, "requeen apply -restore="+parts.Backup+" "+strings.Join(flags, " ")))
+		}
+	}
+	return used, nil
+}
+
+// goneParts returns the parts of an opened backup that the swarm and its hosts lack. Each release leaves an image
+// behind, and some leave a container's name, so those count only in the newest backup.
+func (p *Planner) goneParts(parts *state.Parts, isNewest bool) []string {
+	b := p.candidateOf(parts).Backup
+	objects, _ := askedObjects([]string{PartMissing}, p.in.Exclude, parts)
+	ids := lists.Map(objects, state.Spec.Part)
+	add := func(id, application string) {
+		if !state.NamedBy(p.in.Exclude, id) && !state.NamedBy(p.in.Exclude, ApplicationPrefix+application) {
+			ids = append(ids, id)
+		}
+	}
+	for _, held := range b.Containers {
+		isReplaced := slices.ContainsFunc(p.liveContainers(), func(c liveContainer) bool { return c.Application() == held.Application && b.Container(c.id()) == nil })
+		hasNode := p.cluster.Successor(held.Node, held.NodeID) != nil
+		if hasNode && !held.Missing && (isNewest || !isReplaced) && p.cluster.ContainerPresence(held) == state.Absent {
+			add(held.ID(), held.Application)
+		}
+	}
+	for _, held := range b.Data {
+		_, isPlaced := p.cluster.PlaceOf(b, held)
+		if !held.Missing && held.Dump == nil && (isNewest || isPlaced && held.Image == nil) && p.cluster.Presence(b, held) == state.Absent {
+			add(held.ID(), held.Application)
+		}
+	}
+	return ids
+}
