@@ -128,7 +128,9 @@ func (c *creation) setEndpoints(was container.InspectResponse, local []network.S
 		}
 		if name != network.NetworkBridge {
 			asked.Links = e.Links
-			asked.Aliases = slices.DeleteFunc(e.Aliases, func(alias string) bool { return len(alias) == shortID && strings.HasPrefix(was.ID, alias) })
+			asked.Aliases = slices.DeleteFunc(e.Aliases, func(alias string) bool { // older engines add these themselves
+				return generatedHostname.MatchString(alias) && (strings.HasPrefix(was.ID, alias) || alias == c.config.Hostname)
+			})
 		}
 		if isFirst := mode == key || mode == name || len(mode) >= shortID && strings.HasPrefix(e.NetworkID, mode); isFirst {
 			c.first, asked.MacAddress = name, cmp.Or(configuredMAC, asked.MacAddress)
