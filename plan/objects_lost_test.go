@@ -58,7 +58,7 @@ func TestRenamedSecretOfAStack(t *testing.T) {
 	only := []string{"stack.shop", "secret.shop_key=shop_key_old"}
 	other := shop()[1]
 	other.ID, other.Fields = "s9", map[string]state.SpecField{"data": {SHA256: "x"}}
-	if have := inLines(brings(t, only, nil, []state.Spec{other})); !strings.Contains(have, "current secret shop_key, which differs") {
+	if have := inLines(brings(t, only, nil, []state.Spec{other})); !strings.Contains(have, "current secret shop_key has another value") {
 		t.Errorf("nothing says that shop_web gets another value than it had:\n%s", have)
 	}
 	have := inLines(brings(t, only, nil, nil))

@@ -34,6 +34,13 @@ func TestPanelsAndDependencies(t *testing.T) {
 		added := []state.Spec{heldObject("service", "infra_ui", "infra_ui", "image=portainer/portainer-ce", stack), heldObject("service", "infra_db", "infra_db", "image=postgres", stack)}
 		parts.Held, parts.Live = append(parts.Held, added...), append(parts.Live, added...)
 	}
+	project := func(in *plan.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for _, name := range []string{"shop-app-1", "shop-db-1"} {
+			b.Containers = append(b.Containers, state.BackupContainer{Name: name, Node: "w1", Origin: name, Application: "shop", Image: "other:1", Running: true})
+		}
+		in.State.Parts[0].ContainerChanges = map[string][]string{"container.shop-app-1@w1": {"env.MODE"}}
+	}
 	uses := func(in *plan.Input) {
 		in.State.Parts[0].HeldUses, in.State.Parts[0].LiveUses = map[string][]string{"shop": {"blog"}}, map[string][]string{"shop": {"blog"}, "crm": {"blog"}}
 	}
@@ -46,9 +53,11 @@ func TestPanelsAndDependencies(t *testing.T) {
 		"CapRover, rollback":    {"application.blog", edits{capRover}, "blog at version 2.", "404"},
 		"CapRover, a stack":     {"application.shop", edits{capRover}, "roll it back", "RQ157"},
 		"CapRover, deleted":     {"service.blog", edits{capRover, deleted("blog")}, "-only=directory./captain -files=data/config-captain.json", "Version History"},
-		"Dokploy, routes":       {"application.blog", edits{dokploy, deleted("blog")}, "-only=directory./etc/dokploy -files=traefik/dynamic/blog.yml", "CapRover"},
+		"Dokploy, routes":       {"application.blog", edits{dokploy, deleted("blog")}, "-only=directory./etc/dokploy -files=traefik/dynamic/middlewares.yml", "CapRover"},
 		"Dokploy, record":       {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "-only=application.dokploy-postgres", "CapRover"},
-		"Portainer, rollback":   {"application.shop", edits{portainer}, "shop_web with the image shop:1 (then set back replicas)", "limited"},
+		"Portainer, rollback":   {"application.shop", edits{portainer}, "UTC (set back replicas)", "with the image shop:1"},
+		"Dokploy, rollback":     {"application.shop", edits{dokploy, project}, "; shop-app-1 (set back env.MODE).", "shop-db-1 with"},
+		"Dokploy, Reload":       {"application.shop", edits{dokploy}, "Reload or the next deployment", "middlewares"},
 		"Portainer, deleted":    {"application.shop", edits{portainer, deleted("shop")}, "-only=application.ui", "editor"},
 		"Portainer, a service":  {"application.blog", edits{portainer}, "roll it back", "RQ157"},
 		"Portainer in a stack":  {"application.shop", edits{sharedStack, deleted("shop")}, "It also rolls back infra_db, data included.", "editor"},

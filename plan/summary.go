@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -79,6 +80,8 @@ func (p *planner) summary(needs []*cluster.Need) string {
 		return strings.Join(parts, "; ")
 	case p.in.Prune:
 		return "no backup is to be deleted"
+	case p.restores.AllThere != "" && len(document.Tasks(p.plan.Hazards, document.TaskMissing)) > 0:
+		return "no step can restore what differs from the backup"
 	case p.restores.AllThere != "":
 		return "nothing to do: " + p.restores.AllThere
 	}

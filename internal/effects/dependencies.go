@@ -33,12 +33,7 @@ func (w *World) addDefinitions(ctx context.Context, to map[string]engine.Definit
 	if len(list) == 0 {
 		return nil
 	}
-	repo, err := w.repository(ctx, repository)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = repo.Close() }()
-	stored, err := storedJSON[map[string]engine.Definition](ctx, repo, backup, state.ContainersObject, state.ContainersFile)
+	stored, err := w.heldDefinitions(ctx, repository, backup)
 	for _, c := range list {
 		to[c.ID()] = stored[c.ID()]
 	}

@@ -81,7 +81,7 @@ func (w *World) objectsOf(ctx context.Context, name, id string) (*swarmobjects.O
 // Knows takes over which backups another world has opened to compare them; nil has opened none.
 func (w *World) Knows(other *World) {
 	if other != nil {
-		w.held = other.held
+		w.held, w.heldContainers = other.held, other.heldContainers
 	}
 }
 

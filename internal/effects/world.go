@@ -99,7 +99,8 @@ type World struct {
 	// survivors are what held hosts hold, by the recovery's ID and the node.
 	survivors map[string]survivor
 	// held are the objects of backups that were opened, by the backups' IDs, in memory only.
-	held map[string]*swarmobjects.Objects
+	held           map[string]*swarmobjects.Objects
+	heldContainers map[string]map[string]engine.Definition
 	// locksAs is how the cluster's lock was last asked for, nil where it never was.
 	locksAs *clusterlock.Options
 	// unlocked tells that no manager gave it then.
@@ -121,8 +122,8 @@ type World struct {
 // New makes a World. Nothing is contacted.
 func New(o Options) *World {
 	w := &World{o: o, nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
-		survivors: map[string]survivor{},
-		held:      map[string]*swarmobjects.Objects{}, holders: map[string]lock.Sight{}}
+		survivors: map[string]survivor{}, heldContainers: map[string]map[string]engine.Definition{},
+		held: map[string]*swarmobjects.Objects{}, holders: map[string]lock.Sight{}}
 	w.sources = source.New(doors{w})
 	return w
 }

@@ -56,7 +56,10 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 		return diag.Diagnostic{Severity: diag.Error, Summary: "This plan is a part of a move, and does not run by itself", Remedy: "requeen apply -cut-over"}
 	}
 	if len(p.Steps) == 0 {
-		return s.applyNothing(opts, p, digest)
+		if err = s.applyNothing(opts, p, digest); err == nil {
+			s.endWithoutSteps(ctx, p)
+		}
+		return err
 	}
 	return s.turn().wait(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
 }
@@ -147,7 +150,7 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	if len(p.Steps) == 0 {
 		s.unmadeHooks(p, s.Now(), nil)
 		if len(p.Unmet) == 0 {
-			s.addTasks(p.Hazards...)
+			s.endWithoutSteps(ctx, p)
 		}
 		return planStatus(p, false)
 	}
@@ -166,9 +169,6 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 		return err
 	}
 	defer s.unmadeHooks(p, s.Now(), nil)
-	if len(p.Unmet) == 0 {
-		s.addTasks(p.Hazards...)
-	}
 	if !s.JSON {
 		s.Screen(s.Out).Nothing(p)
 		return planStatus(p, false)

@@ -1,7 +1,9 @@
 package operation
 
 import (
+	"context"
 	"errors"
+	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
@@ -12,9 +14,14 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// addTasks keeps the tasks among some hazards for the command's last lines.
+// addTasks keeps the tasks among some hazards for the command's last lines. Their restores get the run's -as-of.
 func (s *Session) addTasks(hazards ...plan.Hazard) {
-	s.tasks = lists.AppendNew(s.tasks, lists.Filter(hazards, func(h plan.Hazard) bool { return h.Task.Kind != "" })...)
+	const restore = "requeen apply -restore="
+	samePast := strings.NewReplacer(restore, "requeen apply"+asOfFlag(s.AsOf)+" -restore=")
+	for _, h := range lists.Filter(hazards, func(h plan.Hazard) bool { return h.Task.Kind != "" }) {
+		h.Task.Commands, h.Remedy = samePast.Replace(h.Task.Commands), samePast.Replace(h.Remedy)
+		s.tasks = lists.AppendNew(s.tasks, h)
+	}
 }
 
 // hasRestored reports whether a run has passed all steps that restore something, even if it has failed afterwards.
@@ -24,6 +31,15 @@ func hasRestored(p *plan.Plan, err error) bool {
 		return err == nil
 	}
 	return failure.Step > len(p.Steps) || p.Recovery != nil && isBack(p, err)
+}
+
+// endWithoutSteps adds the tasks of a plan that has nothing to run.
+func (s *Session) endWithoutSteps(ctx context.Context, p *plan.Plan) {
+	defer s.readFor(p)()
+	if len(p.Comparisons) > 0 {
+		s.addTasks(s.compare(ctx, s.runWorld(), p.Comparisons, nil)...)
+	}
+	s.addTasks(p.Hazards...)
 }
 
 // conclude returns the result of an apply: a part that is not back fails it.

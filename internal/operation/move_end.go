@@ -31,6 +31,7 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	}
 	defer s.notify()
 	c.dropCopies(ctx, s, m)
+	c.command.addTasks(s.compare(ctx, s.runWorld(), c.comparisons(m), nil)...)
 	following := &plan.Plan{FirstBackups: []string{m.Block}, Steps: []plan.Step{{Kind: plan.AwaitServices}}}
 	err := c.mayGoOn()
 	if err == nil {
@@ -54,6 +55,23 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 		return withCause("The move is done, but the first backup or the schedule is not", err, "fix that, then: requeen apply")
 	}
 	return nil
+}
+
+// comparisons compare the moved services and containers with the last backup.
+func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
+	block := c.before.cfg.Backup(m.Block)
+	if block == nil || m.Backup == "" {
+		return nil
+	}
+	needsUnlockKey := c.record.seen.Swarm != nil && c.record.seen.Swarm.Autolock // this machine may not have that of the backup
+	moved := document.Comparison{Repository: block.Repository, Backup: m.Backup}
+	for _, s := range lists.Filter(m.Services, func(s state.MovedService) bool { return s.Ran && !needsUnlockKey }) {
+		moved.Services = append(moved.Services, s.Name)
+	}
+	for _, o := range lists.Filter(m.Containers, func(o state.MovedContainer) bool { return o.IsSteady && o.IsHeld }) {
+		moved.Containers = append(moved.Containers, document.ComparedContainer{Source: state.ContainerID(o.Name, o.Node), Node: cmp.Or(m.Successors()[o.Node], o.Node)})
+	}
+	return []document.Comparison{moved}
 }
 
 func schedulesOf(cfg *schema.Config) (list []plan.LaterSchedule) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
@@ -69,10 +68,8 @@ func (g *stages) startEncoded(ctx context.Context, run cutRun, isWhole bool, sto
 	s := g.sideOf(run.plan.Move.Stage, isWhole)
 	request := s.request(ApplyOptions{}, run.plan, run.digest, run.PlanBytes, true, g.interrupt)
 	request.StopForMove = stop
-	var world *effects.World
 	err = s.turn().wait(ctx, func() (err error) {
-		world = s.runWorld()
-		result, err = apply.Start(ctx, s.portsOf(world, run.plan), request)
+		result, err = apply.Start(ctx, s.ports(run.plan), request)
 		return err
 	})
 	g.hazards = append(g.hazards, run.plan.Hazards...)

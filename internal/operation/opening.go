@@ -143,6 +143,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		})
 		if err == nil {
 			s.findDependencies(ctx, st, b, &parts)
+			s.findContainerChanges(ctx, b, w.Only, &parts)
 		}
 	}
 	if ctx.Err() != nil {

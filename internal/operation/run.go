@@ -66,6 +66,9 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if !errors.Is(err, apply.ErrInterrupted) {
 		s.showVerdict(ctx, p, result)
 	}
+	if hasRestored(p, err) && !result.LacksData { // else the error names the parts, and how to continue
+		s.addTasks(s.compare(ctx, world, p.Comparisons, opts.Exclude)...)
+	}
 	if hasRestored(p, err) || result.IsRolledBack {
 		s.addTasks(p.Hazards...)
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -16,8 +17,10 @@ type Panel struct {
 	Name string
 	// Its record of the applications is the host's file RecordFile, or the data of RecordService, or else its own data.
 	RecordFile, RecordService string
-	// RouteFile is the host's file with the routes of a single service, whose name replaces %s.
-	RouteFile string
+	// SharedRoutes is the host's file with the redirects and logins of all single services. It belongs to the record.
+	SharedRoutes string
+	// NewAddress is the instruction for a panel that comes back on another host.
+	NewAddress string
 	// Redeploy is the action that undoes a rollback, and Revert the instruction that prevents that.
 	Redeploy, Revert string
 	// Deleted is the state of a restored application that the record lacks. Reload follows the record's restore.
@@ -30,11 +33,13 @@ type Panel struct {
 	projects   string         // the directory of its Compose projects; "" if it deploys no projects and no stacks
 	namePrefix string         // of a service, which the panel does not show
 	version    *regexp.Regexp // finds its version number in an image's name
+
+	managesItself bool // see IsSelfManaged
 }
 
 // Table has the known panels.
 var Table = []Panel{{
-	Name: "CapRover", service: "captain-captain", helpers: []string{"captain-nginx", "captain-certbot", "captain-registry"},
+	Name: "CapRover", managesItself: true, service: "captain-captain", helpers: []string{"captain-nginx", "captain-certbot", "captain-registry"},
 	network: "captain-overlay-network", version: regexp.MustCompile(`(?:^|/)img-captain-[^/:]+:(\d+)$`),
 	namePrefix: "srv-captain--", // of apps that were created before 1.15
 	RecordFile: "/captain/data/config-captain.json",
@@ -45,16 +50,24 @@ var Table = []Panel{{
 }, {
 	Name: "Dokploy", service: "dokploy", helpers: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	network: "dokploy-network", projects: "/etc/dokploy/compose",
-	RecordService: "dokploy-postgres", RouteFile: "/etc/dokploy/traefik/dynamic/%s.yml",
-	Redeploy: "The next deployment, also an automatic one after a push,",
-	Revert:   "Before Dokploy deploys again, revert the commit, image or Compose file there, to match",
-	Deleted:  "An application that was deleted there is not listed, and may have lost its domains. Creating it again gives it another name.",
+	RecordService: "dokploy-postgres", SharedRoutes: "/etc/dokploy/traefik/dynamic/middlewares.yml",
+	NewAddress: `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
+	Redeploy:   "Reload or the next deployment, also an automatic one after a push,",
+	Revert:     "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
+	Deleted:    "An application that was deleted there is not listed, and may have lost its domains. Creating it again gives it another name.",
 }, {
 	Name: "Portainer", images: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projects: "/data/compose",
 	Redeploy: "Updating a stack there, also automatically from Git,",
-	Revert:   "Before Portainer updates the stack, correct its file in the editor or in Git, to match",
+	Revert:   "Before Portainer updates the stack, correct its file in the editor or in Git",
 	Deleted:  "A stack that was deleted there runs, but Portainer has limited control of it, and refuses a new stack of that name.",
 }}
+
+// IsSelfManaged reports whether a panel may redefine a service when the panel starts.
+func IsSelfManaged(service string) bool {
+	return slices.ContainsFunc(Table, func(p Panel) bool {
+		return p.managesItself && (service == p.service || slices.Contains(p.helpers, service))
+	})
+}
 
 // Workload is a service or a container outside the swarm.
 type Workload struct {
@@ -62,6 +75,8 @@ type Workload struct {
 	Needs                    []string // see state.Spec
 	ProjectDirectory         string   // of its Compose project, "" where unknown
 	Changes                  []string // the names of the settings that a restore changes, never their values
+	ChangesImage             bool     // the restore gives it another image
+	KeepsTag                 bool     // that image has the name of the current one
 }
 
 // IsGrouped reports whether the workload is in a stack or a Compose project.
@@ -85,15 +100,22 @@ func (p Panel) ApplicationName(w Workload) string {
 	return strings.TrimPrefix(w.Application, p.namePrefix)
 }
 
-// Release describes a workload's release in the panel's terms.
-func (p Panel) Release(w Workload) string {
+// Release describes in the panel's terms how a restore changes a workload, or returns "" for no change. at is the backup's time.
+func (p Panel) Release(w Workload, at time.Time) string {
 	image, _, _ := strings.Cut(w.Image, "@")
-	text := " with the image " + image
-	if p.version != nil && p.version.MatchString(image) {
+	text := ""
+	switch {
+	case p.version != nil && p.version.MatchString(image):
 		text = " at version " + p.version.FindStringSubmatch(image)[1]
+	case w.ChangesImage && w.KeepsTag:
+		text = " with the last build before " + words.Time(at)
+	case w.ChangesImage:
+		text = " with the image " + image
+	case len(w.Changes) == 0:
+		return ""
 	}
 	if len(w.Changes) > 0 {
-		text += " (then set back " + words.Few(w.Changes, 8) + ")"
+		text += " (set back " + words.Few(w.Changes, 8) + ")"
 	}
 	return strings.TrimPrefix(w.Name, p.namePrefix) + text
 }

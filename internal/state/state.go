@@ -80,6 +80,8 @@ type Parts struct {
 	HeldUses, LiveUses map[string][]string
 	// HeldAttachments and LiveAttachments say who is on which network, in the backup and now.
 	HeldAttachments, LiveAttachments []Attachment
+	// ContainerChanges are the settings in which the containers of a rollback differ from the backup, by their IDs.
+	ContainerChanges map[string][]string
 }
 
 // PartsOf finds what was read of a backup; nil where that was not tried.

@@ -44,6 +44,8 @@ type Plan struct {
 	Services []ServiceForecast `json:"services,omitempty"`
 	// Images say how restored services get the images that they ran.
 	Images []ServiceImage `json:"images,omitempty"`
+	// Comparisons are made after the run, also if there are no steps.
+	Comparisons []Comparison `json:"comparisons,omitempty"`
 	// FirstBackups are the backup blocks whose first backup of the new cluster, or with the new hosts, follows once its services
 	// run. requeen apply plans it then, since only then can it find their data.
 	FirstBackups []string `json:"first_backups,omitempty"`

@@ -1,10 +1,6 @@
 package document
 
-import (
-	"strings"
-
-	"github.com/requeen/requeen/internal/words"
-)
+import "strings"
 
 // TaskKind says how much a task matters.
 type TaskKind string
@@ -18,14 +14,14 @@ const (
 
 // Task is work that a run leaves to the user. The run's last lines list it.
 type Task struct {
-	Kind        TaskKind `json:"kind"`
-	Instruction string   `json:"instruction"`
+	Kind        TaskKind `json:"kind"`               // missing, required or optional
+	Instruction string   `json:"instruction"`        // the remedy without its commands
 	Commands    string   `json:"commands,omitempty"` // one on each line, without placeholders
 }
 
 // AsTask returns the hazard with its remedy as the instruction of a task. The remedy then ends with the commands.
 func (h Hazard) AsTask(kind TaskKind, commands ...string) Hazard {
-	h.Task = Task{Kind: kind, Instruction: words.Sentence(h.Remedy), Commands: strings.Join(commands, "\n")}
+	h.Task = Task{Kind: kind, Instruction: h.Remedy, Commands: strings.Join(commands, "\n")}
 	if len(commands) > 0 {
 		h.Task.Instruction = strings.TrimSuffix(h.Remedy, ".") + ":"
 	}

@@ -31,7 +31,11 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 			continue
 		}
 		if a := state.FindApplication(r.To.Services, v.Service); !r.To.Known || a != nil && !a.MountsVolume(v.Named()) {
-			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, VolumeHazard(*v))
+			h := VolumeHazard(*v)
+			if d.Held.Lasting != nil && d.Held.Lasting.Files == 0 && len(d.Held.Databases) == 0 {
+				h.Remedy, h.Task = "Nothing: the volume has no files but logs and caches.", document.Task{}
+			}
+			work.Volumes, hazards = append(work.Volumes, *v), append(hazards, h)
 		}
 	}
 	for i := range r.To.Services {
@@ -42,13 +46,18 @@ func (p *Planner) AdaptStep(r Restore, only []string) {
 		if dropped := p.dropConstraints(r, a); len(dropped) > 0 {
 			work.Dropped = append(work.Dropped, document.DroppedConstraints{Service: a.Name, Constraints: dropped})
 			hazards = append(hazards, document.Hazard{Code: diag.ConstraintDropped, Remedy: diag.Remedy(diag.ConstraintDropped),
-				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name, words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped))})
+				Text: fmt.Sprintf("Service %s loses %s %s, which no host fulfils.", a.Name, words.Plural(len(dropped), "the constraint", "the constraints"), words.List(dropped)),
+				Task: document.Task{Kind: document.TaskRequired, Instruction: "Remove the constraint where the service is deployed from."}})
 		}
 		if image := p.plan.ImageOf(a.Name); image.Pin != "" {
 			hazards = append(hazards, pinHazard(image))
 		}
 		if text := Adaptation(a, r.To, work.Images); text != "" {
-			hazards = append(hazards, document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)})
+			h := document.Hazard{Code: diag.ServiceAdapted, Text: words.Sentence(text), Remedy: diag.Remedy(diag.ServiceAdapted)}
+			if changesConstraints := Adaptation(a, r.To, nil) != ""; changesConstraints {
+				h = h.AsTask(document.TaskRequired)
+			}
+			hazards = append(hazards, h)
 		}
 	}
 	reason := strings.Join(lists.Map(hazards, func(h document.Hazard) string { return h.Text }), " ")
@@ -73,7 +82,7 @@ func VolumeHazard(v state.ServiceVolume) document.Hazard {
 	return document.Hazard{Code: diag.ServiceAdapted,
 		Text: fmt.Sprintf("Service %s gets the volume %s at %s, because its next task would start with an empty anonymous one.", v.Service, v.Named(), v.Target),
 		Remedy: fmt.Sprintf("The next deployment starts %s without these data unless its stack's file has the volume. Write into the service: volumes: [%q], and at the top level: volumes: {%s: {name: %[3]s}}",
-			v.Service, v.Named()+":"+v.Target, v.Named())}
+			v.Service, v.Named()+":"+v.Target, v.Named())}.AsTask(document.TaskRequired)
 }
 
 // dropConstraints takes the constraints from a service that ran, if a recovery leaves no node for it. It drops those

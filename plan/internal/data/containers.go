@@ -264,7 +264,10 @@ func (p *Planner) containerStep(r Restore, list []Container) {
 	}
 	if len(replaced) > 0 {
 		risk = document.Interrupts
-		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s. Remove them before Compose runs again",
+		asides := lists.Map(replaced, func(name string) string { return name + "-before-" + r.ID })
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "Replaced containers are kept, and Compose counts them as part of their project.",
+			Remedy: "To remove them, on " + list[0].Node.Declared.Name}.AsTask(document.TaskOptional, "docker rm "+strings.Join(asides, " ")))
+		sentences = append(sentences, fmt.Sprintf("Other containers have these names now: %s. They are stopped, and kept as NAME-before-%s",
 			words.List(replaced), r.ID))
 	}
 	id := p.Step(list[0].Node, document.RestoreContainers, risk, containersTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID}, "%s", strings.Join(sentences, ". "))

@@ -63,7 +63,8 @@ func (p *Planner) pauseHazard(s document.Step) {
 func (p *Planner) lackHazards(held state.BackupData) {
 	for _, db := range held.Databases {
 		if db.Lacks != "" {
-			p.hazard(diag.DatabaseLacks, 0, "", "%s comes back without %s", db.Words(), db.Lacks)
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
+				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
 }
@@ -98,8 +99,13 @@ func (p *Planner) homelessHazard() {
 // LostDatabasesHazard names the databases that a recovery can't bring back, since their files were in no source.
 func (p *Planner) LostDatabasesHazard(b *state.Backup) {
 	if len(b.Homeless) > 0 {
+		kind := document.TaskMissing
+		if p.plan.Recovery.Rung != document.RungRestore { // its container may have survived
+			kind = document.TaskRequired
+		}
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
 			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(b.Homeless)),
-			Remedy: "If an old container still exists, copy the files out of it before the recovery. Afterwards mount a named volume at the data directory."})
+			Remedy: "If an old container still exists, copy the files out of it before the recovery. Afterwards mount a named volume at the data directory.",
+			Task:   document.Task{Kind: kind, Instruction: "Mount a named volume at the data directory, and fill the database again."}})
 	}
 }

@@ -90,7 +90,7 @@ func (p *Planner) excludedSteps(r Restore, chosen func(excluded) bool) {
 		if len(files) > 0 {
 			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Node: n.Declared.Name,
 				Text:   fmt.Sprintf("Backup %s excludes the %s %s. No empty file is made in its place.", r.From.Backup.ID, words.Plural(len(files), "file", "files"), words.List(files)),
-				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name)})
+				Remedy: fmt.Sprintf("A service that mounts a missing file does not start. Put the %s on %s yourself.", words.Plural(len(files), "file", "files"), n.Declared.Name)}.AsTask(document.TaskRequired))
 		}
 		if len(directories) > 0 {
 			id := p.Step(n, document.MakeMounts, document.Safe, makeMountsTimeout, document.DataRestore{ID: r.ID, Backup: r.From.Backup.ID},

@@ -168,11 +168,11 @@ func (f filesBack) mountHazards(n *cluster.Node, place *cluster.Source) {
 		if at < 0 || !c.Running {
 			continue
 		}
-		restart := "On " + place.Node + ", afterwards: docker restart " + c.Name
+		where, restart := place.Node, "docker restart "+c.Name
 		if c.Service != "" {
-			restart = "On a manager, afterwards: docker service update --force " + c.Service
+			where, restart = "a manager", "docker service update --force "+c.Service
 		}
-		f.plan.Hazards = append(f.plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: restart,
-			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)})
+		f.plan.Hazards = append(f.plan.Hazards, document.Hazard{Code: diag.FileMountedAlone, Node: place.Node, Remedy: "Restart it after the restore, on " + where,
+			Text: fmt.Sprintf("%s mounts %s alone. It keeps seeing the current file until it starts again.", cmp.Or(c.Service, c.Name), c.Mounts[at].Source)}.AsTask(document.TaskRequired, restart))
 	}
 }

@@ -28,7 +28,7 @@ func (p *Planner) Parts() {
 	slices.Sort(stopped)
 	for _, service := range slices.Compact(stopped) {
 		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
-			p.plan.Steps, p.plan.Rollback = p.plan.Steps[:before], nil
+			p.plan.Steps, p.plan.Rollback, p.plan.Comparisons = p.plan.Steps[:before], nil, nil
 			p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
 				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
 		}
@@ -95,6 +95,9 @@ func (p *Planner) restoreDataAsked() {
 	var lacks []string
 	if u = p.data.Former(goal, &r); u == nil {
 		lacks, u = p.data.ChooseContainers(&r, func(c data.Container) bool { return p.in.request().Names(c.Held.ID()) })
+	}
+	if u == nil && len(lacks) == 0 {
+		p.compareAsked(r, nil)
 	}
 	switch {
 	case u != nil:

@@ -174,6 +174,7 @@ func (p *Planner) restorePartsAsked() {
 	if u == nil && !b.refused {
 		b.warnOfStacks(r)
 		b.warnOfDangling()
+		b.compareAsked(r, b.asked)
 	}
 	switch {
 	case u != nil:

@@ -46,7 +46,12 @@ func (b *objectsBack) keepNetwork(there state.Spec, changes []specdiff.Field) {
 			users = append(users, s.Name)
 		}
 	}
-	b.hazard(diag.NotAsItWas, 0, "", "The current network %s stays, though it differs from the one in the backup (%s)%s", there.Name, inNetwork(changes), inUse(users))
+	text := fmt.Sprintf("The current network %s stays, though it differs from the one in the backup (%s)%s.", there.Name, inNetwork(changes), inUse(users))
+	if held := find(b.parts.Held, there.Part()); held == nil || excluded(b.in.Exclude, *held) || len(differences(there, *held)) == 0 { // another subnet is an adaptation
+		b.hazard(diag.NotAsItWas, 0, "", "%s", text)
+		return
+	}
+	b.reportMissing(text, "Unless you want it that way (-exclude="+there.Part()+"), remove the network and its services, and repeat the restore.")
 }
 
 // networkFits refuses a network that no manager would make, or that gets no addresses.

@@ -107,7 +107,7 @@ func (b *objectsBack) chosenPorts(s state.Spec, stay []state.Spec) {
 	}
 	b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
 		Text:   fmt.Sprintf("Service %s %s another port than %s, which the swarm had chosen for it%s.", s.Name, gets, words.List(s.ChosenPorts), why),
-		Remedy: "To see the new one: docker service ls --filter name=" + s.Name})
+		Remedy: "Point its clients to the new one"}.AsTask(document.TaskRequired, "docker service ls --filter name="+s.Name))
 }
 
 // portsOfNodes says where fewer nodes are left than there are tasks that each take the same port of their node.

@@ -61,6 +61,7 @@ func (b *objectsBack) choose() {
 	}
 	b.placed()
 	b.portsFit()
+	b.reportOtherValues()
 }
 
 func (b *objectsBack) nothingToDo() {
@@ -133,12 +134,7 @@ func (b *objectsBack) take(s state.Spec, as, by string) {
 		}
 		b.updated = append(b.updated, objectMade{Spec: s, changes: changes, now: *there})
 		b.bringAlong(s)
-	case by != "" && slices.Contains(b.stay, s.Part()): // which is told
-	case by != "":
-		b.hazard(diag.NotAsItWas, 0, "", "Service %s gets the current %s %s, which differs from the one in the backup in its value", by, s.Kind, s.Name)
-	case !b.named(s): // it came with its stack, or with all that is missing
-		b.stay = append(b.stay, s.Part())
-		b.hazard(diag.NotAsItWas, 0, "", "The current %s %s stays, and services get it, though it has another value than in the backup. To restore the old one under another name: -only=%s=%s_old", s.Kind, name, s.Part(), s.Name)
+	case by != "" || !b.named(s): // see reportOtherValues
 	default:
 		b.refuse(s, fmt.Sprintf("To restore the old one under another name: -only=%s=%s_old. Then point the service to it.", s.Part(), name),
 			"A %s %s already exists with another value, and a %s can't be changed%s", s.Kind, name, s.Kind, inUse(b.users(s.Kind+"."+name)))

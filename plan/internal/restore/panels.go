@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -39,6 +38,8 @@ func (b *objectsBack) restoredWorkloads(r data.Restore) (list []panels.Workload)
 				w.Changes = append(w.Changes, f.Path)
 			}
 		}
+		w.ChangesImage = o.Name != "" && o.now.Fields["image"] != s.Fields["image"] || b.plan.ImageOf(s.Name).Pin != "" ||
+			slices.ContainsFunc(r.Images, func(l data.ImageLoad) bool { return l.Held.Image.Reference == w.Image && !l.Fills })
 		if o.Name != "" || b.wantsApplication(w.Application) {
 			list = append(list, w)
 		}
@@ -46,8 +47,14 @@ func (b *objectsBack) restoredWorkloads(r data.Restore) (list []panels.Workload)
 	for _, c := range b.from.Backup.Containers {
 		if b.wantsApplication(c.Application) || slices.ContainsFunc(r.Containers, func(o data.Container) bool { return o.Held.ID() == c.ID() }) {
 			now := lists.Find(live, func(w panels.Workload) bool { return w.Application == c.Application })
-			list = append(list, panels.Workload{Name: c.Name, Application: c.Application, Image: c.Image, ProjectDirectory: now.ProjectDirectory})
+			changes := b.parts.ContainerChanges[c.ID()]
+			list = append(list, panels.Workload{Name: c.Name, Application: c.Application, Image: c.Image, ProjectDirectory: now.ProjectDirectory,
+				ChangesImage: slices.Contains(changes, "image"), Changes: lists.Filter(changes, func(path string) bool { return path != "image" })})
 		}
+	}
+	tag := func(w panels.Workload) string { name, _, _ := strings.Cut(w.Image, "@"); return name }
+	for i, w := range list {
+		list[i].KeepsTag = slices.ContainsFunc(live, func(now panels.Workload) bool { return now.Name == w.Name && tag(now) == tag(w) })
 	}
 	return list
 }
@@ -65,58 +72,89 @@ func (b *objectsBack) warnOfPanels(r data.Restore) {
 		restoresRecord := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			return holdsFile(d.Held, panel.RecordFile) || panel.RecordFile == "" && d.Held.Application == recordOwner
 		})
-		if own == "" || restoresRecord {
+		if own == "" {
 			continue
 		}
 		managed := lists.Filter(restored, func(w panels.Workload) bool { return w.Application != own && panel.MayManage(w) })
-		warn := func(list []panels.Workload, text, remedy string) {
-			verb := "keeps"
-			if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // a stack does not show who deployed it
-				verb = "may keep"
-			}
-			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Remedy: remedy,
-				Text: fmt.Sprintf("%s %s its own record of %s, which is not restored. %s", panel.Name, verb, words.Some(lists.Set(lists.Map(list, panel.ApplicationName))), text)})
-		}
 		exists := func(w panels.Workload) bool { return hasApplication(live, w.Application) }
-		if list := lists.Filter(managed, exists); len(list) > 0 {
-			warn(list, panel.Redeploy+" undoes the rollback.", panel.Revert+": "+strings.Join(lists.Map(list, panel.Release), "; ")+".")
+		kept := lists.Filter(managed, exists)
+		deleted := slices.DeleteFunc(managed, exists)
+		if restoresRecord {
+			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: recordCost(panel), Remedy: "Those keep running. Note their settings first."})
 		}
-		if list := slices.DeleteFunc(managed, exists); len(list) > 0 {
-			warn(list, panel.Deleted, b.recordRemedy(panel, recordOwner))
-			if single := slices.DeleteFunc(list, panels.Workload.IsGrouped); panel.RouteFile != "" && len(single) > 0 {
-				files := lists.Map(single, func(w panels.Workload) string { return fmt.Sprintf(panel.RouteFile, w.Name) })
-				b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + " deletes an application's routes with it.",
-					Remedy: "If it had a domain, put them back: " + b.filesCommand(files...)})
+		if len(kept) > 0 && !restoresRecord {
+			instruction := panel.Revert
+			releases := lists.Map(kept, func(w panels.Workload) string { return panel.Release(w, b.from.Backup.TakenAt) })
+			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {
+				instruction += ": " + strings.Join(releases, "; ")
 			}
+			b.panelTask(ownRecord(panel, kept)+panel.Redeploy+" undoes the rollback.", instruction+".")
+		}
+		if len(deleted) > 0 && !restoresRecord {
+			instruction, commands := b.recordRemedy(panel, recordOwner)
+			b.panelTask(ownRecord(panel, deleted)+panel.Deleted, instruction, commands...)
+		}
+		if commands := b.fileCommands(panel.SharedRoutes); len(commands) > 0 && lists.Count(deleted, panels.Workload.IsGrouped) < len(deleted) {
+			b.panelTask(panel.Name+" deletes an application's redirects and basic authentication with it. If it had any, its site answers 404.",
+				"Restore their file, which goes back for all applications", commands...)
 		}
 	}
 }
 
-func (b *objectsBack) recordRemedy(panel panels.Panel, owner string) string {
-	command := "requeen apply -restore=" + b.parts.Backup + " -only=" + ApplicationPrefix + owner
-	if panel.RecordFile != "" {
-		command = b.filesCommand(panel.RecordFile)
-	} else if !slices.Contains(b.heldApplications(), owner) {
-		return "This backup lacks the record, " + ApplicationPrefix + owner + ". Restore that from another one: requeen backup list"
+// warnOfPanelAddress adds a task for each panel that a recovery brings to another host.
+func (p *Planner) warnOfPanelAddress(r data.Restore) {
+	hasMoved := slices.ContainsFunc(r.List, func(d data.Restored) bool {
+		return d.Node == r.Through && d.Held.Machine != state.MachineMark(d.Node.Host.MachineID)
+	})
+	for _, panel := range panels.Table {
+		runs := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return panel.Is(panels.Workload{Name: a.Name, Image: a.Image}) })
+		if hasMoved && runs && panel.NewAddress != "" {
+			p.panelTask(panel.Name+" remembers its old host.", panel.NewAddress)
+		}
 	}
-	cost := "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
+}
+
+func (p *Planner) panelTask(cause, instruction string, commands ...string) {
+	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: cause, Remedy: instruction}.AsTask(document.TaskRequired, commands...))
+}
+
+func ownRecord(panel panels.Panel, list []panels.Workload) string {
+	verb := "keeps"
+	if slices.ContainsFunc(list, panels.Workload.IsGrouped) { // a stack does not show who deployed it
+		verb = "may keep"
+	}
+	return fmt.Sprintf("%s %s its own record of %s, which is not restored. ", panel.Name, verb, words.Some(lists.Set(lists.Map(list, panel.ApplicationName))))
+}
+
+func recordCost(panel panels.Panel) string {
+	return "Restoring the record takes the settings of all applications in " + panel.Name + " back, and the panel forgets those created since this backup."
+}
+
+func (b *objectsBack) recordRemedy(panel panels.Panel, owner string) (instruction string, commands []string) {
+	commands = b.fileCommands(panel.RecordFile)
+	if panel.RecordFile == "" && slices.Contains(b.heldApplications(), owner) {
+		commands = []string{"requeen apply -restore=" + b.parts.Backup + " -only=" + ApplicationPrefix + owner}
+	}
+	if len(commands) == 0 {
+		return "This backup lacks the record, " + cmp.Or(panel.RecordFile, ApplicationPrefix+owner) + ". Restore that from another one", []string{"requeen backup list"}
+	}
+	cost := recordCost(panel)
 	others := lists.Filter(b.liveWorkloads(), func(w panels.Workload) bool { return w.Application == owner && w.IsGrouped() && !panel.Is(w) })
 	if len(others) > 0 && panel.RecordFile == "" {
 		cost += " It also rolls back " + words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
-	return cost + " If the application is missing there, run this" + panel.Reload + ": " + command
+	return cost + " If the application is missing there, run this" + panel.Reload, commands
 }
 
 func holdsFile(d state.BackupData, file string) bool {
 	return d.Kind == state.DataDirectory && !d.Missing && strings.HasPrefix(file, d.Subject()+"/")
 }
 
-// filesCommand returns the command that puts back files of one directory of the host, or else the one that finds them.
-func (b *objectsBack) filesCommand(files ...string) string {
-	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return holdsFile(*d, files[0]) })
+// fileCommands returns the command that puts a file of the host back, or none if the backup lacks its directory.
+func (b *objectsBack) fileCommands(file string) []string {
+	d := lists.Pointer(b.from.Backup.Data, func(d *state.BackupData) bool { return holdsFile(*d, file) })
 	if d == nil {
-		return "requeen backup find " + path.Base(files[0])
+		return nil
 	}
-	flags := lists.Map(files, func(file string) string { return words.Argument("-files=" + strings.TrimPrefix(file, d.Subject()+"/")) })
-	return fmt.Sprintf("requeen apply -restore=%s -only=%s %s", b.parts.Backup, words.Argument(d.ID()), strings.Join(flags, " "))
+	return []string{fmt.Sprintf("requeen apply -restore=%s -only=%s -files=%s", b.parts.Backup, words.Argument(d.ID()), strings.TrimPrefix(file, d.Subject()+"/"))}
 }

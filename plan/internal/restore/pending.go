@@ -138,6 +138,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 	}
 	if len(r.Again) == 0 {
 		p.data.RestoreSteps(next)
+		p.compareContainers(c, next.Containers...)
 		return
 	}
 	p.restoreOvertaken(r, next, wanted)

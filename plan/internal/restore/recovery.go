@@ -129,6 +129,8 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	lost, _ := p.data.ChooseContainers(&r, func(c data.Container) bool { return p.wantsPart(c.Held.ID()) && (r.Replace || c.IsLost()) })
 	r.Wait = document.ServiceWait{All: !r.To.Known, Volumes: append(p.workingVolumes(r), p.data.DumpedVolumes(r)...), Lacks: slices.Concat(lacks, lost, p.lackingFound(r), p.data.LackingDumps(r))}
 	p.data.RestoreSteps(r)
+	p.compareRecovered(r)
+	p.warnOfPanelAddress(r)
 	p.data.ContainersHazard(r)
 	p.data.LostDatabasesHazard(b)
 	for _, text := range r.Wait.Lacks {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
@@ -63,6 +64,7 @@ func (p *Planner) rollBack(goal cluster.Goal, through *cluster.Node) {
 	if b.refused {
 		return
 	}
+	b.compareAsked(r, b.asked)
 	if len(b.made)+len(b.updated)+len(b.added)+len(b.addedContainers())+len(b.connections)+len(r.InPlaceOf) == 0 && !r.Brings() {
 		b.changeNothing(r)
 		return
@@ -246,6 +248,8 @@ func (b *rollback) takesContainer(c liveContainer) bool {
 func (b *rollback) stopAdded(r data.Restore) (steps []data.Definition) {
 	for _, list := range words.Alike(b.addedContainers(), func(c liveContainer) string { return c.node.Declared.Name }) {
 		names := lists.Map(list, func(c liveContainer) string { return c.Name })
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "A reboot starts " + words.List(names) + " again if the restart policy is always.",
+			Remedy: "To prevent that, on " + list[0].node.Declared.Name}.AsTask(document.TaskOptional, "docker update --restart=unless-stopped "+strings.Join(names, " ")))
 		steps = append(steps, data.Definition{Node: list[0].node, Step: document.Step{Kind: document.StopContainers, Risk: document.Interrupts, TimeoutSeconds: seconds(createTimeout),
 			DataRestore: &document.DataRestore{ID: r.ID, Backup: b.parts.Backup}, Containers: lists.Map(names, func(name string) document.ContainerWork { return document.ContainerWork{Name: name} }),
 			Reason: "Leaves " + words.List(names) + " stopped, which did not run when the backup was made. Nothing is removed."}})

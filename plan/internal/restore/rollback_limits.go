@@ -105,7 +105,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 	for _, s := range b.cluster.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
-			return d.Place.Node == s.Node && (isInside || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
+			return d.Place.Node == s.Node && (isInside || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		if s.Kind != state.DataImage && !isBrought && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
@@ -127,7 +127,7 @@ func (b *rollback) warnOfKept(r data.Restore) {
 	}
 	if len(unknown) > 0 {
 		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Remedy: oldImageRemedy,
-			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."})
+			Text: b.unknownImagesWords(unknown) + " The application gets what such a tag means now. If the bad release came under the same tag, it runs again, also on restored data."}.AsTask(document.TaskRequired))
 	}
 }
 

@@ -1,0 +1,54 @@
+package specdiff
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// Paths returns the paths of the fields that differ, sorted.
+func Paths(a, b state.Spec) (paths []string) {
+	for _, f := range fields(a.Fields, b.Fields) {
+		paths = append(paths, f.Path)
+	}
+	return paths
+}
+
+// adapted are the fields that a restore may change. Its wait for the services checks their images and tasks.
+var adapted = []string{"image", "constraints", "replicas", "force-update"}
+
+// Unrestored returns the paths in which a restored service or container differs from its backup, without the
+// adaptations of a restore.
+func Unrestored(held, live state.Spec) []string {
+	hasNamedVolumes := onlyNamesVolumes(held, live)
+	paths := slices.DeleteFunc(Paths(held, live), func(path string) bool {
+		_, isHeld := held.Fields[path]
+		isFromImage := held.Kind == state.ContainerPart && !isHeld // a substitute for a lost image has its own defaults
+		return isFromImage || slices.Contains(adapted, path) || strings.HasPrefix(path, "labels.io.requeen.") || hasNamedVolumes && strings.HasPrefix(path, "mounts")
+	})
+	return append(paths, live.DanglingSince(held)...)
+}
+
+// onlyNamesVolumes reports whether the mounts of a service differ, and only by named volumes in place of anonymous ones.
+func onlyNamesVolumes(held, live state.Spec) bool {
+	was, is := mountsByTarget(held), mountsByTarget(live)
+	for target, mount := range is {
+		named := state.ServiceVolume{Service: live.Name, Target: target}.Named()
+		if mount != was[target] && !strings.HasPrefix(mount, "volume "+named+" ") {
+			return false
+		}
+		delete(was, target)
+	}
+	return len(was) == 0 && held.Fields["mounts"].Value != live.Fields["mounts"].Value
+}
+
+func mountsByTarget(s state.Spec) map[string]string {
+	mounts := map[string]string{}
+	for mount := range strings.SplitSeq(s.Fields["mounts"].Value, ", ") {
+		if _, target, found := strings.Cut(strings.TrimSuffix(mount, " read-only"), " -> "); found {
+			mounts[strings.TrimSuffix(target, "/")] = mount
+		}
+	}
+	return mounts
+}

@@ -1,0 +1,119 @@
+package restore
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+)
+
+// comparisonWith returns the plan's comparison with a backup, and adds it if need be.
+func (p *Planner) comparisonWith(c *lineage.Candidate) *document.Comparison {
+	if found := lists.Pointer(p.plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
+		return found
+	}
+	p.plan.Comparisons = append(p.plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID})
+	return &p.plan.Comparisons[len(p.plan.Comparisons)-1]
+}
+
+// compareServices plans the comparison of services with a backup.
+func (p *Planner) compareServices(from *lineage.Candidate, names ...string) {
+	if len(names) > 0 {
+		c := p.comparisonWith(from)
+		c.Services = append(c.Services, names...)
+	}
+}
+
+// compareContainers plans the comparison of those containers with their backups that ran.
+func (p *Planner) compareContainers(from *lineage.Candidate, list ...data.Container) {
+	for _, one := range list {
+		if one.Held.Running && !one.Held.Restarting && !one.Held.Missing {
+			c := p.comparisonWith(p.data.Holder(from, one.Held.Earlier))
+			c.Containers = append(c.Containers, document.ComparedContainer{Source: one.Held.ID(), Node: one.Node.Declared.Name})
+		}
+	}
+}
+
+// compareRecovered plans the comparison after a recovery. A survivor's services are newer than any backup.
+func (p *Planner) compareRecovered(r data.Restore) {
+	p.compareContainers(r.From, r.Containers...)
+	// A continued run may have only the new unlock key, which does not open the backup.
+	if p.plan.Recovery.Rung != document.RungRestore || r.From.Backup.Autolocked {
+		return
+	}
+	for _, a := range lists.Filter(r.To.Services, func(a state.Application) bool { return a.Ran() }) {
+		n := lists.Find(p.newer, func(n newer) bool { return slices.Contains(n.applications, cmp.Or(a.Stack, a.Name)) })
+		p.compareServices(cmp.Or(n.Candidate, r.From), a.Name)
+	}
+}
+
+// compareAsked plans the comparison of the services and containers that are asked for, whether or not a step changes them.
+func (p *Planner) compareAsked(r data.Restore, objects []state.Spec) {
+	services := lists.Map(lists.Filter(objects, isService), applicationOf)
+	p.compareServices(r.From, lists.Map(services, func(a *state.Application) string { return a.Name })...)
+	containers := slices.Clone(r.Containers)
+	for _, held := range r.From.Backup.Containers {
+		isListed := slices.ContainsFunc(containers, func(c data.Container) bool { return c.Held.ID() == held.ID() })
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && !isListed && p.in.request().Names(held.ID()) {
+			containers = append(containers, data.Container{Held: held, Node: n})
+		}
+	}
+	p.compareContainers(r.From, containers...)
+	for _, held := range r.From.Backup.Data {
+		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
+		var mounts []state.DataMount
+		for _, a := range lists.Filter(services, func(a *state.Application) bool { return data.WorkedWith(a, place, held) }) {
+			mounts = append(mounts, a.Mounts...)
+		}
+		for _, c := range lists.Filter(containers, func(c data.Container) bool { return c.Node.Declared.Name == place.Node }) {
+			mounts = append(mounts, c.Held.Mounts...)
+		}
+		for _, m := range p.keptMounts(r, held, place, mounts) {
+			c := p.comparisonWith(p.data.Holder(r.From, held.Earlier))
+			c.Mounts = lists.AppendNew(c.Mounts, m)
+		}
+	}
+}
+
+// keptMounts returns the mounts whose files are in a source, and which a restore leaves as they are.
+func (p *Planner) keptMounts(r data.Restore, held state.BackupData, place *cluster.Source, mounts []state.DataMount) (kept []document.KeptMount) {
+	n := p.cluster.Node(place.Node)
+	mayHaveFiles := !held.Empty() && (held.Lasting == nil || held.Lasting.Files > 0)
+	hasData := !held.Missing && mayHaveFiles && !held.MayShrink && !held.Unused
+	isRestored := slices.ContainsFunc(r.List, func(d data.Restored) bool { return d.Held.ID() == held.ID() })
+	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.in.Exclude, held.ID()) {
+		return nil
+	}
+	isWanted := slices.Contains(p.in.Only, PartMissing) || data.Uses(&state.Application{Mounts: mounts}, place)
+	if v := n.Host.Storage.Volume(place.Volume); v != nil && isWanted && v.Driver == "local" && v.Type+v.Device == "" {
+		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint}
+		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
+		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // older engines report the last change
+		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && len(n.RestoresOf(held.ID())) == 0 {
+			m.Volume, m.ReadAt = v.Name, held.TakenAt
+		}
+		kept = append(kept, m)
+	}
+	for _, m := range mounts {
+		inner, isInside := strings.CutPrefix(m.Directory(), place.Path+"/")
+		isCovered := slices.ContainsFunc(r.List, func(d data.Restored) bool {
+			return d.Node == n && d.Place.Path != "" && state.Within(m.Directory(), d.Place.Path)
+		})
+		if place.Path != "" && isInside && !isCovered && !p.excludesPath(m.Directory(), held.Node) {
+			kept = append(kept, document.KeptMount{Source: held.ID(), Node: place.Node, Path: m.Directory(), Inner: inner})
+		}
+	}
+	return kept
+}
+
+// excludesPath reports whether -exclude names a path of a node, or a directory above it.
+func (p *Planner) excludesPath(name, node string) bool {
+	return name != path.Dir(name) && (state.NamedBy(p.in.Exclude, state.DataDirectory+"."+state.SourceName(name, node)) || p.excludesPath(path.Dir(name), node))
+}
