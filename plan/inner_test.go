@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -48,6 +49,16 @@ func TestInnerSources(t *testing.T) {
 			storage.Containers = append(storage.Containers, state.LocalContainer{Name: "newcomer", Running: true, Mounts: bindMounts(dir)})
 		}
 	}
+	withLossOf := func(application string) func(*plan.Input) {
+		return func(in *plan.Input) {
+			r, parts := &in.State.Repositories[0], in.State.Parts[0]
+			newer := r.Backups[0]
+			newer.ID, newer.TakenAt, newer.Data, parts.Backup = "newer", newer.TakenAt.Add(time.Hour), slices.Clone(newer.Data), "newer"
+			d := newer.Source("directory./srv")
+			d.ShrunkFrom, d.Owned = 1e7, []state.OwnedPath{{Path: application + "/uploads", Applications: []string{application}, Shrunk: true}}
+			r.Backups, in.State.Parts, in.Restore = append(r.Backups, newer), append(in.State.Parts, parts), "latest"
+		}
+	}
 	for name, c := range map[string]struct {
 		only, exclude  string
 		kinds          map[string]string
@@ -69,6 +80,9 @@ func TestInnerSources(t *testing.T) {
 		"another application's loss":     {only: "service.blog", kinds: deleted},
 		"a path by its name":             {only: "directory./srv/shop/uploads", restored: "shop/uploads!"},
 		"nobody's path":                  {only: "directory./srv/other", says: "does not hold directory./srv/other"},
+		"latest skips the loss":          {only: "directory./srv/shop/uploads", edit: withLossOf("shop"), restored: "shop/uploads!", says: "data from backup 2"},
+		"so does a rollback":             {only: "application.shop", edit: withLossOf("shop"), restored: "routes/shop.yml! shop!", says: "back to backup 2"},
+		"but not a neighbour's":          {only: "application.shop", edit: withLossOf("proxy"), restored: "routes/shop.yml! shop!", says: "Restores /srv/shop on w1 from backup newer"},
 		"an interrupted restore": {only: "missing", kinds: deleted, restored: "shop", edit: func(in *plan.Input) {
 			in.Restore, in.Only = "", nil
 			in.State.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: in.State.Parts[0].Backup, Sources: []string{"directory./srv/shop"}, Services: map[string]string{"shop_web": "2"}}}

@@ -78,7 +78,7 @@ func (c *Cluster) resolveSources() {
 				if found.IsPruned {
 					found, isListed = found.TakenOver(c.newestBackupOf(b.Name))
 				}
-				if s := c.foundSource(b, found); isListed && state.Includes(b.Included(), s.Applications...) {
+				if s := c.foundSource(b, found); isListed && s.hasFilesOf(b.Included()) {
 					c.Sources = append(c.Sources, s)
 				}
 			}

@@ -83,6 +83,11 @@ func ownedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Obje
 			owners.Containers = append(owners.Containers, c)
 		}
 	}
+	for _, o := range outer.Owned { // also files that only a Compose file names, and neighbours that a partial backup lacks
+		for _, name := range o.Applications {
+			owners.Containers = append(owners.Containers, state.LocalContainer{Project: name, ProjectFiles: []string{path.Join(outer.Path, o.Path)}})
+		}
+	}
 	return lists.Filter(owners.OwnedIn(outer.Path), func(o state.OwnedPath) bool { return b.Source(outer.InnerID(o.Path)) == nil })
 }
 

@@ -206,6 +206,11 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 			return nil
 		}
 		users, err := c.Users(ctx, d.Volume, place.path, r.beside(req))
+		if len(d.Owned) > 0 && err == nil {
+			var writers []engine.Writer
+			writers, err = c.Writers(ctx, d.Volume, place.path, r.beside(req))
+			users = usersOfFiles(users, writers, place.path, files)
+		}
 		if len(users) > 0 {
 			db := sqliteFiles(files, users, len(servers) == 0)
 			started, _ := c.Started(ctx, users[0].Name) // only a drill needs it

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"time"
 
@@ -105,31 +104,6 @@ func (m *moment) settlePaused(ctx context.Context, aside settleRequest, onlyBusy
 		err = fmt.Errorf("it changes all the time, and %s is not paused: with its health check a proxy would drop its route", words.List(spared))
 	}
 	return err
-}
-
-// busyAmong returns the writers of an item that has changed. In a shared directory those are the ones with the
-// innermost mount around a changed path.
-func (it *item) busyAmong(writers []engine.Writer) (busy []engine.Writer) {
-	if it.hasChanged && len(it.changed) == 0 {
-		return writers
-	}
-	byMount := map[string][]engine.Writer{}
-	for _, w := range writers {
-		for _, p := range w.Paths {
-			byMount[p] = append(byMount[p], w)
-		}
-	}
-	isBusy := map[string]bool{}
-	for _, changed := range it.changed {
-		p := path.Join(it.place.path, changed)
-		for byMount[p] == nil && p != path.Dir(p) {
-			p = path.Dir(p)
-		}
-		if !isBusy[p] {
-			isBusy[p], busy = true, append(busy, byMount[p]...)
-		}
-	}
-	return busy
 }
 
 var errUnpausedWriter = errors.New("it has changed while its containers on this node were paused. If a program of the host or of " +

@@ -91,6 +91,9 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 // olderCopyHazard asks for an approval if requeen has chosen a copy although there is a newer one.
 func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, held state.BackupData) {
 	id, _ := state.SplitRenamed(held.ID())
+	if held.Inside != nil {
+		id = held.Inside.OuterID()
+	}
 	newer := p.builder.NewerChoice(holder, func(b *state.Backup) bool {
 		d := b.Source(id)
 		hasFailedInUse := d != nil && d.Missing && !d.Skipped && r.Purpose == Recovery

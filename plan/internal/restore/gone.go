@@ -88,7 +88,12 @@ func hasPart(b *state.Backup, part string) bool {
 	isNamed := func(id string) bool { return state.NamedBy([]string{part}, id) }
 	return data.Holds(b, isNamed) || slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
 		d.Path = d.Subject()
-		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool { return isNamed(d.InnerID(o.Path)) })
+		if d.Owned == nil { // backups of earlier releases do not list the paths
+			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.Within(part, d.ID())
+		}
+		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
+			return isNamed(d.InnerID(o.Path)) || state.Within(d.InnerID(o.Path), part)
+		})
 	})
 }
 

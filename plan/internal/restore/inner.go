@@ -36,6 +36,7 @@ func (p *Planner) WithInner(c *lineage.Candidate, ids []string) (*lineage.Candid
 func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineage.Candidate, divided []string, u *cluster.Unmet) {
 	b := *c.Backup
 	for _, outer := range c.Backup.Data {
+		outer = p.copyFor(c, outer, choice)
 		place, isPlaced := p.cluster.PlaceOf(c.Backup, outer)
 		outer.Path = place.Path
 		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.in.Exclude, outer.ID())
@@ -67,6 +68,20 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
+}
+
+// copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications.
+func (p *Planner) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
+	names := slices.Concat(choice.replaced, choice.filled)
+	if outer.PassedOver == "" || len(names) == 0 {
+		return outer
+	}
+	stored := p.CopyIn(p.cluster.Observed.Repository(c.Repository), c.Backup)
+	isChosen := func(name string) bool { return slices.Contains(names, name) }
+	if stored.Grade(outer.ID()) == state.GradeSuspect && stored.Source(outer.ID()).For(isChosen).Grade().IsTrusted() {
+		return *stored.Source(outer.ID())
+	}
+	return outer
 }
 
 // ownedPaths returns the answer to a query. Without one it asks for it in the plan, and returns nil.
@@ -127,6 +142,22 @@ func (p *Planner) withGoneInner(c *lineage.Candidate, objects []state.Spec) (*li
 
 func isInner(b *state.Backup, id string) bool {
 	return b.Source(id) != nil && b.Source(id).Inside != nil
+}
+
+// storedID returns the ID of the found directory that holds a path, unless a backup has a source of that very ID.
+func (p *Planner) storedID(id string) string {
+	stored := id
+	for _, b := range p.cluster.Manifests() {
+		if b.Holds(id) {
+			return id
+		}
+		for _, d := range b.Data {
+			if d.Path = d.Subject(); d.Found && applications.MayBeDivided(d) && strings.HasPrefix(id, d.ID()+"/") {
+				stored = d.ID()
+			}
+		}
+	}
+	return stored
 }
 
 // addGoneInner is withGoneInner for a restore of objects.

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -110,7 +111,7 @@ func (p *Planner) AskedBackup() (*lineage.Candidate, string) {
 		return p.latestOfApplications()
 	}
 	if sources := p.latestData(); len(sources) > 0 {
-		if c, why := p.latestHolding(sources); c != nil || why != "" {
+		if c, why := p.latestHolding(lists.Map(sources, p.storedID)); c != nil || why != "" {
 			return c, why
 		}
 	}
