@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -60,6 +61,7 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 			}
 		}
 		isWaiting := slices.ContainsFunc(list, func(w *restore.Watch) bool { return !w.Runs && !w.IsHopeless(t.Clock.Now()) })
+		isWaiting = isWaiting || t.replaceDetachedTasks(ctx, list)
 		if t.seen.Swarm != nil && !isWaiting || !t.Clock.Now().Before(t.deadline) {
 			break
 		}
@@ -81,6 +83,31 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 	return list, nil
 }
 
+// replaceDetachedTasks stops the tasks that run without their networks, so that the swarm starts others, and reports
+// whether there were any. A busy engine that had to start a container twice may clean up after the first start
+// during the second. The swarm still lists such a task as running.
+func (t *task) replaceDetachedTasks(ctx context.Context, list []*restore.Watch) (found bool) {
+	inspector, canInspect := t.Applications.(ports.TaskInspector)
+	services := lists.Filter(list, func(w *restore.Watch) bool { return w.Node == "" && w.Runs })
+	if !canInspect || len(services) == 0 {
+		return false
+	}
+	for _, node := range t.engineNodes() {
+		detached, err := inspector.DetachedTasks(ctx, node)
+		for _, w := range lists.Filter(services, func(w *restore.Watch) bool { return len(detached[w.Name]) > 0 }) {
+			const reason = "Docker has started its task without networks"
+			found, *w = true, restore.Watch{Name: w.Name, PlannedAt: t.Clock.Now(), Reason: reason, Failure: reason}
+			s := t.shape()
+			s.Node, s.Host = node, t.host(node)
+			err = errors.Join(err, inspector.StopTasks(ctx, s, detached[w.Name]))
+		}
+		if err != nil {
+			t.note(t.step, "tasks on %s may run without their networks: %s", node, oneText(err))
+		}
+	}
+	return found
+}
+
 // watchServices adds the newest observation to the watches, and returns those of the services that are waited for.
 func (t *task) watchServices(watches map[string]*restore.Watch) (list []*restore.Watch) {
 	names, swarm := t.step.Await.Services, t.seen.Swarm
@@ -97,7 +124,7 @@ func (t *task) watchServices(watches map[string]*restore.Watch) (list []*restore
 			watches[name] = &restore.Watch{Name: name}
 		}
 		w := watches[name]
-		if !t.step.Await.All {
+		if !t.step.Await.All && w.PlannedAt.IsZero() {
 			w.PlannedAt = t.plan.PlannedAt.Add(-clockSlack)
 		}
 		if swarm != nil {

@@ -11,3 +11,11 @@ type Connector interface {
 	// Connect puts a service or a container on a network, unless it is there. For a container the Shape names its node.
 	Connect(ctx context.Context, s Shape, a state.Attachment) error
 }
+
+// TaskInspector is an optional part of Applications.
+type TaskInspector interface {
+	// DetachedTasks returns the names of a node's running containers that have lost all their networks, by their services.
+	DetachedTasks(ctx context.Context, node string) (map[string][]string, error)
+	// StopTasks stops such containers on the Shape's node.
+	StopTasks(ctx context.Context, s Shape, names []string) error
+}

@@ -20,6 +20,22 @@ func (w *World) Connect(ctx context.Context, s ports.Shape, a state.Attachment) 
 	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ConnectContainer(ctx, a) })
 }
 
+var _ ports.TaskInspector = (*World)(nil)
+
+// DetachedTasks implements ports.TaskInspector.
+func (w *World) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
+	err = w.onEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
+		names, err = c.DetachedTasks(ctx)
+		return err
+	})
+	return names, err
+}
+
+// StopTasks implements ports.TaskInspector.
+func (w *World) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
+	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.StopContainers(ctx, names) })
+}
+
 // AdaptService changes a service through a manager.
 func (w *World) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = w.tells(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {

@@ -145,3 +145,25 @@ func (c *Client) unassignedNetwork(ctx context.Context, id, only string) (string
 	}
 	return "", nil
 }
+
+// DetachedTasks returns the names of the running containers of tasks that have networks and no endpoint, by their services.
+func (c *Client) DetachedTasks(ctx context.Context) (map[string][]string, error) {
+	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
+		return c.api.ContainerList(ctx, container.ListOptions{})
+	})
+	names := map[string][]string{}
+	for _, one := range list {
+		service := one.Labels["com.docker.swarm.service.name"]
+		if service == "" || len(one.Names) == 0 || one.NetworkSettings == nil {
+			continue
+		}
+		isDetached := len(one.NetworkSettings.Networks) > 0
+		for name, e := range one.NetworkSettings.Networks {
+			isDetached = isDetached && e.EndpointID == "" && container.NetworkMode(name).IsUserDefined()
+		}
+		if isDetached {
+			names[service] = append(names[service], strings.TrimPrefix(one.Names[0], "/"))
+		}
+	}
+	return names, err
+}
