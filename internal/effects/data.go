@@ -32,9 +32,18 @@ func (w *World) QuiesceService(ctx context.Context, s ports.Shape) (scale string
 	return scale, noService(s, err)
 }
 
-// ResumeService gives a service its scale back through a manager.
+// ResumeService gives a service its scale back through a manager, and the hostname under which its data lie.
 func (w *World) ResumeService(ctx context.Context, s ports.Shape) error {
-	return noService(s, w.tells(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.ResumeService(ctx, s.Service, s.Scale) }))
+	return noService(s, w.tells(ctx, s, func(ctx context.Context, c *engine.Client) error {
+		search := c.Hostnames.Search
+		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
+			if !slices.ContainsFunc(mounts, isOfErlang) { // a search would lengthen every backup's downtime
+				return nil, nil
+			}
+			return search(ctx, mounts)
+		}
+		return errors.Join(c.NameServices(ctx, []string{s.Service}), c.ResumeService(ctx, s.Service, s.Scale))
+	}))
 }
 
 // ServiceQuiesced goes by the swarm's list of tasks.

@@ -34,7 +34,9 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	former, mounts := make([]container.Config, len(list)), make([][]WritableMount, len(list))
 	for i, r := range list {
 		var was container.InspectResponse
-		if asked, err := r.request(); err == nil && asked.config.Hostname == "" && json.Unmarshal(r.Container, &was) == nil {
+		asked, err := r.request()
+		isChosenByEngine := err == nil && (asked.config.Hostname == "" || generatedHostname.MatchString(asked.config.Hostname))
+		if isChosenByEngine && json.Unmarshal(r.Container, &was) == nil {
 			former[i], mounts[i] = *was.Config, containerMounts(was, r.Volumes)
 		}
 	}
