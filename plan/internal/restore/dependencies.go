@@ -18,7 +18,7 @@ import (
 // noteDependencies records which restored applications depend on the restored data of others, in the backup or now.
 func (b *objectsBack) noteDependencies(r data.Restore, held map[string][]string, restored []string) {
 	var owners []string
-	for _, d := range r.List {
+	for _, d := range lists.Filter(r.List, func(d data.Restored) bool { return !d.Fills }) { // an empty place has no state to protect
 		if owners = slices.Concat(owners, d.Place.Applications, []string{d.Held.Application}); d.IsDump() {
 			owners = append(owners, b.cluster.ApplicationOf(d.Place.Dump.Service))
 		}
@@ -49,14 +49,15 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 		users := lists.Filter(restored, func(user string) bool { return slices.Contains(applications.Required(uses, user), name) })
 		text := fmt.Sprintf("%s %s %s, ", words.Some(users), words.Plural(len(users), "uses", "use"), name)
 		kept := b.keptData(r, func(application string) bool { return application == name })
-		kind := document.TaskOptional
+		kind, isGone := document.TaskOptional, !hasApplication(live, name)
 		switch {
-		case !hasApplication(live, name):
+		case isGone:
 			text += "which is gone and does not come back."
-			if !state.NamedBy(b.in.Exclude, ApplicationPrefix+name) {
+			isUsedDirectly := slices.ContainsFunc(users, func(user string) bool { return slices.Contains(uses[user], name) })
+			if isUsedDirectly && !state.NamedBy(b.in.Exclude, ApplicationPrefix+name) {
 				kind = document.TaskMissing
 			}
-		case len(kept) > 0 && slices.ContainsFunc(users, b.wantsApplication):
+		case len(kept) > 0 && slices.ContainsFunc(users, b.wantsApplication) && !b.from.Backup.IsUndo():
 			text += "whose data are not rolled back: " + words.Some(kept) + "."
 		default:
 			continue
@@ -72,6 +73,10 @@ func (b *objectsBack) warnOfDependencies(r data.Restore) {
 			text, backup = text+" This backup does not hold it.", "latest"
 		}
 		hazard := document.Hazard{Code: diag.DependencyStays, Text: text, Remedy: "To restore " + name + " too"}
-		b.plan.Hazards = append(b.plan.Hazards, hazard.AsTask(kind, "requeen apply -restore="+backup+" "+words.Argument("-only="+ApplicationPrefix+name)))
+		command := "requeen apply -restore=" + backup + " " + words.Argument("-only="+ApplicationPrefix+name)
+		if backup != b.parts.Backup && !isGone {
+			hazard.Remedy, command = "To find a backup that has both", "requeen backup list"
+		}
+		b.plan.Hazards = append(b.plan.Hazards, hazard.AsTask(kind, command))
 	}
 }
