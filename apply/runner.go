@@ -154,6 +154,9 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.tryLate(ctx); err != nil {
 		return err
 	}
+	if err := r.syncDisks(ctx); err != nil {
+		return err
+	}
 	if r.setbacks.first != nil {
 		r.result.Unmade = r.setbacks.unmade
 		return r.setbacks.first

@@ -79,3 +79,29 @@ func SyncDir(dir string, sync func(*os.File) error) error {
 	}
 	return errors.Join(err, d.Close())
 }
+
+// Create writes a new file durably, and never over another. After a failure no part of it is left.
+func Create(path string, data []byte, mode os.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(data)
+	if err = errors.Join(err, f.Sync(), f.Close(), SyncName(path)); err != nil {
+		_ = os.Remove(path)
+	}
+	return err
+}
+
+// SyncName makes the name of a new file last, and those of the directories above it, which may be new too.
+// It passes over a directory that it may not read or write.
+func SyncName(path string) error {
+	path, err := filepath.Abs(path)
+	for err == nil && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+		if err = SyncDir(path, (*os.File).Sync); errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS) {
+			err = nil
+		}
+	}
+	return err
+}

@@ -205,5 +205,5 @@ func replaceFile(path string, text []byte) error {
 	if err = errors.Join(err, tmp.Close()); err != nil {
 		return fmt.Errorf("%s can't be written: %w", path, err)
 	}
-	return os.Rename(tmp.Name(), path)
+	return errors.Join(os.Rename(tmp.Name(), path), atomicfile.SyncName(path))
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/internal/adopt"
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/recipients"
@@ -286,19 +287,7 @@ func writeNew(dir string, text []byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("can't create the directory of -out: %w", err)
 	}
-	path := filepath.Join(dir, initFile)
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err != nil {
-		return fmt.Errorf("can't write the configuration: %w", err)
-	}
-	_, err = f.Write(text)
-	for _, next := range []func() error{f.Sync, f.Close} {
-		if e := next(); err == nil {
-			err = e
-		}
-	}
-	if err != nil {
-		_ = os.Remove(path)
+	if err := atomicfile.Create(filepath.Join(dir, initFile), text, 0o644); err != nil {
 		return fmt.Errorf("can't write the configuration: %w", err)
 	}
 	return nil

@@ -1,12 +1,11 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
 	filestore "github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/terminal"
@@ -61,11 +60,9 @@ func writeNewKey(path, text string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "The private key would be lost with the container",
 			Detail: path + " is not in a directory that is mounted from outside.", Remedy: `use a file in /work, and mount that: docker run -v "$PWD:/work"`}
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	if err := atomicfile.Create(path, []byte(text), 0o600); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write the private key",
 			Detail: err.Error() + ". requeen overwrites nothing.", Remedy: "use a new file in a directory that you can write to"}
 	}
-	_, err = file.WriteString(text)
-	return errors.Join(err, file.Sync(), file.Close())
+	return nil
 }

@@ -19,6 +19,8 @@ func newLabBreakCommand() *cobra.Command {
 
   stop       its engine is stopped in an orderly way
   crash      it loses its power; its disks stay
+  power-cut  the same, and its disk loses all that was not synced. It needs
+             lab up -own-disks
   cut        its cable is out; with -from only the ways to some nodes are
   wipe       its swarm directory is gone, as after a new disk
   full-disk  no byte is free where the swarm's state and requeen's copies are
@@ -41,9 +43,9 @@ func newLabBreakCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
-	cmd.Flags().StringVar(&how, "how", string(lab.Stop), "`WAY` to break it: stop, crash, cut, wipe, full-disk, clock or destroy")
+	cmd.Flags().StringVar(&how, "how", string(lab.Stop), "`WAY` to break it: stop, crash, power-cut, cut, wipe, full-disk, clock or destroy")
 	cmd.Flags().StringSliceVar(&o.From, "from", nil, "`NODES` that a cut is towards, or operator for this machine; default all")
-	mayBe(cmd, "how", "stop", "crash", "cut", "wipe", "full-disk", "clock", "destroy")
+	mayBe(cmd, "how", "stop", "crash", "power-cut", "cut", "wipe", "full-disk", "clock", "destroy")
 	cmd.Flags().DurationVar(&o.By, "by", 2*time.Hour, "`DURATION` by which a clock is ahead, or with a minus behind")
 	return cmd
 }

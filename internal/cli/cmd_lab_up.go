@@ -62,6 +62,7 @@ only: elsewhere a key beside the lock is worth nothing.`,
 	mayBe(cmd, "suite", lab.Suites...)
 	opts.BoolVar(&o.Autolock, "autolock", false, "lock the managers' keys; the unlock key is kept in the lab's directory")
 	opts.BoolVar(&o.DrainManagers, "drain-managers", false, "give managers no tasks")
+	opts.BoolVar(&o.OwnDisks, "own-disks", false, "give each node of a new lab a disk of its own, for lab break -how power-cut")
 	opts.BoolVar(&o.Install, "install", false, "install the packages that this machine lacks")
 	return cmd
 }

@@ -17,6 +17,8 @@ type nodeLayers struct {
 	loaded map[string]bool // by their names in archives; used by who has the turn
 	moved  atomic.Int64    // changes while any load makes progress
 	ids    sync.Map        // the IDs of loaded images on the node, by their IDs in the backup
+
+	torn atomic.Pointer[[]string] // the result of tornImages; nil while it is unknown
 }
 
 // idOf returns the ID that an image of a backup has on the node, if the node has it.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -43,8 +44,15 @@ func (w *World) loadImage(ctx context.Context, l ports.ImageLoad, progress func(
 		return out, damaged(l.Backup, "it does not say which image "+held.ID()+" is")
 	}
 	t := newImageTag(l, *held.Image)
-	guard := host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID}
+	guard := host.Guard{Cluster: l.Cluster, Token: l.Token, MachineID: l.Host.MachineID, TagsRoot: dataRootOf(l.Host)}
+	torn, err := w.tornImages(ctx, l)
+	if err != nil {
+		return out, err
+	}
 	err = w.guardedEngine(ctx, l.Node, guard, func(ctx context.Context, c *engine.Client) (err error) {
+		if slices.Contains(torn, held.Image.ID) {
+			return nil
+		}
 		if out, err = t.present(ctx, tagger(c)); err != nil || out.Present {
 			return err
 		}
@@ -56,7 +64,8 @@ func (w *World) loadImage(ctx context.Context, l ports.ImageLoad, progress func(
 		return out, err
 	}
 	if out.ID == "" {
-		if out.ID, err = w.streamImage(ctx, repo, l, held, progress); err != nil {
+		load := func() (string, error) { return w.streamImage(ctx, repo, l, held, len(torn) > 0, progress) }
+		if out.ID, err = w.loadDurably(ctx, l, held.Image.ID, torn, load); err != nil {
 			return ports.ImageLoaded{}, err
 		}
 		w.layers.of(l.Node).ids.Store(held.Image.ID, out.ID)
@@ -70,7 +79,7 @@ func (w *World) loadImage(ctx context.Context, l ports.ImageLoad, progress func(
 
 // streamImage loads the archive and returns the image's ID, once the digests of all bytes that were read have held.
 // It first leaves out the layers that the node has. If that fails, as after a prune there, it sends the whole archive.
-func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, progress func(ports.StoreProgress)) (id string, err error) {
+func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l ports.ImageLoad, held state.BackupData, sendsAll bool, progress func(ports.StoreProgress)) (id string, err error) {
 	report := func(n int64) { progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: n, Total: held.Bytes}) }
 	layers := w.layers.of(l.Node)
 	release, err := layers.take(ctx, func() { report(0) })
@@ -78,6 +87,9 @@ func (w *World) streamImage(ctx context.Context, repo *repository.Repository, l 
 		return "", err
 	}
 	defer release()
+	if sendsAll {
+		clear(layers.loaded)
+	}
 	err = w.sources.MovesImage(ctx, l.Node, layers.moved.Load, func(ctx context.Context, c *engine.Client) error {
 		load := func(archive io.Reader) (string, error) {
 			return c.LoadImage(ctx, &countingReader{r: archive, report: func(n int64) {

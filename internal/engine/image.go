@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/containerd/errdefs"
+	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/client"
 
 	"github.com/requeen/requeen/internal/state"
@@ -121,5 +122,21 @@ func (c *Client) AskRegistry(ctx context.Context, reference, login string) (stat
 			return state.RegistryAnswer{Has: state.Absent}, nil
 		}
 		return state.RegistryAnswer{Has: state.Present, Digest: string(found.Descriptor.Digest)}, err
+	})
+}
+
+// RemoveUnnamedImage removes an image with the layers that no other one has. It refuses one with a tag or a container.
+func (c *Client) RemoveUnnamedImage(ctx context.Context, id string) error {
+	return c.do(ctx, "remove image", func(ctx context.Context) error {
+		found, err := c.api.ImageInspect(ctx, id)
+		switch {
+		case errdefs.IsNotFound(err):
+			return nil
+		case len(found.RepoTags) > 0:
+			return errors.New("it has the tag " + found.RepoTags[0])
+		case err == nil:
+			_, err = c.api.ImageRemove(ctx, id, image.RemoveOptions{})
+		}
+		return err
 	})
 }

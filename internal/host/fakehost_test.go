@@ -202,7 +202,7 @@ func newFakeHost(t *testing.T) *fakeHost {
 	write(t, f.path("bin/cp"), fakeCp, 0o755)
 	write(t, f.path("bin/docker"), fakeDocker, 0o755)
 	write(t, f.path("bin/restorecon"), fakeRestorecon, 0o755)
-	write(t, f.path("bin/sync"), "#!/bin/sh\n[ -e \"$1\" ]\n", 0o755) // a busy disk takes seconds
+	write(t, f.path("bin/sync"), "#!/bin/sh\n[ \"$1\" != -f ] || shift\n[ -e \"$1\" ]\n", 0o755) // a busy disk takes seconds
 	hosttest.FakeID(t, f.path("bin"))
 	write(t, f.path("machine-id"), "machine1\n", 0o644)
 	for _, u := range []string{"docker.service", "docker.socket"} {

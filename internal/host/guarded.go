@@ -25,6 +25,8 @@ type Guard struct {
 	// CertificateSHA256 is of swarm-node.crt's bytes in SwarmDir, in hex; empty where
 	// it does not matter.
 	CertificateSHA256, SwarmDir string
+	// TagsRoot is the engine's data root where the effect changes tags. They are synced afterwards.
+	TagsRoot string
 }
 
 func (g Guard) validate() error {
@@ -65,7 +67,7 @@ func (h *Host) Guarded(ctx context.Context, g Guard, f func(context.Context) err
 		err := h.refused(h.Run(ctx, ssh.Command{
 			Script: scripts.Guarded,
 			Args: []string{h.pool.stateDir(), g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID,
-				g.Recovery, g.CertificateSHA256, g.SwarmDir},
+				g.Recovery, g.CertificateSHA256, g.SwarmDir, g.TagsRoot},
 			Stdin: hold, Stdout: said, Root: true,
 		}))
 		ended <- err

@@ -126,7 +126,9 @@ gzip -dc >"$tmp"
 [ "$(sha256sum <"$tmp")" = "$sum  -" ] || { echo "the $name arrived incomplete" >&2; exit 1; }
 chmod 700 "$tmp"
 sh -c "$check" sh "$tmp" >/dev/null || exit 115
+sync "$tmp"
 mv -f "$tmp" "$f"
+sync "$dir"
 now=$(date +%s)
 for old in "$dir/$name"-????????????; do
 	[ -f "$old" ] && [ "$old" != "$f" ] || continue

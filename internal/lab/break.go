@@ -16,6 +16,7 @@ type How string
 const (
 	Stop     How = "stop"      // its engine is stopped in an orderly way
 	Crash    How = "crash"     // it loses its power; its disks stay
+	PowerCut How = "power-cut" // as Crash, and its disk loses what was not synced; needs Options.OwnDisks
 	CutOff   How = "cut"       // its cable is out, or some of its ways are
 	Wipe     How = "wipe"      // its swarm directory is gone, as after a new disk
 	FullDisk How = "full-disk" // no byte is free where the swarm's state and requeen's copies are
@@ -24,7 +25,7 @@ const (
 )
 
 // Hows are the ways to break a node, in the order of the help.
-var Hows = []How{Stop, Crash, CutOff, Wipe, FullDisk, Clock, Destroy}
+var Hows = []How{Stop, Crash, CutOff, Wipe, FullDisk, Clock, Destroy, PowerCut}
 
 // BreakOptions are what some of the ways ask for.
 type BreakOptions struct {
@@ -48,6 +49,9 @@ func (l *Lab) Break(ctx context.Context, node string, how How, o BreakOptions) e
 	if pid, err := st.leader(node); err != nil || pid == 0 {
 		return errors.Join(err, fmt.Errorf("node %s does not run; boot it: requeen lab up%s", node, flagOf(l.name)))
 	}
+	if how == PowerCut && !st.OwnDisks {
+		return errors.New("a power cut needs a new lab whose nodes have disks of their own: requeen lab up -own-disks")
+	}
 	// Recorded first: what was half done is healed as well.
 	if err := l.mark(ctx, node, how); err != nil {
 		return err
@@ -57,6 +61,8 @@ func (l *Lab) Break(ctx context.Context, node string, how How, o BreakOptions) e
 		_, err = st.exec(ctx, node, stopEngine)
 	case Crash:
 		err = st.kill(ctx, node)
+	case PowerCut:
+		err = st.cutPower(ctx, node)
 	case Destroy:
 		if err = st.kill(ctx, node); err == nil {
 			err = st.erase(ctx, n)
@@ -99,6 +105,8 @@ func (l *Lab) Heal(ctx context.Context, node string) error {
 	}
 	switch n.Broken {
 	case Crash, CutOff, Destroy:
+	case PowerCut:
+		err = st.mountDisk(ctx, node)
 	case FullDisk:
 		_, err = st.exec(ctx, node, emptyDisk)
 	case Clock:

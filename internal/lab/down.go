@@ -70,6 +70,9 @@ func (s *state) down(ctx context.Context) error {
 	if err := removeGroup(ctx, cgroupName(s.Name)); err != nil {
 		return err
 	}
+	if err := parallel(s.Nodes, func(n Node) error { return s.removeDisk(ctx, n.Name) }); err != nil {
+		return err
+	}
 	return s.removeNetwork(ctx)
 }
 

@@ -13,6 +13,9 @@ import (
 // prepare lays out a node's own files, above the base layer. It does nothing
 // to a node that has been prepared: a disk survives a boot.
 func (s *state) prepare(ctx context.Context, n Node) error {
+	if err := s.mountDisk(ctx, n.Name); err != nil {
+		return err
+	}
 	done := s.nodeDir(n.Name, "prepared")
 	if exists(done) {
 		return nil
@@ -59,7 +62,10 @@ func (s *state) prepare(ctx context.Context, n Node) error {
 			return err
 		}
 	}
-	return writeFile(done, nil, 0o600)
+	if err = writeFile(done, nil, 0o600); err == nil && s.OwnDisks {
+		_, err = run(ctx, "sync", "-f", done)
+	}
+	return err
 }
 
 // erase leaves a node that does not run as it was before its first boot. Its host key stays, so

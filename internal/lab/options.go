@@ -39,6 +39,7 @@ type Options struct {
 	NodeSuites map[string]string
 	Install    bool // install packages that the machine is missing
 	CheapSSH   bool // use the ssh algorithms that take the least processor time, not the defaults
+	OwnDisks   bool // give each node of a new lab an ext4 on a loop device, which PowerCut needs
 }
 
 // Progress is told, in one line, what is being done. It may be called from

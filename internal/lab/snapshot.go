@@ -77,7 +77,7 @@ func (l *Lab) Reset(ctx context.Context, name string) error {
 		}
 		for _, n := range st.Nodes {
 			if kept.find(n.Name) == nil {
-				if err := os.RemoveAll(st.nodeDir(n.Name)); err != nil {
+				if err := errors.Join(st.removeDisk(ctx, n.Name), os.RemoveAll(st.nodeDir(n.Name))); err != nil {
 					return err
 				}
 			}

@@ -46,6 +46,7 @@ type state struct {
 	Autolock      bool   `json:"autolock"`
 	DrainManagers bool   `json:"drain_managers"`
 	CheapSSH      bool   `json:"cheap_ssh,omitempty"`
+	OwnDisks      bool   `json:"own_disks,omitempty"`
 	Prefix        string `json:"prefix"` // first three bytes of the /24, "10.x.y"
 	Layer         string `json:"layer"`  // base layer of the lab's suite; "" until it is built
 	// Layers are the base layers of further suites, by their names.
@@ -57,7 +58,7 @@ type state struct {
 // newState is the record of a lab that does not exist yet.
 func newState(o Options, prefix string) *state {
 	st := &state{Version: 1, Name: o.Name, Dir: o.Dir, Suite: o.Suite, Managers: o.Managers, Workers: o.Workers,
-		Autolock: o.Autolock, DrainManagers: o.DrainManagers, CheapSSH: o.CheapSSH, Prefix: prefix, Phase: phaseMaking}
+		Autolock: o.Autolock, DrainManagers: o.DrainManagers, CheapSSH: o.CheapSSH, OwnDisks: o.OwnDisks, Prefix: prefix, Phase: phaseMaking}
 	for i := 1; i <= o.Managers; i++ {
 		st.addNode(roleManager)
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
@@ -309,7 +310,7 @@ func writeNewFile(name string, write func(io.Writer) error) error {
 		return notWritten(err)
 	}
 	if os.Link(file.Name(), name) == nil {
-		return nil
+		return atomicfile.SyncName(name)
 	}
 	if err := isNewFile(name); err != nil {
 		return err
@@ -317,5 +318,5 @@ func writeNewFile(name string, write func(io.Writer) error) error {
 	if err := os.Rename(file.Name(), name); err != nil { // on a file system without links
 		return notWritten(err)
 	}
-	return nil
+	return atomicfile.SyncName(name)
 }

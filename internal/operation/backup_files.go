@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -263,7 +264,7 @@ func (s *Session) unpack(p *picks, entries *archive.Entries, dir, source string)
 		return to.Undo() // a directory that holds nothing
 	}
 	if err == nil {
-		err = to.Finish()
+		err = errors.Join(to.Finish(), atomicfile.SyncDisk(dir))
 	}
 	if err != nil {
 		return notUnpacked(dir, err, to.Undo())

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
@@ -287,7 +288,7 @@ func writeConfigFile(root *os.Root, f archive.File) error {
 		return err
 	}
 	_, err = file.Write(f.Data)
-	return errors.Join(err, file.Close())
+	return errors.Join(err, file.Sync(), file.Close(), atomicfile.SyncName(file.Name()))
 }
 
 // readConfig gives the files under their own names. Names that lead out of the

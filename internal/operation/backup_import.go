@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
@@ -308,14 +309,7 @@ func (s *Session) placeForImports() error {
 	if ds.HasErrors() {
 		return ds
 	}
-	file, err := os.OpenFile(importedFile, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err == nil {
-		_, err = file.Write(source)
-		if err = errors.Join(err, file.Close()); err != nil {
-			_ = os.Remove(importedFile) // half of it would keep every command from reading the configuration
-		}
-	}
-	if err != nil {
+	if err := atomicfile.Create(importedFile, source, 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "There is no repository, and requeen can't create one", Detail: "requeen would add one in " + importedFile + ": " + err.Error() + ". Nothing was stored.",
 			Remedy: "add a repository block to the configuration, then import again"}
 	}
@@ -347,7 +341,11 @@ func importIdentity(dir string) (recipient string, err error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", err
 	}
-	return encryption.Identity(filepath.Join(dir, "identity.txt"))
+	file := filepath.Join(dir, "identity.txt")
+	if recipient, err = encryption.Identity(file); err != nil {
+		return "", err
+	}
+	return recipient, atomicfile.SyncName(file)
 }
 
 // quoted is a text as HCL has it.

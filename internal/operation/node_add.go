@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -79,14 +80,7 @@ func (s *Session) AddNodes(ctx context.Context, files []NodeFile) error {
 
 // createFile writes a file, and never over another.
 func createFile(f NodeFile) error {
-	out, err := os.OpenFile(f.Name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
-	if err == nil {
-		_, err = out.Write(f.Text)
-		if err = errors.Join(err, out.Sync(), out.Close()); err != nil {
-			_ = os.Remove(f.Name)
-		}
-	}
-	if err != nil {
+	if err := atomicfile.Create(f.Name, f.Text, 0o644); err != nil {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Can't write " + f.Name, Detail: err.Error() + ". Nothing was changed.",
 			Remedy: "if a file of that name is there, rename it. Otherwise make the directory writable"}
 	}

@@ -14,7 +14,7 @@ with_line() { # LINE: copies standard input
 
 make_for() { # USER PATH COMMAND: makes a directory or a file that has its owner and label from the start
 	rm -df "$2.requeen-new"
-	"$3" "$2.requeen-new" && chown "$1:" "$2.requeen-new" && mv -nT "$2.requeen-new" "$2" ||
+	"$3" "$2.requeen-new" && chown "$1:" "$2.requeen-new" && mv -nT "$2.requeen-new" "$2" && sync "${2%/*}/" ||
 		refuse 104 "$2 can't be made"
 	! command -v restorecon >/dev/null 2>&1 || restorecon "$2"
 }
@@ -26,7 +26,7 @@ rewrite() { # FILE LINE
 	rm -f "$new"
 	[ "$(with_line "$2" <"$file" | sha256sum)" != "$before" ] || return 0
 	cp -a "$file" "$new" && with_line "$2" <"$file" >"$new" && sync "$new" &&
-		[ "$(sha256sum <"$file")" = "$before" ] && mv -fT "$new" "$file" && return
+		[ "$(sha256sum <"$file")" = "$before" ] && mv -fT "$new" "$file" && sync "${file%/*}" && return
 	rm -f "$new"
 	refuse 104 "$file can't be replaced, and stays as it was"
 }
@@ -48,7 +48,7 @@ fi
 keys_of "$user" && [ -d "${keys%/.ssh/*}/" ] || refuse 101 "the user $user has no home directory"
 # The record comes before the line, so that no line is ever unknown.
 mkdir -p "$dir/authorized" && printf '%s\n' "$user" >"$dir/authorized/.new" && sync "$dir/authorized/.new" &&
-	mv -f "$dir/authorized/.new" "$record" || refuse 104 "$record can't be written"
+	mv -f "$dir/authorized/.new" "$record" && sync "$dir/authorized" "$dir" || refuse 104 "$record can't be written"
 [ -e "${keys%/*}" ] || [ -L "${keys%/*}" ] || make_for "$user" "${keys%/*}" mkdir
 [ -e "$keys" ] || [ -L "$keys" ] || make_for "$user" "$keys" touch
 rewrite "$keys" "$wanted"

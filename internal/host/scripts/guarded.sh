@@ -1,6 +1,6 @@
 # Guards an effect that goes through the engine's API, which no script can: holds the
 # host's lock until its standard input ends, and says when the effect may begin. Arguments:
-# DIR CLUSTER TOKEN MACHINE RECOVERY CERTIFICATE SWARM; the last three may be empty.
+# DIR CLUSTER TOKEN MACHINE RECOVERY CERTIFICATE SWARM TAGS-ROOT; the last four may be empty.
 # Nobody's lock outlasts limit, so that a machine that fell asleep keeps no one away.
 dir=$1 cluster=$2 token=$3 machine=$4 recovery=$5 certificate=$6
 need timeout cat readlink sync
@@ -17,3 +17,6 @@ if [ -n "$certificate" ]; then
 fi
 echo requeen-guarded
 timeout "${guard_seconds:-90}" cat >/dev/null || refuse 103 "the engine did not end in time what was asked of it; look whether it was done"
+for store in ${8:+"$8"/image/*/}; do # the classic store renames its list of tags, and syncs no directory
+	[ ! -d "$store" ] || sync "$store" || refuse 101 "$store can't be synced"
+done

@@ -27,7 +27,7 @@ while [ $# -ge 2 ]; do
 	else
 		! [ -e "$1" ] || rmdir -- "$1" 2>/dev/null || break
 		make_parents "$1"
-		ln -sT -- "$2" "$1" || refuse 104 "the link $1 can't be made"
+		ln -sT -- "$2" "$1" && sync -f "$real" || refuse 104 "the link $1 can't be made"
 	fi
 	shift 2
 done
@@ -40,4 +40,4 @@ make_parents "$wanted"
 # It gets its name last, so that an interruption leaves none with another owner.
 new=$wanted.requeen-empty
 { { [ -d "$new" ] && ! [ -L "$new" ] || mkdir -m 700 -- "$new"; } && cd -P -- "$new" && [ "$(pwd -P)" = "$new" ] &&
-	chown -- "$owner" . && chmod -- "0$mode" . && mv -T -- "$new" "$wanted"; } || refuse 104 "$wanted can't be made"
+	chown -- "$owner" . && chmod -- "0$mode" . && mv -T -- "$new" "$wanted" && sync -f .; } || refuse 104 "$wanted can't be made"

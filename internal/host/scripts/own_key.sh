@@ -41,3 +41,4 @@ route)
 forget) rm -f "$own/nodes/$1.conf" "$own/nodes/$1.trial" "$own/nodes/$1.known_hosts" || refuse 104 "$own/nodes can't be written" ;;
 remove) rm -rf "$own" || refuse 104 "$own can't be removed" ;;
 esac
+sync -f "$dir" || refuse 104 "$own can't be synced"

@@ -10,3 +10,4 @@ if [ -z "$verdict" ]; then
 else
 	echo "$verdict" >"$mark.new" && sync "$mark.new" && mv -f "$mark.new" "$mark" || refuse 104 "$mark can't be written"
 fi
+[ ! -d "${mark%/*}" ] || sync "${mark%/*}" || refuse 104 "$mark can't be written"

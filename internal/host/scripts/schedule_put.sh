@@ -46,9 +46,9 @@ stat -L -c %s "$base/new/requeen" >"$base/new/size"
 		sha256sum "$p" || exit 1
 	done <paths >sums
 ) || refuse 104 "the schedule's files can't be written"
-sync "$base/new/sums" "$base/new/paths"
+sync -f "$base/new" || refuse 104 "the schedule's files can't be written"
 # The mark comes first, so that no new file is ever taken for rehearsed.
-[ ! -f "$base/new/rehearsal" ] || { sync "$base/new/rehearsal" && mv -f "$base/new/rehearsal" "$base/rehearsal"; } ||
+[ ! -f "$base/new/rehearsal" ] || mv -f "$base/new/rehearsal" "$base/rehearsal" ||
 	refuse 104 "$base/rehearsal can't be written"
 old=$(textfile_of "$base")
 rm -rf "$base/old" "$base/journal/.safety" # the probe's results are those of the old credentials
@@ -75,3 +75,4 @@ case $units in
 esac
 systemctl daemon-reload || refuse 101 "systemd does not read its units"
 { [ -L "$wants/$unit.timer" ] || systemctl enable --quiet "$unit.timer"; } && systemctl restart "$unit.timer" || refuse 101 "the timer $unit.timer can't be started"
+sync -f "$base" "$units" || refuse 104 "the schedule can't be synced"

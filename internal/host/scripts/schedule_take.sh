@@ -26,4 +26,4 @@ old=$(textfile_of "$base")
 rm -rf "$base" || refuse 101 "$base can't be removed"
 drop_textfile "$old"
 rmdir "$dir/schedules" 2>/dev/null
-true
+sync -f "$dir" && { [ ! -d "$units" ] || sync -f "$units"; } || refuse 101 "the removal of $unit can't be synced"

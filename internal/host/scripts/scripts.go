@@ -57,6 +57,7 @@ var (
 	DataPause       = Guard + Join("data_pause")
 	DataHelper      = Guard + Join("data_helper")
 	MakeMounts      = Guard + Join("mounts", "make_mounts")
+	SyncDisks       = Guard + Join("sync_disks")
 	Fill            = Guard + Join("fill")
 	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")

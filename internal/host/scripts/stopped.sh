@@ -14,3 +14,4 @@ for name; do
 	forget) rm -f "$dir/$name" ;;
 	esac
 done
+[ "$action" != keep ] || { cd "$dir" && sync -- "$@" . ..; } 2>/dev/null || :

@@ -1,0 +1,46 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/plan"
+)
+
+// syncTimeout is how long a host may take to write out its cache.
+const syncTimeout = 10 * time.Minute
+
+// syncDisks makes the work of the engines survive a power cut: they don't sync all files of containers, volumes and
+// pulled images. It comes last, when the applications run. A host that has gone away fails no run.
+func (r *runner) syncDisks(ctx context.Context) error {
+	syncer, canSync := r.Hosts.(ports.DiskSyncer)
+	if !canSync {
+		return nil
+	}
+	var nodes []string
+	for _, s := range r.plan.Steps {
+		changesEngine := s.OfRecovery() || s.RestoresData() || s.BringsObjects() || s.Kind == plan.Join
+		if changesEngine && r.journal.Intended(s.ID) && !r.LeftBehind(s) {
+			nodes = append(append(nodes, s.Node), s.With...)
+		}
+	}
+	for _, image := range r.plan.Images {
+		nodes = append(nodes, image.Nodes...)
+	}
+	nodes = lists.Filter(lists.Set(nodes), func(node string) bool { return !r.unreached(node) })
+	if len(nodes) == 0 {
+		return nil
+	}
+	call, cancel := context.WithTimeout(ctx, syncTimeout)
+	defer cancel()
+	if err := syncer.SyncDisks(call, lists.Map(nodes, r.host)); err != nil {
+		if errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
+			return err
+		}
+		r.emit(Event{Type: Note, Text: "a host has not confirmed that its disks are synced", Error: err.Error()})
+	}
+	return nil
+}

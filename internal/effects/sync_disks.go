@@ -1,0 +1,96 @@
+package effects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var _ ports.DiskSyncer = (*World)(nil)
+
+func dataRootOf(h state.Host) string { return cmp.Or(h.Engine.DataRoot, "/var/lib/docker") }
+
+// SyncDisks makes what requeen and the engine have written on hosts survive a power cut. A drill keeps nothing.
+func (w *World) SyncDisks(ctx context.Context, hosts []state.Host) error {
+	failures := make([]error, len(hosts))
+	var running sync.WaitGroup
+	for i := range hosts {
+		running.Go(func() { failures[i] = w.syncDisks(ctx, hosts[i]) })
+	}
+	running.Wait()
+	return errors.Join(failures...)
+}
+
+func (w *World) syncDisks(ctx context.Context, seen state.Host) error {
+	h, err := w.host(seen.Name)
+	if err != nil || w.o.Isolated {
+		return err
+	}
+	if err = (host.Disks{Host: h, DataRoot: dataRootOf(seen)}).Sync(ctx); errors.Is(err, host.ErrNotSynced) {
+		return fmt.Errorf("%w: %w", ports.ErrDisk, err)
+	}
+	return err
+}
+
+// tornImages returns the images whose loads a reboot of the node has interrupted, by their IDs in backups.
+// The host is asked once, and again after a load has failed.
+func (w *World) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, error) {
+	known := &w.layers.of(l.Node).torn
+	if ids := known.Load(); ids != nil {
+		return *ids, nil
+	}
+	h, err := w.host(l.Node)
+	if err != nil || w.o.Isolated {
+		return nil, err
+	}
+	ids, err := host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.TornImages(ctx)
+	if err == nil {
+		known.Store(&ids)
+	}
+	return ids, err
+}
+
+// loadDurably calls load and syncs, so that no image gets a tag before it is on the disk. An engine reuses the layers
+// that it has, also torn ones of which no image is left. So after a power cut an image is loaded, removed with its
+// layers, and loaded again.
+func (w *World) loadDurably(ctx context.Context, l ports.ImageLoad, stored string, torn []string, load func() (string, error)) (id string, err error) {
+	h, err := w.host(l.Node)
+	if err != nil {
+		return "", err
+	}
+	if w.o.Isolated {
+		return load()
+	}
+	known := &w.layers.of(l.Node).torn
+	err = host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.Load(ctx, stored, func() (err error) {
+		if id, err = load(); err != nil || len(torn) == 0 {
+			return err
+		}
+		err = w.onEngineFor(ctx, l.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
+			for _, image := range lists.AppendNew(slices.Clone(torn), id) {
+				isOwn := image == id && slices.Contains(torn, stored)
+				if err := c.RemoveUnnamedImage(ctx, image); err != nil && isOwn {
+					return fmt.Errorf("a reboot has interrupted the load of the image, so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
+				}
+			}
+			return nil
+		})
+		if err == nil {
+			id, err = load()
+		}
+		return err
+	})
+	if err != nil || len(torn) > 0 {
+		known.Store(nil)
+	}
+	return id, err
+}

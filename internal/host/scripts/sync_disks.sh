@@ -1,0 +1,41 @@
+# Syncs the file systems of requeen's records, of /etc and of the engine. A plain sync would wait for a share whose
+# server is gone. An engine syncs no layer that it loads, so the file loading/IMAGE names the boot in which a load
+# began, until the disks are synced. Arguments: DIR DATA-ROOT, then sync, begin IMAGE, end IMAGE, or torn, which prints
+# the images whose loads a reboot has interrupted. It ends with 119 if a disk fails.
+dir=$1 root=$2 act=$3 loading=$1/loading image=$4
+need sync stat
+first_line /proc/sys/kernel/random/boot_id
+boot=$line
+
+sync_disks() {
+	containerd=/var/lib/containerd
+	! [ -r /etc/containerd/config.toml ] || while IFS=" 	=\"'" read -r key value; do
+		value=${value#"${value%%/*}"}
+		[ "$key" != root ] || [ -z "$value" ] || { containerd=${value%%[\"\']*} && break; }
+	done </etc/containerd/config.toml
+	synced=' '
+	for path in "$root" "$root/overlay2" "$root/volumes" "$containerd" "$dir" /etc; do
+		device=$(stat -L -c %d "$path" 2>/dev/null) || continue
+		case $synced in *" $device "*) continue ;; esac
+		said=$(sync -f "$path" 2>&1) || refuse 119 "${said:-$path}"
+		synced="$synced$device "
+	done
+}
+
+end_load() { sync_disks && rm -f "$1" && sync "$loading" || refuse 104 "$1 can't be removed"; } # FILE
+
+case $act in
+sync) sync_disks ;;
+begin) # the file of an earlier boot stays
+	[ -e "$loading/$image" ] || { mkdir -p "$loading" && echo "$boot" >"$loading/$image" && sync "$loading/$image" "$loading" "$dir"; } ||
+		refuse 104 "$loading can't be written"
+	;;
+end) end_load "$loading/$image" ;;
+torn)
+	for file in "$loading"/*; do
+		[ -f "$file" ] || continue
+		first_line "$file"
+		if [ "$line" = "$boot" ]; then end_load "$file"; else printf '\ntorn=%s\n' "${file##*/}"; fi
+	done
+	;;
+esac
