@@ -86,3 +86,23 @@ func TestAnInterruptedRestoreKeepsItsChoiceOfCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestAGoodDumpBesideTornFilesIsNotLost(t *testing.T) {
+	var torn, older state.Backup
+	g := of("grades", "", func(st *state.State) {
+		torn, older = withFound(st, 5*time.Hour, "volume.pg w1"), withFound(st, 25*time.Hour, "volume.pg w1")
+		torn.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByReading}}
+		older.Data[0].Databases = []state.Database{{Kind: state.PostgreSQL, Name: "shop_db", Method: state.ByPause}}
+		holdOrders(st, &torn)
+		lost(st)
+		for _, node := range []string{"m1", "m2", "m3"} {
+			wiped(st, node)
+		}
+		keep(st, torn, older)
+	}).with(ruled(3, allRungs, ""))
+	g.restore = "latest"
+	p := protected(t, g, ordersBlock)
+	if have := restoredFrom(p); !slices.Equal(have, []string{older.ID, torn.ID}) {
+		t.Errorf("restores from %v\n%s", have, inLines(p))
+	}
+}

@@ -78,10 +78,8 @@ func TestDamagedBackup(t *testing.T) {
 
 	s.replaceManager()
 	putBack := "-restore=" + older + " -only=volume.crm_files -files=7.jpg "
-	s.prints(s.applies(1), "is damaged", `"7.jpg"`, putBack, "requeen apply -restore="+older+" -only=volume.ledger_files")
-	holds("500", "none")
-	s.on("m1", "! docker ps | grep ledger.1")
-	s.applies(0, "-restore="+older, "-only=volume.ledger_files")
+	s.prints(s.applies(1), "is damaged", `"7.jpg"`, putBack, "volume.ledger_files comes from the older backup "+older)
+	s.prints(s.applies(1, "-restore="+newest, "-only=volume.ledger_files"), "requeen apply -restore="+older+" -only=volume.ledger_files")
 	holds("500", "first")
 	s.applies(0, strings.Fields(putBack)...)
 	holds("501", "first")

@@ -65,10 +65,12 @@ func (p *Planner) IsRedundant(b *state.Backup, held state.BackupData, wanted fun
 	})
 }
 
-// supersedes reports whether b has borrowed a good dump from a newer backup that does not hold the server's files.
+// supersedes reports whether b has a good dump from a newer backup that has no whole copy of the server's files.
 func (p *Planner) supersedes(b *state.Backup, dump, files state.BackupData) bool {
-	return IsNewer(b, dump, files) && !dump.IsDoubtful() &&
-		slices.ContainsFunc(p.cluster.Manifests(), func(o state.Backup) bool { return o.ID == dump.Earlier && o.CopyOf(files) == nil })
+	return IsNewer(b, dump, files) && !dump.IsDoubtful() && slices.ContainsFunc(p.cluster.Manifests(), func(o state.Backup) bool {
+		isBroken := o.Grade(files.ID()) == state.GradeTorn || o.Grade(files.ID()) == state.GradeDamaged
+		return o.ID == dump.Earlier && o.CopyOf(files) == nil || o.ID == holderOf(b, dump).ID && isBroken
+	})
 }
 
 // IsNewer reports whether one source of b comes from a newer backup than another.

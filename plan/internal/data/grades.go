@@ -113,6 +113,9 @@ func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, hel
 	}
 	if newer.Holds(id) && h.Code == diag.OlderCopyUsed {
 		h.Remedy = "To try the newer copy afterwards"
+		if newer.IsDamaged(id) {
+			h.Remedy = "If another repository has the newer backup, add it to the configuration. Then"
+		}
 		h = h.AsTask(document.TaskOptional, restoreCommand(newer, held.ID()))
 	}
 	p.plan.Hazards = append(p.plan.Hazards, h)

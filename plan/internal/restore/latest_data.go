@@ -66,7 +66,7 @@ func (p *Planner) completed(c *lineage.Candidate, isChosen bool) *lineage.Candid
 		holds := func(o *state.Backup) bool { return o.Holds(d.ID()) && p.CopyIn(repository, o) != nil }
 		earlier := p.newestBefore(&b, func(o *state.Backup) bool {
 			hasLossBegun := !p.wantsPart(data.PartSwarm) && d.HasLostRows() && o.ID > d.LostSince
-			return holds(o) && !hasLossBegun && (!isChosen || p.serves(o, *o.Source(d.ID())))
+			return holds(o) && (d.Missing || o.HoldsAny(d.ID())) && !hasLossBegun && (!isChosen || p.serves(o, *o.Source(d.ID())))
 		})
 		if earlier == nil && d.Missing {
 			earlier = p.newestBefore(&b, holds)
