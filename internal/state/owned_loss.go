@@ -64,6 +64,14 @@ func (d *BackupData) lostFiles(good, reported *BackupData, isCounted bool) (text
 		return Lasting{Files: all.Files - part.Files, Bytes: all.Bytes - part.Bytes}
 	}
 	was, now := sizesOf(good, d)
+	// A removed application takes its files along, which is no loss of its neighbours.
+	removed := lists.Filter(good.Owned, func(o OwnedPath) bool {
+		isPresent := func(name string) bool {
+			return slices.ContainsFunc(d.Owned, func(p OwnedPath) bool { return slices.Contains(p.Applications, name) })
+		}
+		return hasSameRule && o.Lasting != nil && d.ownedAt(o.Path) == nil && !slices.ContainsFunc(o.Applications, isPresent)
+	})
+	was = without(was, without(good.sizeOf(slices.Concat(compared, removed)), good.sizeOf(compared)))
 	isReported := reported.ShrunkFrom > 0 && len(reported.ShrunkPaths()) == 0
 	whole := judge(".", was, now, isReported)
 	if whole != "" && judge(".", without(was, good.sizeOf(compared)), without(now, d.sizeOf(compared)), isReported) != "" {

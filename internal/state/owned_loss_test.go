@@ -16,12 +16,15 @@ func TestALossInASharedDirectoryConcernsItsOwner(t *testing.T) {
 	}
 	unmeasured := copyOf(7000, 100)
 	unmeasured.Owned = nil
+	withoutWiki := copyOf(10, 0)
+	withoutWiki.Owned = withoutWiki.Owned[:1]
 	for name, c := range map[string]struct {
 		copies  []BackupData
 		suspect string
 	}{
 		"a small part of the whole":            {[]BackupData{copyOf(7000, 100), copyOf(7000, 0)}, "wiki"},
 		"most of the whole":                    {[]BackupData{copyOf(10, 7000), copyOf(10, 0)}, "wiki"},
+		"a removed application":                {[]BackupData{copyOf(10, 7000), withoutWiki}, ""},
 		"the rest too":                         {[]BackupData{copyOf(7000, 100), copyOf(0, 0)}, "blog panel wiki"},
 		"some files are back":                  {[]BackupData{copyOf(7000, 100), copyOf(7000, 0), copyOf(5000, 60)}, "wiki"},
 		"all files are back":                   {[]BackupData{copyOf(7000, 100), copyOf(7000, 0), copyOf(7000, 100)}, ""},

@@ -93,6 +93,9 @@ func (p *Planner) withRecordedCopies(c *lineage.Candidate, r *cluster.PendingRes
 	b.Data = slices.Clone(b.Data)
 	for _, source := range r.Sources {
 		id, _ := state.SplitRenamed(source)
+		if b.Source(id) == nil {
+			id = p.storedID(id)
+		}
 		d, backup := b.Source(id), r.Borrowed[source]
 		if d == nil || backup == "" || backup == d.Earlier {
 			continue
