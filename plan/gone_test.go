@@ -67,8 +67,8 @@ func TestDeletedPartsComeFromTheLastBackupThatHasThem(t *testing.T) {
 
 func TestMissingNamesEarlierLossesOfOneWeek(t *testing.T) {
 	p, backups := afterDeletions(t, "latest", "missing", 35, 12, 3)
-	tasks := document.Tasks(p.Hazards, document.TaskRequired)
-	if len(tasks) != 1 || tasks[0].Task.Commands != "requeen apply -restore="+backups[12].ID+" -only=missing" {
+	tasks := document.Tasks(p.Hazards, document.TaskOptional)
+	if len(tasks) != 1 || tasks[0].Task.Commands != "requeen apply -restore="+backups[12].ID+" -only=service.lone" || !warns(p, diag.OlderCopyUsed, "container.proxy") {
 		t.Errorf("%+v", p.Hazards)
 	}
 	if p, _ = afterDeletions(t, "latest", "missing", 35, 35, 35); len(p.Steps)+len(p.Unmet) > 0 {

@@ -106,3 +106,15 @@ func TestAGoodDumpBesideTornFilesIsNotLost(t *testing.T) {
 		t.Errorf("restores from %v\n%s", have, inLines(p))
 	}
 }
+
+func TestADeletedStackGetsNoSuspectCopy(t *testing.T) {
+	in := given(t, heldCase("grades", "", []string{"stack.db"}, func(st *state.State, b *state.Backup) {
+		st.Host("w1").Volumes[0].Looked, st.Swarm.Services, b.Data[0].ShrunkFrom = state.Absent, nil, 1<<40
+	}))
+	r, older := &in.State.Repositories[0], heldData(25*time.Hour)
+	r.Backups = append(r.Backups, older)
+	in.State.Parts = []state.Parts{{Repository: r.Name, Backup: r.Backups[0].ID, Held: []state.Spec{postgres()}, Live: alsoNode(nil)}}
+	if p, err := plan.Build(in); err != nil || !slices.Equal(restoredFrom(p), []string{older.ID}) || !warns(p, diag.OlderCopyUsed, "lacks 20 h") {
+		t.Errorf("%v, %+v", err, p)
+	}
+}

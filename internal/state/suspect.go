@@ -170,7 +170,7 @@ func (h history) last(id string, fits func(*BackupData) bool) *BackupData {
 func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
 		last := h.last(d.ID(), func(o *BackupData) bool { return o.instanceAt(now.Kind, now.Directory) != nil })
-		if last != nil && last.instanceAt(now.Kind, now.Directory).Mark == now.Mark {
+		if last != nil && (last.instanceAt(now.Kind, now.Directory).Mark == now.Mark || h.isFromOtherSource(d, now)) {
 			continue
 		}
 		server := lists.Pointer(d.Databases, func(db *Database) bool { return db.Kind == now.Kind && db.Directory == now.Directory })
@@ -194,6 +194,19 @@ func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces 
 		return text, last.ID()
 	}
 	return "", ""
+}
+
+// isFromOtherSource reports whether a good copy of another source has an instance, as after a restore with OLD=NEW.
+func (h history) isFromOtherSource(d *BackupData, i Instance) bool {
+	for id := range h.copies {
+		isOther := SourceSubject(id) != SourceSubject(d.ID())
+		if isOther && h.last(id, func(o *BackupData) bool {
+			return slices.ContainsFunc(o.Instances, func(was Instance) bool { return was.Mark == i.Mark })
+		}) != nil {
+			return true
+		}
+	}
+	return false
 }
 
 // hasSameNewDatabase reports whether a copy has the instances of a suspect one, and no server has gone back to a good one.

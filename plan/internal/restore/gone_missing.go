@@ -28,7 +28,7 @@ func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*sta
 	recent := lists.Filter(all, func(b *pastBackup) bool {
 		return b.Backup.ID < newest.Backup && b.precedesChange() && p.in.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= recentLoss
 	})
-	for _, b := range recent {
+	for _, b := range recent[:min(len(recent), mostSearched)] {
 		parts, u := p.opened(goal, b.Candidate)
 		if parts == nil {
 			return nil, u
@@ -43,12 +43,16 @@ func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*sta
 		case len(gone) == 0:
 		case !isChosen:
 			used, isChosen, p.choice, p.timed.before = parts, true, b.choice, b.Backup.Taken().Add(time.Nanosecond)
-			p.hazard(diag.OlderHoldsData, 0, "", "Uses backup %s (%s old), the newest one that holds %s", parts.Backup, age, words.Few(gone, mostNamed))
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderCopyUsed, Remedy: "Approve this, or leave out with -exclude what you deleted on purpose.",
+				Text: fmt.Sprintf("Uses the older backup %s (%s old), the last one with %s.", parts.Backup, age, words.Few(gone, mostNamed))})
 		default:
 			h := document.Hazard{Code: diag.OlderHoldsData, Remedy: "Unless that was on purpose, restore from that backup too",
 				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, mostNamed))}
-			flags := lists.Map(partFlags([]string{PartMissing}, p.in.Exclude), words.Argument)
-			p.earlierLosses = append(p.earlierLosses, h.AsTask(document.TaskRequired, "requeen apply -restore="+parts.Backup+" "+strings.Join(flags, " ")))
+			flags := partFlags([]string{strings.Join(gone, ",")}, nil)
+			if len(gone) > mostNamed || len(p.in.Exclude) > 0 {
+				flags = partFlags([]string{PartMissing}, p.in.Exclude)
+			}
+			p.earlierLosses = append(p.earlierLosses, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
 		}
 	}
 	return used, nil

@@ -71,7 +71,8 @@ func (p *Planner) completed(c *lineage.Candidate, isChosen bool) *lineage.Candid
 		if earlier == nil && d.Missing {
 			earlier = p.newestBefore(&b, holds)
 		}
-		if earlier != nil {
+		isNoBetter := earlier != nil && d.Grade() == state.GradeTorn && earlier.Backup.Grade(d.ID()) == state.GradeBusy // as older versions graded a torn store
+		if earlier != nil && !isNoBetter {
 			replaceCopy(&b, &b.Data[i], earlier.Backup)
 		}
 	}

@@ -156,6 +156,9 @@ func (p *Planner) restorePartsAsked() {
 		return
 	}
 	from := p.candidateOf(parts)
+	if p.meansLatest() {
+		from = p.completed(from, true)
+	}
 	if !withData && p.in.Restore == "latest" {
 		p.UsesOneBranch(from.Backup, p.OtherBranch())
 	}
