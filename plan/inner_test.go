@@ -55,7 +55,7 @@ func TestInnerSources(t *testing.T) {
 			newer := r.Backups[0]
 			newer.ID, newer.TakenAt, newer.Data, parts.Backup = "newer", newer.TakenAt.Add(time.Hour), slices.Clone(newer.Data), "newer"
 			d := newer.Source("directory./srv")
-			d.ShrunkFrom, d.Owned = 1e7, []state.OwnedPath{{Path: application + "/uploads", Applications: []string{application}, Shrunk: true}}
+			d.ShrunkFrom, d.Owned = 1e7, []state.OwnedPath{{Path: application + "/uploads", Applications: []string{application}, Shrunk: true}, {Path: "shop/uploads"}}
 			r.Backups, in.State.Parts, in.Restore = append(r.Backups, newer), append(in.State.Parts, parts), "latest"
 		}
 	}
@@ -66,23 +66,29 @@ func TestInnerSources(t *testing.T) {
 		problem        *state.Problem
 		restored, says string // ! marks a path that is replaced
 	}{
-		"a rollback":                     {only: "application.shop", restored: "routes/shop.yml! shop!"},
-		"its own database":               {only: "application.shop", edit: withDatabase("shop_web", "./shop/uploads"), restored: "routes/shop.yml! shop!"},
-		"another's database":             {only: "application.shop", edit: withDatabase("blog", "./shop/db"), says: "also use directory./srv,"},
-		"a part of a database":           {only: "application.shop", edit: withDatabase("blog", "."), says: "also use directory./srv,"},
-		"an excluded mount":              {only: "application.shop", exclude: "directory./srv/shop/uploads", restored: "routes/shop.yml! shop/conf!"},
-		"an excluded directory":          {only: "application.shop", exclude: "directory./srv", says: "Not rolled back"},
-		"a newcomer in its folder":       {only: "application.shop", edit: withNewcomer("/srv/shop/new"), restored: "routes/shop.yml! shop/conf! shop/uploads!"},
-		"a newcomer in its mount":        {only: "application.shop", edit: withNewcomer("/srv/shop/uploads"), says: "RQ281 newcomer also uses directory./srv/shop/uploads"},
-		"an unreadable backup":           {only: "application.shop", problem: &state.Problem{Text: "a pack is missing"}, says: "can't be read: a pack is missing"},
-		"a deleted folder":               {only: "stack.shop", kinds: deleted, restored: "shop"},
-		"a directory in place of a file": {only: "missing", kinds: map[string]string{"shop/conf": state.PathEmpty}, restored: "shop/conf"},
-		"another application's loss":     {only: "service.blog", kinds: deleted},
-		"a path by its name":             {only: "directory./srv/shop/uploads", restored: "shop/uploads!"},
-		"nobody's path":                  {only: "directory./srv/other", says: "does not hold directory./srv/other"},
-		"latest skips the loss":          {only: "directory./srv/shop/uploads", edit: withLossOf("shop"), restored: "shop/uploads!", says: "data from backup 2"},
-		"so does a rollback":             {only: "application.shop", edit: withLossOf("shop"), restored: "routes/shop.yml! shop!", says: "back to backup 2"},
-		"but not a neighbour's":          {only: "application.shop", edit: withLossOf("proxy"), restored: "routes/shop.yml! shop!", says: "Restores /srv/shop on w1 from backup newer"},
+		"a rollback":                           {only: "application.shop", restored: "routes/shop.yml! shop!"},
+		"its own database":                     {only: "application.shop", edit: withDatabase("shop_web", "./shop/uploads"), restored: "routes/shop.yml! shop!"},
+		"another's database":                   {only: "application.shop", edit: withDatabase("blog", "./shop/db"), says: "also use directory./srv,"},
+		"a part of a database":                 {only: "application.shop", edit: withDatabase("blog", "."), says: "also use directory./srv,"},
+		"an excluded mount":                    {only: "application.shop", exclude: "directory./srv/shop/uploads", restored: "routes/shop.yml! shop/conf!"},
+		"an excluded directory":                {only: "application.shop", exclude: "directory./srv", says: "Not rolled back"},
+		"a newcomer in its folder":             {only: "application.shop", edit: withNewcomer("/srv/shop/new"), restored: "routes/shop.yml! shop/conf! shop/uploads!"},
+		"a newcomer in its mount":              {only: "application.shop", edit: withNewcomer("/srv/shop/uploads"), says: "RQ281 newcomer also uses directory./srv/shop/uploads"},
+		"an unreadable backup":                 {only: "application.shop", problem: &state.Problem{Text: "a pack is missing"}, says: "can't be read: a pack is missing"},
+		"a deleted folder":                     {only: "stack.shop", kinds: deleted, restored: "shop"},
+		"a directory in place of a file":       {only: "missing", kinds: map[string]string{"shop/conf": state.PathEmpty}, restored: "shop/conf"},
+		"another application's loss":           {only: "service.blog", kinds: deleted},
+		"a path by its name":                   {only: "directory./srv/shop/uploads", restored: "shop/uploads!"},
+		"nobody's path":                        {only: "directory./srv/other", says: "does not hold directory./srv/other"},
+		"an excluded folder beside its mounts": {only: "application.shop", exclude: "directory./srv/shop/code", restored: "routes/shop.yml! shop/conf! shop/uploads!"},
+		"an excluded parent":                   {only: "application.shop", exclude: "directory./srv/routes", restored: "shop!"},
+		"an excluded part of a mount":          {only: "application.shop", exclude: "directory./srv/shop/uploads/new", says: "so /srv/shop/uploads/new can't be excluded"},
+		"an excluded part of the whole":        {only: "directory./srv", exclude: "directory./srv/shop", says: "so /srv/shop can't be excluded"},
+		"latest ignores another path's loss":   {only: "directory./srv/shop/uploads", edit: withLossOf("proxy"), restored: "shop/uploads!", says: "on w1 from backup newer"},
+		"a suspect copy by its ID":             {only: "application.shop", edit: func(in *plan.Input) { withLossOf("shop")(in); in.Restore = "newer" }, restored: "routes/shop.yml! shop!", says: "restore the older copy"},
+		"latest skips the loss":                {only: "directory./srv/shop/uploads", edit: withLossOf("shop"), restored: "shop/uploads!", says: "data from backup 2"},
+		"so does a rollback":                   {only: "application.shop", edit: withLossOf("shop"), restored: "routes/shop.yml! shop!", says: "back to backup 2"},
+		"but not a neighbour's":                {only: "application.shop", edit: withLossOf("proxy"), restored: "routes/shop.yml! shop!", says: "Restores /srv/shop on w1 from backup newer"},
 		"an interrupted restore": {only: "missing", kinds: deleted, restored: "shop", edit: func(in *plan.Input) {
 			in.Restore, in.Only = "", nil
 			in.State.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: in.State.Parts[0].Backup, Sources: []string{"directory./srv/shop"}, Services: map[string]string{"shop_web": "2"}}}

@@ -113,7 +113,7 @@ func (c *Cluster) foundObstacle(s *Source) Obstacle {
 	switch {
 	case s.origin.Unreadable != "":
 		return Obstacle{Code: diag.DataUnusable, Text: s.origin.Unreadable}
-	case s.Image == nil && c.IsPending(s.ID()):
+	case s.Image == nil && c.IsPending(s.ID()), c.hasPendingPath(s):
 		return Obstacle{Code: diag.DataUnusable, Text: pendingText}
 	}
 	return Obstacle{}

@@ -21,6 +21,12 @@ func (s *Source) hasFilesOf(patterns []string) bool {
 	return state.Includes(patterns, s.Applications...) || slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return o.IsNamedBy(patterns) })
 }
 
+// hasPendingPath reports whether an interrupted restore is still to bring back an owned path of a directory.
+func (c *Cluster) hasPendingPath(s *Source) bool {
+	outer := state.BackupData{Name: s.Name, Path: s.Path}
+	return slices.ContainsFunc(s.Owned, func(o state.OwnedPath) bool { return c.IsPending(outer.InnerID(o.Path)) })
+}
+
 // mountsWhole reports whether an application mounts all of a directory.
 func (c *Cluster) mountsWhole(application string, s *Source) bool {
 	isUser := func(name string) bool {

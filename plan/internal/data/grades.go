@@ -35,7 +35,7 @@ func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.G
 func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	holder := p.Holder(r.From, held.Earlier)
 	p.olderCopyHazard(step, r, holder.Backup, held)
-	id, _ := state.SplitRenamed(held.ID())
+	id := storedID(held)
 	grade, isDamaged := held.Grade(), holder.Backup.IsDamaged(id)
 	if grade == state.GradeGood && !isDamaged {
 		return
@@ -71,6 +71,15 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(document.TaskOptional, commands...))
 }
 
+// storedID returns the ID under which manifests list a restored source.
+func storedID(held state.BackupData) string {
+	if held.Inside != nil {
+		return held.Inside.OuterID()
+	}
+	id, _ := state.SplitRenamed(held.ID())
+	return id
+}
+
 func restoreCommand(b *state.Backup, source string) string {
 	return "requeen " + strings.Join(lists.Map(b.RestoreArguments(source), words.Argument), " ")
 }
@@ -90,10 +99,7 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 
 // olderCopyHazard asks for an approval if requeen has chosen a copy although there is a newer one.
 func (p *Planner) olderCopyHazard(step int, r Restore, holder *state.Backup, held state.BackupData) {
-	id, _ := state.SplitRenamed(held.ID())
-	if held.Inside != nil {
-		id = held.Inside.OuterID()
-	}
+	id := storedID(held)
 	newer := p.builder.NewerChoice(holder, func(b *state.Backup) bool {
 		d := b.Source(id)
 		hasFailedInUse := d != nil && d.Missing && !d.Skipped && r.Purpose == Recovery

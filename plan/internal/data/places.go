@@ -72,7 +72,7 @@ func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, 
 	// A directory comes before what lies in it, which would make it look filled.
 	all := slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b Restored) int { return a.depthIn(all) - b.depthIn(all) })
-	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list)); len(refusals) > 0 {
+	if refusals = slices.Concat(refusals, p.shareRefusals(list), p.innerRefusals(c.Backup, list), p.exclusionRefusals(c.Backup, list)); len(refusals) > 0 {
 		return nil, refusedData(c.Backup, refusals)
 	}
 	absent := slices.DeleteFunc(slices.Clone(p.in.Only), func(part string) bool {
@@ -118,6 +118,33 @@ func (p *Planner) innerRefusals(b *state.Backup, list []Restored) (refusals []da
 			if placed && outer.holds(inner) && !outer.leavesMounted(inner) && !brings(list, held.ID()) {
 				refusals = append(refusals, dataRefusal{id: outer.Held.ID(), code: diag.DataUnfit, node: outer.Place.Node,
 					reason: fmt.Sprintf("%s lies in %s, and would be moved aside with it", held.ID(), outer.Held.ID()), remedy: "Restore " + held.ID() + ", too."})
+			}
+		}
+	}
+	return refusals
+}
+
+// PathsInside returns the paths below a directory of a node that parts name.
+func PathsInside(parts []string, dir, node string) (paths []string) {
+	for _, part := range parts {
+		name, isPath := strings.CutPrefix(part, state.DataDirectory+".")
+		_, on, _ := strings.Cut(name, "@")
+		if name = state.SourceSubject(name); isPath && dir != "" && cmp.Or(on, node) == node && strings.HasPrefix(name, dir+"/") {
+			paths = append(paths, name)
+		}
+	}
+	return paths
+}
+
+// exclusionRefusals name the paths of -exclude that would be replaced with the directory around them.
+func (p *Planner) exclusionRefusals(b *state.Backup, list []Restored) (refusals []dataRefusal) {
+	for _, d := range list {
+		for _, inner := range PathsInside(p.in.Exclude, d.Place.Path, d.Held.Node) {
+			isApart := slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return o.Subject() == inner }) ||
+				slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Path == inner })
+			if !isApart && !d.IsGone() && !p.in.Wants(PartSwarm) {
+				refusals = append(refusals, dataRefusal{id: d.Held.ID(), code: diag.DataUnfit, node: d.Place.Node,
+					reason: fmt.Sprintf("%s is replaced as a whole, so %s can't be excluded", d.Held.ID(), inner), remedy: "Put single files back with -files."})
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // A directory such as /etc/dokploy is stored as one source. This file adds the paths that applications own in it to a
@@ -104,7 +105,7 @@ func unreadDirectory(b *state.Backup, outer state.BackupData, why string) *clust
 // chosenPaths returns the outermost of the chosen paths. A project's folder gives way to the paths in it if one of those
 // is excluded, or if another application has moved in since the backup.
 func (p *Planner) chosenPaths(b *state.Backup, outer state.BackupData, live, held []state.OwnedPath, choice innerChoice) []state.OwnedPath {
-	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return state.NamedBy(p.in.Exclude, outer.InnerID(o.Path)) })
+	excluded := lists.Filter(held, func(o state.OwnedPath) bool { return p.excludesPath(outer.Inner(o).Path, outer.Node) })
 	return state.Outermost(lists.Filter(held, func(o state.OwnedPath) bool {
 		isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 		overlaps := func(e state.OwnedPath) bool {
@@ -114,7 +115,7 @@ func (p *Planner) chosenPaths(b *state.Backup, outer state.BackupData, live, hel
 			return state.Within(l.Path, o.Path) && !slices.Equal(l.Applications, o.Applications)
 		}
 		switch {
-		case slices.ContainsFunc(excluded, overlaps):
+		case slices.ContainsFunc(excluded, overlaps), o.IsFolder && len(data.PathsInside(p.in.Exclude, outer.Inner(o).Path, outer.Node)) > 0:
 			return false
 		case state.NamedBy(choice.named, outer.InnerID(o.Path)):
 			return true
@@ -158,6 +159,19 @@ func (p *Planner) storedID(id string) string {
 		}
 	}
 	return stored
+}
+
+// sparesNamedPaths reports whether -only names just paths in a directory, which is suspect only for others.
+func (p *Planner) sparesNamedPaths(b *state.Backup, id string) bool {
+	if b.Grade(id) != state.GradeSuspect || p.wantsPart(id) {
+		return false
+	}
+	d := b.Source(id)
+	named, shrunk := data.PathsInside(p.in.Only, d.Subject(), d.Node), d.ShrunkPaths()
+	return len(named) == len(p.in.Only) && len(shrunk) > 0 && !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
+		lost := d.Subject() + "/" + o.Path
+		return slices.ContainsFunc(named, func(name string) bool { return state.Within(name, lost) || state.Within(lost, name) })
+	})
 }
 
 // addGoneInner is withGoneInner for a restore of objects.

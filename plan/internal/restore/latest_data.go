@@ -21,7 +21,8 @@ import (
 func (p *Planner) serves(b *state.Backup, d state.BackupData) bool {
 	grade := data.GradeIn(p.cluster, b, d)
 	if p.wantsPart(data.PartSwarm) {
-		return grade.CanStart()
+		isShared := d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 // one torn store must not take all its users back
+		return grade.CanStart() || isShared && grade == state.GradeTorn
 	}
 	return grade.IsTrusted() || p.holdsGood(b, d.ID())
 }
@@ -219,7 +220,7 @@ func (p *Planner) latestHolding(sources []string) (*lineage.Candidate, string) {
 // holdsGood reports whether a backup has a good copy of a source, or of the databases in it that are asked for.
 func (p *Planner) holdsGood(b *state.Backup, id string) bool {
 	if len(p.askedDatabases[id]) == 0 {
-		return b.HoldsWhole(id)
+		return b.HoldsWhole(id) || p.sparesNamedPaths(b, id)
 	}
 	return !slices.ContainsFunc(p.askedDatabases[id], func(service string) bool { return !b.HoldsGoodDatabase(id, service) })
 }
