@@ -91,8 +91,9 @@ func hasPart(b *state.Backup, part string) bool {
 		if d.Owned == nil { // backups of earlier releases do not list the paths
 			return d.Kind == state.DataDirectory && len(d.OtherApplications) > 0 && state.Within(part, d.ID())
 		}
-		return slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
-			return isNamed(d.InnerID(o.Path)) || state.Within(d.InnerID(o.Path), part)
+		return state.Within(part, d.ID()) && hasPanelPath(b, part) || slices.ContainsFunc(d.Owned, func(o state.OwnedPath) bool {
+			hasFiles := o.Lasting == nil || o.Lasting.Files > 0
+			return hasFiles && (isNamed(d.InnerID(o.Path)) || state.Within(d.InnerID(o.Path), part))
 		})
 	})
 }

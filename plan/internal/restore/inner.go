@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/panels"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -171,6 +172,14 @@ func (p *Planner) sparesNamedPaths(b *state.Backup, id string) bool {
 	return len(named) == len(p.in.Only) && len(shrunk) > 0 && !slices.ContainsFunc(shrunk, func(o state.OwnedPath) bool {
 		lost := d.Subject() + "/" + o.Path
 		return slices.ContainsFunc(named, func(name string) bool { return state.Within(name, lost) || state.Within(lost, name) })
+	})
+}
+
+// hasPanelPath reports whether a part is a panel's folder or route file for one of a backup's services. No manifest lists those.
+func hasPanelPath(b *state.Backup, part string) bool {
+	return slices.ContainsFunc(b.TaskImages, func(i state.TaskImage) bool {
+		stack, _, _ := strings.Cut(i.Service, "_")
+		return slices.Contains(slices.Concat(panels.PathsOf(i.Service), panels.PathsOf(stack)), strings.TrimPrefix(part, state.DataDirectory+"."))
 	})
 }
 
