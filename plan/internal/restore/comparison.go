@@ -96,7 +96,8 @@ func (p *Planner) keptMounts(r data.Restore, held state.BackupData, place *clust
 		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
 		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // older engines report the last change
-		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && len(n.RestoresOf(held.ID())) == 0 {
+		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool { return o.ID >= held.TakenAt.Format(state.IDTime) })
+		if isSameHost && knowsCreation && !held.TakenAt.IsZero() && !wasRestoredSince {
 			m.Volume, m.ReadAt = v.Name, held.TakenAt
 		}
 		kept = append(kept, m)
