@@ -35,7 +35,7 @@ func (t *task) dataRestore() DataRestore {
 	record := t.failures().Record(t.plan, r.ID)
 	return DataRestore{Shape: t.shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.services.homes, Repository: t.step.Repository, Backup: r.Backup,
 		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
-		Replacing: t.replaces, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, Stopping: t.containersToStop()}
+		Replacing: t.replaces, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, Routes: r.Routes, Stopping: t.containersToStop()}
 }
 
 // replaces journals that the step begins to replace what is there: until then its run can be given up.

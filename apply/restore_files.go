@@ -53,7 +53,12 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	return err
 }
 
-func waitFiles(_ context.Context, t *task) (string, error) { return filesWords(t.files), nil }
+func waitFiles(_ context.Context, t *task) (string, error) {
+	if len(t.step.DataRestore.Routes) > 0 && t.files.Added+t.files.Replaced == 0 {
+		return "no redirect or login is missing", nil
+	}
+	return filesWords(t.files), nil
+}
 
 // filesWords says how many files are back, and where the replaced ones are.
 func filesWords(f ports.FilesRestored) string {

@@ -53,7 +53,6 @@ func TestPanelsAndDependencies(t *testing.T) {
 		"CapRover, rollback":    {"application.blog", edits{capRover}, "blog at version 2.", "404"},
 		"CapRover, a stack":     {"application.shop", edits{capRover}, "roll it back", "RQ157"},
 		"CapRover, deleted":     {"service.blog", edits{capRover, deleted("blog")}, "-only=directory./captain -files=data/config-captain.json", "Version History"},
-		"Dokploy, routes":       {"application.blog", edits{dokploy, deleted("blog")}, "-only=directory./etc/dokploy -files=traefik/dynamic/middlewares.yml", "CapRover"},
 		"Dokploy, record":       {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "-only=application.dokploy-postgres", "CapRover"},
 		"Portainer, rollback":   {"application.shop", edits{portainer}, "UTC (set back replicas)", "with the image shop:1"},
 		"Dokploy, rollback":     {"application.shop", edits{dokploy, project}, "; shop-app-1 (set back env.MODE).", "shop-db-1 with"},

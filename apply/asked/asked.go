@@ -192,7 +192,7 @@ func (w Wish) FinishedElsewhere(c Cut, st *state.State, now time.Time) bool {
 	}
 	return c.Restores() && !slices.ContainsFunc(c.Plan.Steps, func(s plan.Step) bool {
 		if s.Kind != plan.RestoreVolume {
-			return s.BringsObjects() || s.Kind == plan.RestoreFiles
+			return s.BringsObjects() || s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0
 		}
 		h := st.Host(s.Node)
 		if h == nil {

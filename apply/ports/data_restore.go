@@ -54,6 +54,8 @@ type DataRestore struct {
 	RunsOn string
 	// Gone reports that its service has no data of value: the restore goes on if they can't be set aside.
 	Gone bool
+	// Routes limit RestoreFiles to the middlewares that these route files miss.
+	Routes []string
 }
 
 // StartingError is the failure of a command in a container whose server may still be starting.

@@ -2,11 +2,14 @@ package effects
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
 // heldDefinitions returns the containers of a backup by their IDs. It reads each backup once.
@@ -47,6 +50,30 @@ func (w *World) ComparedContainers(ctx context.Context, repository, backup, node
 		return err
 	})
 	return held, live, err
+}
+
+// DetachedNeighbours returns the containers of other applications, such as a proxy, that were on the own networks of some
+// containers' projects, and exist on the node without that network.
+func (w *World) DetachedNeighbours(ctx context.Context, repository, backup, node string, ids []string) (away []state.Attachment, err error) {
+	stored, err := w.heldDefinitions(ctx, repository, backup)
+	all := engine.Attachments(&swarmobjects.Objects{}, stored)
+	neighbours := lists.Filter(all, func(a state.Attachment) bool {
+		return !slices.Contains(ids, a.Part()) && slices.ContainsFunc(all, func(own state.Attachment) bool {
+			isOwnNetwork := slices.Contains(ids, own.Part()) && strings.HasPrefix(own.Network+"_", own.Application+"_")
+			return isOwnNetwork && a.Network == own.Network && a.Node == own.Node && a.Application != own.Application
+		})
+	})
+	if len(neighbours) == 0 {
+		return nil, err
+	}
+	_, live, err := w.ComparedContainers(ctx, repository, backup, node, lists.Map(neighbours, state.Attachment.Part))
+	for i, now := range live {
+		if _, isConnected := now.Fields[engine.NetworkField+neighbours[i].Network]; now.Name != "" && !isConnected {
+			neighbours[i].Node = node
+			away = append(away, neighbours[i])
+		}
+	}
+	return away, err
 }
 
 // VolumeCreated returns when a node's volume was created.

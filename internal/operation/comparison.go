@@ -25,14 +25,14 @@ type comparison struct {
 	document.Comparison
 	session  *Session
 	world    *effects.World
-	excluded []string // by the command, which may continue a plan that was made without them
+	excluded []string // by the plan, or by the command that continues it
 	tasks    []plan.Hazard
 }
 
 // compare returns a task for each difference. A comparison that fails counts as one.
 func (s *Session) compare(ctx context.Context, world *effects.World, list []document.Comparison, excluded []string) (tasks []plan.Hazard) {
 	for _, one := range list {
-		c := comparison{Comparison: one, session: s, world: world, excluded: excluded}
+		c := comparison{Comparison: one, session: s, world: world, excluded: slices.Concat(excluded, one.Excluded)}
 		if err := errors.Join(c.mounts(ctx), c.services(ctx), c.containers(ctx)); err != nil {
 			c.report("The result could not be compared with the backup: "+diag.Hide(err.Error()), "Compare it yourself", "requeen backup diff "+c.Backup+" live")
 		}
@@ -74,12 +74,20 @@ func (c *comparison) service(held, live state.Spec) {
 func (c *comparison) containers(ctx context.Context) error {
 	wanted := lists.Filter(c.Containers, func(o document.ComparedContainer) bool { return !state.NamedBy(c.excluded, o.Source) })
 	for _, list := range words.Alike(wanted, func(o document.ComparedContainer) string { return o.Node }) {
-		held, live, err := c.world.ComparedContainers(ctx, c.Repository, c.Backup, list[0].Node, lists.Map(list, func(o document.ComparedContainer) string { return o.Source }))
+		ids := lists.Map(list, func(o document.ComparedContainer) string { return o.Source })
+		held, live, err := c.world.ComparedContainers(ctx, c.Repository, c.Backup, list[0].Node, ids)
 		if err != nil {
 			return err
 		}
 		for i, at := range list {
 			c.container(at, held[i], live[i])
+		}
+		away, err := c.world.DetachedNeighbours(ctx, c.Repository, c.Backup, list[0].Node, ids)
+		if err != nil {
+			return err
+		}
+		for _, a := range away {
+			c.detached(a)
 		}
 	}
 	return nil
@@ -95,14 +103,19 @@ func (c *comparison) container(at document.ComparedContainer, held, live state.S
 		network, isNetwork := strings.CutPrefix(path, engine.NetworkField)
 		if !isNetwork {
 			settings = append(settings, path)
-		} else if _, isConnected := live.Fields[path]; !isConnected && !state.NamedBy(c.excluded, "network."+network) {
-			aliases := lists.Map(strings.Fields(held.Fields[path].Value)[1:], func(alias string) string { return "--alias " + words.Argument(alias) + " " })
-			c.report("Container "+held.Name+" is not on the network "+network, "Connect it on "+at.Node,
-				"docker network connect "+strings.Join(aliases, "")+words.Argument(network)+" "+held.Name)
+		} else if _, isConnected := live.Fields[path]; !isConnected {
+			c.detached(state.Attachment{Name: held.Name, Node: at.Node, Network: network, Aliases: strings.Fields(held.Fields[path].Value)[1:]})
 		}
 	}
 	if len(settings) > 0 {
 		c.report("Container "+held.Name+" differs from the backup in "+words.Few(settings, 8), "Restore it", c.restoreCommand(at.Source))
+	}
+}
+
+func (c *comparison) detached(a state.Attachment) {
+	isExcluded := func(part string) bool { return state.NamedBy(c.excluded, part) }
+	if !slices.ContainsFunc([]string{a.Part(), "application." + a.Application, "network." + a.Network}, isExcluded) {
+		c.report("Container "+a.Name+" is not on the network "+a.Network, "Connect it on "+a.Node, document.Connection{Attachment: a}.Command())
 	}
 }
 
@@ -123,7 +136,11 @@ func (c *comparison) mounts(ctx context.Context) (err error) {
 
 // mount reports a kept mount that does not continue the backup's data. kind is that of its path on the host.
 func (c *comparison) mount(ctx context.Context, m document.KeptMount, kind string) error {
-	const instruction = "Unless you want the current state, restore it"
+	report := func(cause, part string) {
+		if c.report(cause, "Unless you want the current state, restore it", c.restoreCommand(part)); m.Optional {
+			c.tasks[len(c.tasks)-1].Task.Kind = document.TaskOptional
+		}
+	}
 	switch isVacant := kind == state.PathMissing || kind == state.PathEmpty; {
 	case kind == "":
 		return fmt.Errorf("%s did not answer for %s", m.Node, m.Path)
@@ -132,16 +149,16 @@ func (c *comparison) mount(ctx context.Context, m document.KeptMount, kind strin
 		sourceKind, name, _ := strings.Cut(m.Source, ".")
 		err := c.session.countChosen(ctx, plan.Step{Repository: c.Repository, DataRestore: &plan.DataRestore{Backup: c.Backup, Kind: sourceKind, Name: name}}, choice)
 		if choice.Files > 0 {
-			c.report(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup", instruction, c.restoreCommand(state.DataDirectory+"."+m.Path))
+			report(m.Path+" on "+m.Node+" is missing or an empty directory, unlike in the backup", state.DataDirectory+"."+m.Path)
 		} else if lacking := (*archive.MissingError)(nil); !errors.As(err, &lacking) {
 			return err
 		}
 	case isVacant:
-		c.report(m.Source+" is empty, unlike in the backup", instruction, c.restoreCommand(m.Source))
+		report(m.Source+" is empty, unlike in the backup", m.Source)
 	case m.Volume != "":
 		created, err := c.world.VolumeCreated(ctx, m.Node, m.Volume)
 		if created.After(m.ReadAt) {
-			c.report(m.Source+" was created again after the backup, so it has other data", instruction, c.restoreCommand(m.Source))
+			report(m.Source+" was created again after the backup, so it has other data", m.Source)
 		}
 		return err
 	}

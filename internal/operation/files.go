@@ -52,7 +52,7 @@ func (w Request) checkFiles() error {
 
 // choosesFiles looks up the files that a plan puts back in their backup, and reports whether st has changed by that.
 func (s *Session) choosesFiles(ctx context.Context, p *plan.Plan, st *state.State, quiet bool) bool {
-	at := slices.IndexFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.RestoreFiles })
+	at := slices.IndexFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.RestoreFiles && len(step.DataRestore.Routes) == 0 })
 	if at < 0 || len(st.Chosen) > 0 {
 		return false
 	}

@@ -69,7 +69,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if hasRestored(p, err) && !result.LacksData { // else the error names the parts, and how to continue
 		s.addTasks(s.compare(ctx, world, p.Comparisons, opts.Exclude)...)
 	}
-	if hasRestored(p, err) || result.IsRolledBack {
+	if hasRestored(p, err) || result.IsRolledBack || result.LacksData { // the plan that continues lacks these tasks
 		s.addTasks(p.Hazards...)
 	}
 	s.hooks(p, result, began, err)
@@ -193,7 +193,7 @@ func endedText(p *plan.Plan) string {
 	if p.Recovery != nil && p.Recovery.Rung != plan.RungStart {
 		return "\nStopped at once. Until this recovery is complete, Docker may not start on its hosts, even after a reboot. To see where: requeen status. To continue: requeen apply"
 	}
-	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreFiles }) {
+	if slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreFiles && len(s.DataRestore.Routes) == 0 }) {
 		return "\nStopped at once. Some of the files may be back. To continue: requeen apply"
 	}
 	if p.Rollback != nil || !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return !s.RestoresData() }) {

@@ -1,5 +1,5 @@
 // Package panels recognises the panels that deploy applications, and words what is left to do in one after a restore.
-// It is pure, and must never read or edit a panel's data.
+// It is pure, and must never read or edit a panel's record.
 package panels
 
 import (
@@ -12,13 +12,14 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
+// MiddlewaresFile has the redirects and logins of all of Dokploy's single services. Their route files lie beside it.
+const MiddlewaresFile = "/etc/dokploy/traefik/dynamic/middlewares.yml"
+
 // Panel is a row of Table.
 type Panel struct {
 	Name string
 	// Its record of the applications is the host's file RecordFile, or the data of RecordService, or else its own data.
 	RecordFile, RecordService string
-	// SharedRoutes is the host's file with the redirects and logins of all single services. It belongs to the record.
-	SharedRoutes string
 	// NewAddress is the instruction for a panel that comes back on another host.
 	NewAddress string
 	// Redeploy is the action that undoes a rollback, and Revert the instruction that prevents that.
@@ -50,11 +51,11 @@ var Table = []Panel{{
 }, {
 	Name: "Dokploy", service: "dokploy", helpers: []string{"dokploy-postgres", "dokploy-redis", "dokploy-traefik"},
 	network: "dokploy-network", projects: "/etc/dokploy/compose",
-	RecordService: "dokploy-postgres", SharedRoutes: "/etc/dokploy/traefik/dynamic/middlewares.yml",
-	NewAddress: `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
-	Redeploy:   "Reload or the next deployment, also an automatic one after a push,",
-	Revert:     "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
-	Deleted:    "An application that was deleted there is not listed, and may have lost its domains. Creating it again gives it another name.",
+	RecordService: "dokploy-postgres",
+	NewAddress:    `If the address has changed, correct "Server IP" in its settings, or generated domains point to the old host.`,
+	Redeploy:      "Reload or the next deployment, also an automatic one after a push,",
+	Revert:        "Before that, revert the commit, variables, file mounts and Compose file in Dokploy",
+	Deleted:       "An application that was deleted there is not listed. Creating it again gives it another name.",
 }, {
 	Name: "Portainer", images: []string{"/portainer", "/portainer-ce", "/portainer-ee"}, projects: "/data/compose",
 	Redeploy: "Updating a stack there, also automatically from Git,",

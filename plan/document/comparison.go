@@ -9,6 +9,7 @@ type Comparison struct {
 	Services   []string            `json:"services,omitempty"`   // their names
 	Containers []ComparedContainer `json:"containers,omitempty"` // that ran
 	Mounts     []KeptMount         `json:"mounts,omitempty"`     // that must still have their data
+	Excluded   []string            `json:"excluded,omitempty"`   // the values of -exclude
 }
 
 // ComparedContainer is a container outside the swarm.
@@ -23,6 +24,8 @@ type KeptMount struct {
 	Node   string `json:"node"`            // its name in the configuration
 	Path   string `json:"path"`            // on the host
 	Inner  string `json:"inner,omitempty"` // the path from the top of the source; absent for all of it
+	// Optional reports that nothing restored mounts it, so that a difference fails no command.
+	Optional bool `json:"optional,omitempty"`
 	// Volume is set for a volume that has to be older than ReadAt, when the backup read it.
 	Volume string    `json:"volume,omitempty"`
 	ReadAt time.Time `json:"read_at,omitzero"` // see Volume

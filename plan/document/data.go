@@ -164,6 +164,8 @@ type DataRestore struct {
 	// Paths are the files and folders that a restore-files step puts back, from the top of their source. Bytes and
 	// Files count only these then.
 	Paths []string `json:"paths,omitempty"`
+	// Routes are route files of Traefik on the host. With them the step only adds the middlewares that they miss to the file in Paths.
+	Routes []string `json:"routes,omitempty"`
 	// Inside is set where the source is an application's path inside a directory of the backup.
 	Inside *state.Inside `json:"inside,omitempty"`
 	// Dump is set for the kind database. The step's node keeps what is set aside.

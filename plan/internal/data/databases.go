@@ -96,16 +96,19 @@ func (p *Planner) homelessHazard() {
 	}
 }
 
-// LostDatabasesHazard names the databases that a recovery can't bring back, since their files were in no source.
-func (p *Planner) LostDatabasesHazard(b *state.Backup) {
-	if len(b.Homeless) > 0 {
+// LostDatabasesHazard names the databases that a restore can't bring back, since their files were in no source.
+func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name string) bool) {
+	lost := slices.DeleteFunc(slices.Clone(b.Homeless), func(db state.Database) bool {
+		return !isRestored(db.Name) || state.NamedBy(p.in.Exclude, "service."+db.Name) || state.NamedBy(p.in.Exclude, state.ContainerPart+"."+db.Name)
+	})
+	if len(lost) > 0 {
 		kind := document.TaskMissing
-		if p.plan.Recovery.Rung != document.RungRestore { // its container may have survived
+		if p.plan.Recovery != nil && p.plan.Recovery.Rung != document.RungRestore { // its container may have survived
 			kind = document.TaskRequired
 		}
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
-			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(b.Homeless)),
-			Remedy: "If an old container still exists, copy the files out of it before the recovery. Afterwards mount a named volume at the data directory.",
+			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(lost)),
+			Remedy: "If an old container still exists, copy the files out of it first. Afterwards mount a named volume at the data directory.",
 			Task:   document.Task{Kind: kind, Instruction: "Mount a named volume at the data directory, and fill the database again."}})
 	}
 }

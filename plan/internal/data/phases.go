@@ -20,6 +20,7 @@ func (p *Planner) RestoreSteps(r Restore) {
 	p.Define(p.Swap(r))
 	p.Start(r)
 	p.Await(r)
+	p.middlewareSteps(r)
 }
 
 // isRecorded reports whether the swarm keeps a record of a restore. An interrupted dump is half restored, whoever waits for it.

@@ -19,7 +19,7 @@ func (p *Planner) comparisonWith(c *lineage.Candidate) *document.Comparison {
 	if found := lists.Pointer(p.plan.Comparisons, func(o *document.Comparison) bool { return o.Backup == c.Backup.ID }); found != nil {
 		return found
 	}
-	p.plan.Comparisons = append(p.plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID})
+	p.plan.Comparisons = append(p.plan.Comparisons, document.Comparison{Repository: c.Repository, Backup: c.Backup.ID, Excluded: p.in.Exclude})
 	return &p.plan.Comparisons[len(p.plan.Comparisons)-1]
 }
 
@@ -66,6 +66,11 @@ func (p *Planner) compareAsked(r data.Restore, objects []state.Spec) {
 		}
 	}
 	p.compareContainers(r.From, containers...)
+	p.data.LostDatabasesHazard(r.From.Backup, func(name string) bool {
+		isMade := find(objects, "service."+name) != nil && p.cluster.Application(name) == nil ||
+			slices.ContainsFunc(r.Containers, func(c data.Container) bool { return c.Held.Name == name && !c.IsThere() })
+		return isMade || p.wantsApplication(p.cluster.ApplicationOf(name))
+	})
 	for _, held := range r.From.Backup.Data {
 		place, _ := p.cluster.PlaceOf(r.From.Backup, held)
 		var mounts []state.DataMount
@@ -91,9 +96,10 @@ func (p *Planner) keptMounts(r data.Restore, held state.BackupData, place *clust
 	if n == nil || n.Host.Storage == nil || !hasData || isRestored || held.Inside != nil || state.NamedBy(p.in.Exclude, held.ID()) {
 		return nil
 	}
-	isWanted := slices.Contains(p.in.Only, PartMissing) || data.Uses(&state.Application{Mounts: mounts}, place)
+	isMounted := data.Uses(&state.Application{Mounts: mounts}, place)
+	isWanted := isMounted || slices.Contains(p.in.Only, PartMissing)
 	if v := n.Host.Storage.Volume(place.Volume); v != nil && isWanted && v.Driver == "local" && v.Type+v.Device == "" {
-		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint}
+		m := document.KeptMount{Source: held.ID(), Node: place.Node, Path: v.Mountpoint, Optional: !isMounted}
 		isSameHost := held.Machine == state.MachineMark(n.Host.MachineID)
 		knowsCreation := state.NewerEngine(n.Host.Engine.Version, "23.0") // older engines report the last change
 		wasRestoredSince := slices.ContainsFunc(n.RestoresOf(held.ID()), func(o state.HostRestore) bool { return o.ID >= held.TakenAt.Format(state.IDTime) })

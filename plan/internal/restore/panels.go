@@ -94,10 +94,6 @@ func (b *objectsBack) warnOfPanels(r data.Restore) {
 			instruction, commands := b.recordRemedy(panel, recordOwner)
 			b.panelTask(ownRecord(panel, deleted)+panel.Deleted, instruction, commands...)
 		}
-		if commands := b.fileCommands(panel.SharedRoutes); len(commands) > 0 && lists.Count(deleted, panels.Workload.IsGrouped) < len(deleted) {
-			b.panelTask(panel.Name+" deletes an application's redirects and basic authentication with it. If it had any, its site answers 404.",
-				"Restore their file, which goes back for all applications", commands...)
-		}
 	}
 }
 
@@ -143,7 +139,7 @@ func (b *objectsBack) recordRemedy(panel panels.Panel, owner string) (instructio
 	if len(others) > 0 && panel.RecordFile == "" {
 		cost += " It also rolls back " + words.Some(lists.Map(others, func(w panels.Workload) string { return w.Name })) + ", data included."
 	}
-	return cost + " If the application is missing there, run this" + panel.Reload, commands
+	return cost + " If the application was deployed there and is missing, run this" + panel.Reload, commands
 }
 
 func holdsFile(d state.BackupData, file string) bool {

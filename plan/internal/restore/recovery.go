@@ -132,7 +132,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	p.compareRecovered(r)
 	p.warnOfPanelAddress(r)
 	p.data.ContainersHazard(r)
-	p.data.LostDatabasesHazard(b)
+	p.data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range r.Wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
 	}
