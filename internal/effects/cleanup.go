@@ -2,7 +2,9 @@ package effects
 
 import (
 	"context"
-	"strconv"
+	"path"
+	"strings"
+	"sync"
 
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
@@ -20,16 +22,40 @@ type Aside struct {
 	Path string
 	// Restore is the restore of data that left it, "" of a swarm's state.
 	Restore string
-	// Place is where those data were, and Exclude are the patterns of the files that backups leave out there.
+	// Place is where those data were, and Exclude are the patterns that the restored backup had there.
 	Place   string
 	Exclude []string
 }
 
-// ExcludedFileError reports that a directory was not removed, since it has a file that backups leave out.
-type ExcludedFileError struct{ File string }
+// asideList has the data that the restores of one run have set aside.
+type asideList struct {
+	mu  sync.Mutex
+	all []Aside
+}
 
-func (e *ExcludedFileError) Error() string {
-	return "it has the only copy of files that backups leave out, such as " + strconv.Quote(e.File)
+func (l *asideList) add(node string, r host.DataRestore, paths []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, dir := range paths {
+		place, _, _ := strings.Cut(dir, ".requeen-"+r.ID) // without links
+		l.all = append(l.all, Aside{Node: node, Path: dir, Restore: r.ID, Place: path.Clean(place), Exclude: r.Exclude})
+	}
+}
+
+// Asides returns the data that the run has set aside, once it has ended.
+func (w *World) Asides() []Aside { return w.asides.all }
+
+// ExcludedFileIn returns a file of set-aside data that patterns leave out of backups, or "".
+func (w *World) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) (file string, _ error) {
+	h, err := w.host(a.Node)
+	if err != nil || len(patterns) == 0 {
+		return "", err
+	}
+	err = w.inRestoredVolume(ctx, h, a.Node, a.Restore, func(host.MountedVolume) (err error) {
+		file, err = h.ExcludedFileIn(ctx, a.Path, a.Place, patterns)
+		return err
+	})
+	return file, err
 }
 
 // RemoveAside removes one. A directory of another name, or of a recovery that
@@ -42,11 +68,6 @@ func (w *World) RemoveAside(ctx context.Context, a Aside) error {
 	}
 	if a.Restore != "" {
 		return w.inRestoredVolume(ctx, h, a.Node, a.Restore, func(in host.MountedVolume) error {
-			if file, err := h.ExcludedFileIn(ctx, a.Path, a.Place, a.Exclude); err != nil {
-				return err
-			} else if file != "" {
-				return &ExcludedFileError{File: file}
-			}
 			return h.RemoveMountedAside(ctx, host.Guard{Cluster: a.Cluster, Token: a.Token, MachineID: a.Host.MachineID}, a.Restore, a.Path, in)
 		})
 	}

@@ -201,6 +201,7 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		}
 		w.adoptCopies(ctx, repo, []ports.DataRestore{d}, []host.DataRestore{r}, progress)
 		done, err := w.restoreReadable(ctx, repo, h, d, held, r, progress)
+		w.asides.add(d.Node, r, done.Asides)
 		out = ports.DataRestored{Place: place.path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
 		return err
 	})

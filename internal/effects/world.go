@@ -81,6 +81,8 @@ type Options struct {
 // World is the real world behind apply's ports. Its methods may be called at
 // once from several goroutines.
 type World struct {
+	asides asideList
+
 	o Options
 
 	mu   sync.Mutex

@@ -2,7 +2,6 @@ package operation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -215,13 +214,17 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 		fmt.Fprintf(r.s.Err, "%s: %s has changed in the meantime, so it stays.\n", a.Node, a.Path)
 		return nil
 	}
-	err := r.world.RemoveAside(ctx, effects.Aside{Cluster: r.s.cfg.Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore,
-		Place: a.DataOf, Exclude: excludedFrom(cluster.Join(r.s.cfg, r.seen), a)})
-	if errors.As(err, new(*effects.ExcludedFileError)) {
-		_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: %v. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, err, a.DataOf)
-		return err
+	aside := effects.Aside{Cluster: r.s.cfg.Cluster.Name, Token: r.token, Node: a.Node, Host: *r.seen.Host(a.Node), Path: a.Path, Restore: a.Restore, Place: a.DataOf}
+	if a.DataOf != "" && a.Superseded {
+		file, err := r.world.ExcludedFileIn(ctx, aside, excludedFrom(cluster.Join(r.s.cfg, r.seen), aside))
+		if file != "" {
+			_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: it has files that backups leave out, such as %q. Move them back to %s, or delete them by hand.\n", a.Node, a.Path, file, a.DataOf)
+		}
+		if file != "" || err != nil {
+			return err
+		}
 	}
-	if err != nil {
+	if err := r.world.RemoveAside(ctx, aside); err != nil {
 		return err
 	}
 	return r.removed(map[string]any{"type": "removed", "node": a.Node, "path": a.Path, "bytes": a.Bytes}, a.Node+": "+a.Path+" was deleted.")

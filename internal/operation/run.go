@@ -72,6 +72,7 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 	if hasRestored(p, err) || result.IsRolledBack || result.LacksData { // the plan that continues lacks these tasks
 		s.addTasks(p.Hazards...)
 	}
+	s.reportExcludedAsides(ctx, world)
 	s.hooks(p, result, began, err)
 	return result, err
 }

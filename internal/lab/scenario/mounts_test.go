@@ -128,6 +128,7 @@ func TestRecoveryOfMounts(t *testing.T) {
 	s.writesShare("new")
 	s.on(s.manager, "rm /srv/app/index /srv/app/data/note /var/log/blog/log /srv/scratch/file")
 	s.applies(0, "-restore=latest", "-only=directory./srv/app")
+	s.on(s.manager, "grep -x left /srv/app/cache/file && rm /srv/app/cache/file") // excluded, so it has stayed
 	s.sees("new")
 
 	s.on(s.manager, "umount /srv/app/data/disk")
