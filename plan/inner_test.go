@@ -89,6 +89,10 @@ func TestInnerSources(t *testing.T) {
 		"latest skips the loss":                {only: "directory./srv/shop/uploads", edit: withLossOf("shop"), restored: "shop/uploads!", says: "data from backup 2"},
 		"so does a rollback":                   {only: "application.shop", edit: withLossOf("shop"), restored: "routes/shop.yml! shop!", says: "back to backup 2"},
 		"but not a neighbour's":                {only: "application.shop", edit: withLossOf("proxy"), restored: "routes/shop.yml! shop!", says: "Restores /srv/shop on w1 from backup newer"},
+		"an application that is newer than the good copy": {only: "missing", kinds: deleted, restored: "shop", says: "/srv/shop on w1 from backup newer", edit: func(in *plan.Input) {
+			withLossOf("blog")(in)
+			in.State.Repositories[0].Backups[0].Source("directory./srv").OtherApplications = []string{"proxy"}
+		}},
 		"an interrupted restore": {only: "missing", kinds: deleted, restored: "shop", edit: func(in *plan.Input) {
 			in.Restore, in.Only = "", nil
 			in.State.Swarm.Restores = []state.RestoreRecord{{ID: "r1", Backup: in.State.Parts[0].Backup, Sources: []string{"directory./srv/shop"}, Services: map[string]string{"shop_web": "2"}}}

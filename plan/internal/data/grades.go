@@ -68,6 +68,9 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 			h.Remedy = "If data are missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
 		}
 	}
+	if better != nil && held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0 {
+		h.Text += " Several applications share it. To restore the files of one, add its folder to the path in the command."
+	}
 	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(document.TaskOptional, commands...))
 }
 

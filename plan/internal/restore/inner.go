@@ -72,18 +72,29 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
 }
 
-// copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications.
+// copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications, or
+// for a copy from before one of the chosen applications existed.
 func (p *Planner) copyFor(c *lineage.Candidate, outer state.BackupData, choice innerChoice) state.BackupData {
 	names := slices.Concat(choice.replaced, choice.filled)
 	if outer.PassedOver == "" || len(names) == 0 {
 		return outer
 	}
 	stored := p.CopyIn(p.cluster.Observed.Repository(c.Repository), c.Backup)
+	gone := lists.Filter(choice.filled, func(name string) bool { return !slices.Contains(p.cluster.ApplicationNames(), name) })
+	if len(gone) > 0 { // -only=missing chooses all applications
+		names = gone
+	}
 	isChosen := func(name string) bool { return slices.Contains(names, name) }
-	if stored.Grade(outer.ID()) == state.GradeSuspect && stored.Source(outer.ID()).For(isChosen).Grade().IsTrusted() {
-		return *stored.Source(outer.ID())
+	own, earlier := stored.Source(outer.ID()), p.data.Holder(c, outer.Earlier).Backup.Source(outer.ID())
+	isNewer := func(name string) bool { return isUsedBy(own, name) && !isUsedBy(earlier, name) }
+	if stored.Grade(outer.ID()) == state.GradeSuspect && own.For(isChosen).Grade().IsTrusted() || slices.ContainsFunc(names, isNewer) {
+		return *own
 	}
 	return outer
+}
+
+func isUsedBy(d *state.BackupData, application string) bool {
+	return d != nil && (d.Application == application || slices.Contains(d.OtherApplications, application))
 }
 
 // ownedPaths returns the answer to a query. Without one it asks for it in the plan, and returns nil.
