@@ -254,7 +254,8 @@ func (w Wish) Wanted(p *plan.Plan) (parts []string) {
 func (c Cut) atEnd() bool {
 	last := -1
 	for i, s := range c.Plan.Steps {
-		if restores := s.Replaces() || s.RestoresData() || s.BringsObjects(); restores && s.Kind != plan.AwaitServices {
+		followsStart := s.Kind == plan.AwaitServices || s.DataRestore != nil && len(s.DataRestore.Routes) > 0
+		if restores := s.Replaces() || s.RestoresData() || s.BringsObjects(); restores && !followsStart {
 			last = i
 		}
 	}
