@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -59,6 +60,9 @@ func (w *World) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, er
 	return ids, err
 }
 
+// failedLoadSync bounds the sync after a load that has failed or was interrupted.
+const failedLoadSync = 5 * time.Second
+
 // loadDurably calls load and syncs, so that no image gets a tag before it is on the disk. An engine reuses the layers
 // that it has, also torn ones of which no image is left. So after a power cut an image is loaded, removed with its
 // layers, and loaded again.
@@ -91,6 +95,11 @@ func (w *World) loadDurably(ctx context.Context, l ports.ImageLoad, stored strin
 	})
 	if err != nil || len(torn) > 0 {
 		known.Store(nil)
+	}
+	if err != nil { // asking syncs the failed load, so that a later reboot is not taken for its cause
+		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), failedLoadSync)
+		defer cancel()
+		_, _ = host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.TornImages(asking)
 	}
 	return id, err
 }
