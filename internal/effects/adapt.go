@@ -33,7 +33,7 @@ func (w *World) DetachedTasks(ctx context.Context, node string) (names map[strin
 
 // StopTasks implements ports.TaskInspector.
 func (w *World) StopTasks(ctx context.Context, s ports.Shape, names []string) error {
-	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.StopContainers(ctx, names) })
+	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.KillContainers(ctx, names) })
 }
 
 // AdaptService changes a service through a manager.

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 
 	"github.com/docker/docker/api/types/events"
 	"github.com/docker/docker/api/types/filters"
@@ -26,5 +27,15 @@ func (c *Client) AwaitSignal(ctx context.Context, id, since string) error {
 		case err := <-failed:
 			return err
 		}
+	})
+}
+
+// KillContainers ends containers at once. Their tasks fail, so the swarm replaces them also under "on-failure".
+func (c *Client) KillContainers(ctx context.Context, names []string) error {
+	return c.do(ctx, "kill container", func(ctx context.Context) (err error) {
+		for _, name := range names {
+			err = errors.Join(err, c.api.ContainerKill(ctx, name, "KILL"))
+		}
+		return err
 	})
 }
