@@ -25,8 +25,8 @@ var unsupported = []Unsupported{
 	{Title: "SQL Server", Images: []string{"mssql/server", "mssql/rhel/server", "mssql-server*", "azure-sql-edge"},
 		Reason: "its manual supports no copy of its files while it runs",
 		Remedy: "Give the source a block with quiesce, or with a before command that runs BACKUP DATABASE."},
-	{Title: "etcd", Images: []string{"etcd"}, Reason: "a copy of its files may lack what is only in its log",
-		Remedy: "Give the source a block with quiesce, or with a before command that runs etcdctl snapshot save."},
+	{Title: "Dragonfly", Images: []string{"dragonflydb/dragonfly"}, Reason: "its files have only its last snapshot, which may be of any age",
+		Remedy: "Give the source a block with quiesce, or with a before command that runs SAVE."},
 }
 
 // UnsupportedOf returns the store that an image runs. repository is its name without a tag.

@@ -5,7 +5,7 @@ import "testing"
 func TestUnsupportedStoresByTheirImages(t *testing.T) {
 	for image, want := range map[string]string{
 		"elasticsearch": "Elasticsearch", "localhost/elasticsearch/elasticsearch": "Elasticsearch", "opensearchproject/opensearch": "OpenSearch",
-		"localhost/mssql/server": "SQL Server", "bitnami/etcd": "etcd", "rabbitmq": "",
+		"localhost/mssql/server": "SQL Server", "dragonflydb/dragonfly": "Dragonfly", "bitnami/etcd": "", "rabbitmq": "",
 		"opensearchproject/opensearch-dashboards": "", "localhost/elasticsearch/kibana": "", "vaultwarden/server": "", "server": "", "": "",
 	} {
 		if store, _ := UnsupportedOf(image); store.Title != want {

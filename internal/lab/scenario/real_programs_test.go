@@ -33,14 +33,17 @@ var realApplications = []struct {
 	{"proxy", 1}, {"router", 1}, {"search", 100}, {"minio", 40}, {"etcd", 50}, {"cron", 1},
 }
 
-const realDeletionScript = `docker service ls -q | xargs -r docker service rm
+// realDeletionScript prints what is still there.
+const realDeletionScript = `{
+docker service ls -q | xargs -r docker service rm
 docker ps -aq | xargs -r docker rm -fv
 docker config ls -q | xargs -r docker config rm
 docker secret ls -q | xargs -r docker secret rm
-docker volume prune -af
+docker volume ls -q | xargs -r docker volume rm
 docker network prune -f
 rm -rf /srv/*
-[ -z "$(docker ps -aq; docker volume ls -q; docker network ls -q -f name=_default -f name=edge)" ]`
+} >&2
+docker ps -aq; docker volume ls -q; docker network ls -q -f name=_default -f name=edge`
 
 // realHost is one host with real programs.
 type realHost struct{ *shop }
@@ -66,10 +69,19 @@ func TestRealPrograms(t *testing.T) {
 	first := h.firstBackup()
 
 	h.addRound(2)
-	h.judge("rollback", 1, h.restoreEach(first))
+	rollback := []string{"-restore=" + first}
+	for _, a := range realApplications {
+		rollback = append(rollback, "-only=application."+a.name)
+	}
+	if !h.tryApply(rollback...) {
+		t.Error("the rollback has failed")
+	}
+	h.judge("rollback", 1, nil)
 
-	h.succeeds(h.manager, realDeletionScript)
-	h.judge("deletion", 1, h.restoreEach("latest"))
+	if err := h.await(realDeletionScript, ""); err != nil {
+		t.Error(err)
+	}
+	h.judge("deletion", 1, h.restoreEach())
 
 	// The alarm for the obsolete table stays unanswered. It must not cost the orders that came after it.
 	h.on(h.manager, realClientsScript+"sql 'drop table coupons'")
@@ -137,11 +149,11 @@ func (h realHost) judge(episode string, rounds int, hasFailed map[string]bool) {
 	h.t.Logf("%s: %d of %d applications are right", episode, right, len(realApplications))
 }
 
-func (h realHost) restoreEach(backup string) (hasFailed map[string]bool) {
+func (h realHost) restoreEach() (hasFailed map[string]bool) {
 	h.t.Helper()
 	hasFailed = map[string]bool{}
 	for _, a := range realApplications {
-		hasFailed[a.name] = !h.tryApply("-restore="+backup, "-only=application."+a.name)
+		hasFailed[a.name] = !h.tryApply("-restore=latest", "-only=application."+a.name)
 	}
 	return hasFailed
 }
