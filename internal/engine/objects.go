@@ -209,7 +209,11 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 		return notHeld("service", w)
 	}
 	was := withImage(held.Services[i], w.Image)
-	spec, err := held.For(now, was)
+	restored := *was
+	if held.Finished[was.Spec.Name] && was.Spec.Mode.Replicated != nil { // a new task would do its work a second time
+		restored.Spec.Mode.Replicated = &swarm.ReplicatedService{Replicas: new(uint64)}
+	}
+	spec, err := held.For(now, &restored)
 	if err != nil {
 		return &Error{Call: "create service " + was.Spec.Name, Cause: err}
 	}
@@ -224,7 +228,7 @@ func (c *Client) bringService(ctx context.Context, held, now *swarmobjects.Objec
 			stayOn(spec, w.Home)
 		}
 		return c.createService(ctx, spec, held.Swap[was.ID], held.RegistryAuth[was.ID])
-	case sameService(held, was, now, &now.Services[at]):
+	case sameService(held, was, now, &now.Services[at]), sameService(held, &restored, now, &now.Services[at]):
 		return nil
 	case w.Replaces == state.AnySpec:
 	case w.Version != now.Services[at].Version.Index && (w.Replaces == "" || now.ServiceSpec(&now.Services[at]).Digest() != w.Replaces):

@@ -195,7 +195,8 @@ func differences(now, held state.Spec) []specdiff.Field {
 	for _, o := range specdiff.Compare([]state.Spec{now}, []state.Spec{held}) {
 		for _, f := range o.Fields {
 			label := strings.HasPrefix(f.Path, "labels.") && held.Kind != "service"
-			if f.Path != "force-update" && !label {
+			staysFinished := f.Path == "replicas" && held.Finished && f.Was == "0"
+			if f.Path != "force-update" && !label && !staysFinished {
 				list = append(list, f)
 			}
 		}
@@ -221,6 +222,10 @@ func (b *objectsBack) bringAlong(s state.Spec) {
 	}
 	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
 		b.hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
+	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
+			Text:   "Service " + s.Name + " had finished, and gets 0 replicas so that no task runs again.",
+			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
 	} else if s.Finished {
 		b.hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
 	}
