@@ -146,7 +146,7 @@ enumerations: go-version
 # own beside everybody else's, since a lab mostly waits; the others' packages come one
 # after the other (-p 1).
 LAB_TESTS := lab-recoveries lab-others
-RECOVERIES := ^Test(Recovery|Data|Kept)
+RECOVERIES := ^Test(Recovery|Data|Kept|RoundTrip)
 SAY_WHAT_FAILED = { for log in $(LAB_TESTS:%=bin/%.log); do internal/lab/failures.sh $$log; done; exit 1; }
 
 lab-test: go-version
