@@ -140,7 +140,7 @@ func (s *roundTrip) works() facts {
 	s.day++
 	s.on(s.manager, fmt.Sprintf("day=%d\n%s", s.day, workScript))
 	seen := s.settled()
-	for key := range seen {
+	for key := range seen.with("^aside/", nil) {
 		if name, dir, isData := strings.Cut(key, " mount /files/"); isData && seen[fmt.Sprintf("%s content /files/%s/day%d", name, dir, s.day)] == "" {
 			s.t.Fatalf("the day's work in %s is not observed", key)
 		}
@@ -208,19 +208,20 @@ func (s *roundTrip) types(lines string) {
 	}
 }
 
-// finishes types the commands of a run's last lines, and returns the lines that undo a rollback.
-func (s *roundTrip) finishes(r result) (undo string) {
+// finishes types the required commands of a run's last lines.
+func (s *roundTrip) finishes(r result) {
 	s.t.Helper()
-	lines, undo, _ := strings.Cut(r.stdout, "To undo the rollback:")
+	lines, _, _ := strings.Cut(r.stdout, "To undo the rollback:")
 	_, tasks, _ := strings.Cut(lines, "Left to do")
 	s.types(tasks)
-	return undo
 }
 
 func (s *roundTrip) rollsBack(backedUp facts) {
 	s.deploys(s.subjects)
 	bad := s.works()
-	undo := s.finishes(s.applies(0, "-restore=latest", s.onlySubjects()))
+	_, lastLines, _ := strings.Cut(s.applies(0, "-restore=latest", s.onlySubjects()).stdout, "Optional:")
+	tasks, undo, _ := strings.Cut(lastLines, "To undo the rollback:")
+	s.types(tasks)
 	s.has(bad.with(s.ofSubjects(), s.restored(backedUp, bad)))
 	s.types(undo)
 	s.does("host", "cleanup", "-without-copy", "-auto-approve")
