@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -103,14 +104,18 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 // attachTries is even, so that the try after each time-out clears the engine's record of it.
 const attachTries = 4
 
+// passingAttachFailure matches a time-out, and an overlay that the engine has dropped during the attachment because
+// its last other user has left. The next try makes that overlay again.
+var passingAttachFailure = regexp.MustCompile(`attaching to network failed|network \S+ not found|after successful attachment`)
+
 // attachChecked repeats attach until the swarm has assigned the container's address on a network, or for "" on all.
 // After an attachment has timed out, an engine skips the managers at the next try, and takes an address that may be a
 // service's. Only detach makes it ask them again.
 func (c *Client) attachChecked(ctx context.Context, id, only string, attach, detach func() error) (failure error) {
-	hasTimedOut := false
+	mayPass := false
 	for range attachTries {
 		if err := attach(); err != nil {
-			if hasTimedOut = hasTimedOut || strings.Contains(err.Error(), "attaching to network failed"); !hasTimedOut {
+			if mayPass = mayPass || passingAttachFailure.MatchString(err.Error()); !mayPass {
 				return err
 			}
 			failure = cmp.Or(failure, err)

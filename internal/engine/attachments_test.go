@@ -22,6 +22,7 @@ func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 		"assigned":          {"overlay", false, answer{}, assigned, "1 0 0"},
 		"a bridge":          {"bridge", false, answer{}, local, "1 0 0"},
 		"after a time-out":  {"overlay", false, timeout, cured, "3 1 0"},
+		"a dropped overlay": {"overlay", false, answer{status: 404, body: `{"message": "network shop not found"}`, next: &answer{}}, assigned, "2 0 0"},
 		"a continued run":   {"overlay", true, answer{}, cured, "1 1 0"},
 		"never assigned":    {"overlay", false, answer{}, local, "4 4 1"},
 		"any other failure": {"overlay", false, answer{status: 500, body: `{"message": "port is taken"}`}, local, "1 0 1"},
