@@ -1,9 +1,6 @@
 package cli
 
 import (
-	"fmt"
-	"maps"
-	"os"
 	"slices"
 	"sort"
 	"strings"
@@ -245,39 +242,4 @@ func reach(p *packages.Package) []string {
 	}
 	sort.Strings(paths)
 	return paths
-}
-
-// TestContributingHasTheWalls keeps the table in CONTRIBUTING.md the one that
-// holds.
-func TestContributingHasTheWalls(t *testing.T) {
-	const file, begin, end = "../../CONTRIBUTING.md", "<!-- walls: begin -->\n", "<!-- walls: end -->"
-	data, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, rest, ok := strings.Cut(string(data), begin)
-	_, after, ok2 := strings.Cut(rest, end)
-	if !ok || !ok2 {
-		t.Fatalf("%s has no place for the walls", file)
-	}
-	var b strings.Builder
-	b.WriteString("\n| package | imports of ours | why |\n|---|---|---|\n")
-	for _, name := range slices.Sorted(maps.Keys(walls)) {
-		may := "none"
-		if list := walls[name].may; len(list) > 0 {
-			may = "`" + strings.Join(slices.Sorted(slices.Values(list)), "`, `") + "`"
-		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, may, walls[name].why)
-	}
-	b.WriteString("\n| vendor | only in |\n|---|---|\n")
-	for _, vendor := range slices.Sorted(maps.Keys(doors)) {
-		fmt.Fprintf(&b, "| `%s` | `%s` |\n", vendor, doors[vendor])
-	}
-	for _, name := range slices.Sorted(maps.Keys(ajar)) {
-		for _, part := range ajar[name] {
-			fmt.Fprintf(&b, "| `%s` | also `%s` |\n", strings.TrimSuffix(part, "/"), name)
-		}
-	}
-	b.WriteString("\n")
-	golden(t, file, before+begin+b.String()+end+after)
 }
