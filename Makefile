@@ -200,7 +200,7 @@ torture-scripts:
 	$(TORTURE) -tags slow -run 'CutAnywhere|TestForgetData' ./internal/host
 torture-actors: export GOGC = 400
 torture-actors:
-	$(TORTURE) -tags slow -run 'TestEveryActorWithApplications' ./internal/others
+	$(TORTURE) -tags slow -run 'TestEveryActorWithApplications' ./internal/testing/others
 # All tests without a lab, the enumerations among them, with another seed than that of make test.
 torture-seed:
 	$(PART) GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // failures keeps the first states of each kind of failure, so that one mistake

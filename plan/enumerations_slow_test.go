@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )

@@ -8,8 +8,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 	"github.com/requeen/requeen/schema"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/forgetest"
+	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/forgetest"
+	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
 // scratch is a git repository made of an example, with a runner and a forge of its

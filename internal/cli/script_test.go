@@ -14,7 +14,6 @@ import (
 	"filippo.io/age"
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/requeen/requeen/internal/forgetest"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
@@ -22,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
 func TestMain(m *testing.M) {

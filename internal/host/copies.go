@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/helper/fill"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"

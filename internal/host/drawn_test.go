@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // drawn says which points a test tries of many: every stride-th one from first on. The seed chooses

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/requeen/requeen/internal/fill"
-	"github.com/requeen/requeen/internal/putback"
-	"github.com/requeen/requeen/internal/staging"
+	"github.com/requeen/requeen/internal/helper/fill"
+	"github.com/requeen/requeen/internal/helper/putback"
+	"github.com/requeen/requeen/internal/helper/staging"
 )
 
 // The exit statuses of the helper. cmd hands them to the shell unchanged.

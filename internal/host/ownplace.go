@@ -15,7 +15,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"

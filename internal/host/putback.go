@@ -10,9 +10,9 @@ import (
 	"io"
 	"strconv"
 
+	"github.com/requeen/requeen/internal/helper/putback"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
-	"github.com/requeen/requeen/internal/putback"
 	"github.com/requeen/requeen/internal/words"
 )
 

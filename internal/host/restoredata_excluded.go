@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/staging"
 	"github.com/requeen/requeen/internal/words"
 )
 

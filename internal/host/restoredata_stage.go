@@ -7,7 +7,7 @@ import (
 	"io"
 
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/staging"
+	"github.com/requeen/requeen/internal/helper/staging"
 )
 
 // Tree is the files of a snapshot, from which the helper can restore only those that the host lacks.

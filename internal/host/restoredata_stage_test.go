@@ -17,9 +17,9 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/restic"
-	"github.com/requeen/requeen/internal/staging"
 )
 
 // stageHost is a host whose place was restored from a snapshot of the directory "from".

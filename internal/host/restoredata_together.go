@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/helper/fill"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"

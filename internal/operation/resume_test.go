@@ -197,7 +197,7 @@ func TestLatestTypedAgainRestoresOnce(t *testing.T) {
 
 // TestNoBackupIsFinishedBeforeARestore: a backup was interrupted, since its database turned out to be broken. Whoever
 // types apply -restore=latest -only=volume.pgdata then has the backup finished first, out of the broken database, for as
-// long as that takes; and it is what latest names after that. See TestLatestIsFromBeforeTheCommand in internal/others.
+// long as that takes; and it is what latest names after that. See TestLatestIsFromBeforeTheCommand in internal/testing/others.
 func TestNoBackupIsFinishedBeforeARestore(t *testing.T) {
 	data := &plan.DataWork{Services: []string{"db"}, Sources: []plan.DataSource{{Kind: "volume", Name: "pgdata", Node: "w1", Volume: "pgdata", Quiesce: []string{"db"}}}}
 	on := func(id int, kind plan.Kind) plan.Step {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // TestPageFingerprint runs the command that the page on the layout of backups

@@ -12,7 +12,7 @@ import (
 
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/raftdir/raftdirtest"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestPrepareKeeps holds for every log: the prepared directory has the same

@@ -7,8 +7,8 @@ import (
 	"io"
 	"io/fs"
 
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/restic"
-	"github.com/requeen/requeen/internal/staging"
 	"github.com/requeen/requeen/internal/state"
 )
 

@@ -17,10 +17,10 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/requeen/requeen/internal/pages"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // Over three years of backups, with a pruning after every few of them: the number that is kept

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 func drawRules(t *rapid.T) KeepRules {

@@ -12,8 +12,8 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"

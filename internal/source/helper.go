@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/imagetar"
 	"github.com/requeen/requeen/internal/state"

@@ -22,8 +22,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/restic"

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/imagetar"
 	"github.com/requeen/requeen/internal/lists"

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"

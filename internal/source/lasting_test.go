@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
 )

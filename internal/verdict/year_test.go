@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 )

@@ -15,7 +15,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 )

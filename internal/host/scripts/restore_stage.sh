@@ -1,5 +1,5 @@
 # The part of restore_data.sh that saves transfers. The helper builds the backup's tree from the files that the host
-# has (internal/staging). The file "linked" in a restore's record says that the tree may share files with the place,
+# has (internal/helper/staging). The file "linked" in a restore's record says that the tree may share files with the place,
 # and names the helper. An incomplete tree has at least an empty one, since it too must never pass for the backup's.
 
 has_entries() { # DIRECTORY

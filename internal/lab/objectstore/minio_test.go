@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // TestMinIO types the manual's steps for MinIO, and then leaves out one precaution at a time.

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // backsUp plans and applies a backup, and checks what an operator relies on:

@@ -18,10 +18,10 @@ import (
 
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/lab/objectstore"
-	"github.com/requeen/requeen/internal/pages"
 	"github.com/requeen/requeen/internal/repository/store"
 	"github.com/requeen/requeen/internal/repository/store/s3"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // TestBreakIn loses every object of a protected bucket and the only host, and types the manual's two commands.

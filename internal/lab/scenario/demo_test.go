@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestDemo runs what make demo runs, where one was killed while it made its lab.

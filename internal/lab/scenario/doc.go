@@ -28,6 +28,6 @@
 // other, each of which ends with a whole one.
 //
 // It must hold no fake of what requeen works on. The forge of the pull request's
-// stories is one, of internal/forgetest. Its tests carry the build tag lab, need
+// stories is one, of internal/testing/forgetest. Its tests carry the build tag lab, need
 // root, and fail where a lab can't be made.
 package scenario

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // startNight runs the only schedule of a host.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/requeen/requeen/internal/pages"
+	"github.com/requeen/requeen/internal/testing/pages"
 )
 
 // Copies of a manager's state as people make them, in turn: by the manual, with the engine

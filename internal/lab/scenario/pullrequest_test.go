@@ -11,11 +11,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/forgetest"
+	"github.com/requeen/requeen/internal/testing/forgetest"
 )
 
 // These stories have the example's workflow plan and apply on a real swarm by its own
-// commands; the forge is internal/forgetest's.
+// commands; the forge is internal/testing/forgetest's.
 
 // reviewed is a git repository with the swarm's configuration, its workflow, a runner
 // and a forge.

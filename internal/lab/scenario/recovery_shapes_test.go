@@ -8,7 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestRecoveryShapes recovers swarms that are not of three managers, one lab after

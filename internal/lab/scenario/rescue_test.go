@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestRescue recovers swarms whose owner has no configuration and no backup: init, plan, apply.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // roundTrip is one server with drawn applications, and the configuration that init writes.

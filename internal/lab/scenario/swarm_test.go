@@ -16,10 +16,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/forgetest"
 	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/privatedir"
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/forgetest"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // program is the requeen under test, built once with the test hooks of the tag

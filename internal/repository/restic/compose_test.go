@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 )

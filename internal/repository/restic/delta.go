@@ -10,7 +10,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // Difference is what a restored copy of a source lacks of a folder in a snapshot.

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // node is a file or a directory in a tree, as JSON. One of restic's keeps all that any version has written.

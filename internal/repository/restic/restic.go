@@ -22,7 +22,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/repository/store"
 )

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/store"
-	"github.com/requeen/requeen/internal/staging"
 )
 
 // Tree is a source's directory in a snapshot, as a staging.Source.

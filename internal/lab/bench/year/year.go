@@ -14,7 +14,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/layout"

@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // Exclusion selects the entries that a backup has left out, by their paths relative to the place.

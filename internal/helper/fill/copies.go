@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"github.com/requeen/requeen/internal/atomicfile"
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 )

@@ -23,7 +23,7 @@ var releases = []string{"2ae795b", "f0ff000", "17434889", "82d61ce8", "0d3a156c"
 // TestReleasedAPIStays requires every fact of a release's API to hold today, but for those in
 // testdata/broken.txt. Additions need no entry anywhere.
 func TestReleasedAPIStays(t *testing.T) {
-	today, broken := listAPI(t, "../.."), readFacts(t, "broken")
+	today, broken := listAPI(t, "../../.."), readFacts(t, "broken")
 	for _, release := range releases {
 		if *update {
 			writeListing(t, release)
@@ -56,7 +56,7 @@ func readFacts(t *testing.T, name string) []string {
 func writeListing(t *testing.T, release string) {
 	t.Helper()
 	dir := t.TempDir()
-	unpack := exec.Command("bash", "-o", "pipefail", "-c", `git -C ../.. archive "$0" | tar -x -C "$1"`, release, dir)
+	unpack := exec.Command("bash", "-o", "pipefail", "-c", `git -C ../../.. archive "$0" | tar -x -C "$1"`, release, dir)
 	if out, err := unpack.CombinedOutput(); err != nil {
 		t.Fatalf("unpacking %s: %v\n%s", release, err, out)
 	}

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/requeen/requeen/internal/seed"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // TestEveryActorWithApplications is TestEveryActor for found sources and images. Each point is interrupted and

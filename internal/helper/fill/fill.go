@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/lists"
 )
 

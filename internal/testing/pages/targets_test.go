@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-const moduleRoot = "../.."
+const moduleRoot = "../../.."
 
 // testCommand is the arguments of one go test.
 type testCommand []string

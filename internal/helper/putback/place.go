@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/requeen/requeen/internal/changes"
-	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/helper/fill"
 	"github.com/requeen/requeen/internal/words"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/helper/fill"
 )
 
 // machine has the place "data" in a directory of its own.

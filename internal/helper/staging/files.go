@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/changes"
 	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/words"
 )
 

@@ -9,7 +9,7 @@ import (
 // TestTheExampleForGitLabIsValid: GitLab has no linter that works without a server, and refuses a whole file for one
 // mistake. Each row is a mistake that the example's check has to find.
 func TestTheExampleForGitLabIsValid(t *testing.T) {
-	text, err := os.ReadFile("../../examples/gitlab/.gitlab-ci.yml")
+	text, err := os.ReadFile("../../../examples/gitlab/.gitlab-ci.yml")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/changes"
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // Unshare is "host-helper unshare". After the swap it removes from the old tree the files that it shares with the

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/requeen/requeen/internal/seed"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/seed"
 )
 
 // containerActors may keep a run from its end, and touch no container themselves.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/requeen/requeen/internal/fill"
+	"github.com/requeen/requeen/internal/helper/fill"
 )
 
 // Act is what the helper is asked to do.
