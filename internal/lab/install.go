@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -27,6 +29,15 @@ func Install(ctx context.Context, packages map[string]string, say Progress) erro
 
 // installPackages installs packages and says so before.
 func installPackages(ctx context.Context, missing []string, say Progress) error {
+	// apt does not wait for another update, and a base layer is built over the machine's own packages.
+	if err := os.MkdirAll(Root, 0o755); err != nil {
+		return fmt.Errorf("installing %s needs root: %w", strings.Join(missing, " "), err)
+	}
+	unlock, err := lockFile(ctx, filepath.Join(Root, "lock"), "the lock of all labs", say)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	say("installing on this machine: " + strings.Join(missing, " "))
 	// A fresh machine has no lists of packages yet. One source that can't be
 	// reached need not matter, so only the installation decides.

@@ -56,7 +56,7 @@ func StartProtected(t testing.TB, host string) Protected {
 	}
 	users := fmt.Appendf(nil, `{"accessAccounts":{%[1]q:{"access":%[1]q,"secret":%q,"role":"user"}}}`, ServerKey.ID, ServerKey.Secret)
 	must(os.WriteFile(filepath.Join(dir("users"), "users.json"), users, 0o600))
-	program := installedGateway(t)
+	program := InstalledGateway(t)
 	listener, err := net.Listen("tcp", host+":0")
 	must(err)
 	address := listener.Addr().String()
@@ -97,19 +97,30 @@ func (p Protected) Configure(t testing.TB, setting, body string) {
 	}
 }
 
-// installedGateway returns the gateway's program, which is built once for each version.
-func installedGateway(t testing.TB) string {
+// InstalledGateway returns the gateway's program, which is built once for each version.
+func InstalledGateway(t testing.TB) string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = t.TempDir()
 	}
 	program := filepath.Join(cache, "requeen-lab", filepath.Base(Gateway), "versitygw")
+	if err := os.MkdirAll(filepath.Dir(program), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	lock, err := os.Open(filepath.Dir(program)) // several test programs ask at once
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
 	if exec.Command(program, "--version").Run() == nil {
 		return program
 	}
-	install := exec.Command("go", "install", Gateway)
-	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(program), "GOFLAGS=")
+	install := exec.Command("go", "install", "-ldflags=-s -w", Gateway)
+	install.Env = append(os.Environ(), "GOBIN="+filepath.Dir(program), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOGC=400")
 	if out, err := install.CombinedOutput(); err != nil {
 		t.Fatalf("the S3 server can't be built; it needs the Go module proxy once: %v\n%s", err, out)
 	}

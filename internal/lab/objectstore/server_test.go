@@ -5,14 +5,12 @@ package objectstore
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -40,36 +38,8 @@ func TestMain(m *testing.M) {
 		role()
 		os.Exit(0)
 	}
-	code := m.Run()
-	if built.dir != "" {
-		_ = os.RemoveAll(built.dir)
-	}
-	os.Exit(code)
-}
-
-// built is the server's program, made once.
-var built struct {
-	sync.Once
-	dir string
-	err error
-}
-
-func program(t *testing.T) string {
-	t.Helper()
-	built.Do(func() {
-		if built.dir, built.err = os.MkdirTemp("", "requeen-objectstore-"); built.err != nil {
-			return
-		}
-		cmd := exec.Command("go", "install", Gateway)
-		cmd.Env = append(os.Environ(), "GOBIN="+built.dir, "GOFLAGS=")
-		if out, err := cmd.CombinedOutput(); err != nil {
-			built.err = fmt.Errorf("go install %s: %w\n%s", Gateway, err, out)
-		}
-	})
-	if built.err != nil {
-		t.Fatalf("the S3 server can't be built; it needs the Go module proxy once: %v", built.err)
-	}
-	return filepath.Join(built.dir, "versitygw")
+	_ = os.Unsetenv("GOGC") // memory is measured as a user has it
+	os.Exit(m.Run())
 }
 
 // server is an S3 server with one bucket.
@@ -86,7 +56,7 @@ type server struct {
 // newServer starts a server, with the right credentials in the environment.
 func newServer(t *testing.T) *server {
 	t.Helper()
-	s := &server{t: t, program: program(t), root: t.TempDir(), address: freeAddress(t)}
+	s := &server{t: t, program: InstalledGateway(t), root: t.TempDir(), address: freeAddress(t)}
 	for _, dir := range []string{"data", "meta", filepath.Join("data", bucketName)} {
 		if err := os.Mkdir(filepath.Join(s.root, dir), 0o700); err != nil {
 			t.Fatal(err)

@@ -16,11 +16,15 @@ func TestApplications(t *testing.T) {
 	s := newShop(t, lab.Options{Name: "apps", Suite: "bookworm", Managers: 1, Workers: 1})
 	s.backsUpALaterStack()
 	s.restoresWhatIsMissing()
-	s.restoresAVolumeInUse()
-	s.replacesTheWorker()
+	if torture() {
+		s.restoresAVolumeInUse()
+		s.replacesTheWorker()
+	}
 	s.movesToNewHosts("sid")
 	s.recoversEverything()
-	s.recoversWithoutAnImage()
+	if torture() {
+		s.recoversWithoutAnImage()
+	}
 }
 
 // backsUpALaterStack deploys a stack after the first backup. The next one takes it without an edit, and stores

@@ -124,19 +124,6 @@ func (s *swarm) namesOn(node, kind string) string {
 	return s.on(node, "timeout 30 docker "+kind+" ls --format '{{.Name}}' | sort | tr '\\n' ' '")
 }
 
-func TestAutolockedOn28(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "a28", Suite: "sid", Managers: 3, Workers: 1, Autolock: true})
-	s.autolockedStory(t)
-	t.Run("the real ports keep the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheContract(t) })
-	if torture() {
-		s.killed(t, 0, 2)
-		t.Run("cut in the middle", func(t *testing.T) { s.fresh(t).cutInTheMiddle() })
-		t.Run("the unit on the host is killed", func(t *testing.T) { s.fresh(t).unitKilled() })
-	}
-	// The last: the lab does not know the new key.
-	t.Run("the unlock key is rotated while the manager is down", func(t *testing.T) { s.fresh(t).keyRotated() })
-}
-
 var unlockKeyLine = regexp.MustCompile(`(?m)^\s*unlock_key.*\n`)
 
 // autolockedStory backs up an auto-locked swarm with the key from a live

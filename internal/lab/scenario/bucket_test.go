@@ -28,11 +28,7 @@ func (s *swarm) inBucket() {
 func (s *swarm) bucketAt(host string) (url, dir string) {
 	s.t.Helper()
 	root := s.t.TempDir()
-	install := exec.CommandContext(s.ctx, "go", "install", objectstore.Gateway)
-	install.Env = append(os.Environ(), "GOBIN="+root, "GOFLAGS=")
-	if out, err := install.CombinedOutput(); err != nil {
-		s.t.Fatalf("the S3 server can't be built; it needs the Go module proxy once: %v\n%s", err, out)
-	}
+	gateway := objectstore.InstalledGateway(s.t)
 	for _, dir := range []string{"data", "meta", "data/backups"} {
 		must(s.t, os.Mkdir(filepath.Join(root, dir), 0o700))
 	}
@@ -40,7 +36,7 @@ func (s *swarm) bucketAt(host string) (url, dir string) {
 	must(s.t, err)
 	address := l.Addr().String()
 	must(s.t, l.Close())
-	server := exec.Command(filepath.Join(root, "versitygw"), "--access", "AKIAREQUEENTEST", "--secret", "hush-hush-hush", "--port", address, "--keep-alive", "--quiet",
+	server := exec.Command(gateway, "--access", "AKIAREQUEENTEST", "--secret", "hush-hush-hush", "--port", address, "--keep-alive", "--quiet",
 		"posix", "--sidecar", filepath.Join(root, "meta"), filepath.Join(root, "data"))
 	server.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	must(s.t, server.Start())

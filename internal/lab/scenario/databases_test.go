@@ -37,9 +37,11 @@ func TestDatabases(t *testing.T) {
 	s.restoresRemovedVolumes(acknowledged)
 	s.countsRows()
 
-	s.fallsBackWithoutALogin()
-	s.survivesInterruptions(databaseKinds[0])
-	s.failsWithoutAPause()
+	if torture() {
+		s.fallsBackWithoutALogin()
+		s.survivesInterruptions(databaseKinds[0])
+		s.failsWithoutAPause()
+	}
 }
 
 // restoresRemovedVolumes removes the stack and its volumes, and brings both back.

@@ -27,6 +27,25 @@
 // Recoveries are stories (recovery_test.go): losses of one swarm, one after the
 // other, each of which ends with a whole one.
 //
+// make test-lab runs these scenarios, in the lanes of lanes_test.go:
+//
+//	backup and recovery with several managers     TestThreeManagers
+//	lost quorum, auto-lock                        TestThreeManagers
+//	a killed run and its continuation             TestThreeManagers
+//	copies, pull requests, stopped services       TestThreeManagers
+//	nodes, roles and labels                       TestShapeOn28
+//	full archives, images, a newer engine         TestApplications
+//	incremental data, single files                TestDataIncremental
+//	databases                                     TestDatabases
+//	containers, panels, rollback, undo, drill     TestRoundTrip
+//	move                                          TestRoundTrip, TestMoveOfAServer
+//	schedule                                      TestSchedule
+//	bucket and break-in                           TestBreakIn
+//	the README's commands, notifications          TestFirstHour
+//
+// make torture adds the scenarios with the tag torture, and the steps behind torture().
+// Scenarios see the output that users see. Take a detail from -json, the journal or the engine.
+//
 // It must hold no fake of what requeen works on. The forge of the pull request's
 // stories is one, of internal/testing/forgetest. Its tests carry the build tag lab, need
 // root, and fail where a lab can't be made.

@@ -9,10 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"testing"
 	"time"
-
-	"github.com/requeen/requeen/internal/lab"
 )
 
 type planDocument struct {
@@ -29,40 +26,6 @@ func (s *swarm) planDocument(file string) planDocument {
 	var p planDocument
 	must(s.t, json.Unmarshal(data, &p))
 	return p
-}
-
-func TestPlainOn28(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "p28", Suite: "sid", Managers: 3, Workers: 1})
-	reported(t, "backup", func(t *testing.T) { s.fresh(t).backsUp() })
-	s.killed(t, 1, 3)
-	reported(t, "written down by init", func(t *testing.T) { testAdopt(t, s) })
-	reported(t, "status", func(t *testing.T) { testStatus(t, s) })
-	reported(t, "a backup is booted", func(t *testing.T) { s.fresh(t).drills() })
-	reported(t, "data of a backup is judged", func(t *testing.T) { s.fresh(t).drillsData() })
-	reported(t, "a stack is deleted and brought back", func(t *testing.T) { s.fresh(t).deletedStack() })
-	reported(t, "cut in the middle", func(t *testing.T) { s.fresh(t).cutInTheMiddle() })
-	if torture() {
-		reported(t, "a copy of a stopped manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(stoppedCopy) })
-		reported(t, "a copy of a running manager, made by hand, is restored onto a new host", func(t *testing.T) { s.fresh(t).imports(runningCopy) })
-		reported(t, "the copy of a running manager fails, and it notices nothing", func(t *testing.T) { s.fresh(t).liveCopyFails() })
-		reported(t, "the real ports keep the fake's contract", func(t *testing.T) { s.fresh(t).keepsTheContract(t) })
-		reported(t, "the unit on the host is killed", func(t *testing.T) { s.fresh(t).unitKilled() })
-		reported(t, "the repository's disk is full", func(t *testing.T) { s.fresh(t).repositoryFull() })
-		reported(t, "the identity is wrong", func(t *testing.T) { s.fresh(t).wrongIdentity() })
-		reported(t, "systemd's start limit is used up", func(t *testing.T) { s.fresh(t).startLimit() })
-		reported(t, "with sudo", func(t *testing.T) { s.fresh(t).withSudo() })
-		reported(t, "a plan file was altered", func(t *testing.T) { s.fresh(t).alteredPlan() })
-		reported(t, "interrupted", func(t *testing.T) { s.fresh(t).interrupted() })
-		reported(t, "the quorum would be lost", func(t *testing.T) { s.fresh(t).quorumWouldBeLost() })
-		reported(t, "the leader changed after the plan", func(t *testing.T) { s.fresh(t).leaderChanged() })
-		reported(t, "on the manager itself", func(t *testing.T) { s.fresh(t).locally() })
-		reported(t, "a hardened host, on which more than the swarm needs the engine", func(t *testing.T) { s.fresh(t).goesAlong() })
-		reported(t, "planned by one host key, applied by another", func(t *testing.T) { s.fresh(t).anotherHostKey() })
-		reported(t, "two nodes are one machine", func(t *testing.T) { s.fresh(t).oneMachineTwice() })
-	}
-	reported(t, "two runs at once", func(t *testing.T) { s.fresh(t).twoRunsAtOnce() })
-	reported(t, "a host key changed", func(t *testing.T) { s.fresh(t).hostKeyChanged() })
-	reported(t, "a host is gone after the plan", func(t *testing.T) { s.fresh(t).hostGone() })
 }
 
 // twoRunsAtOnce starts two runs in two processes: one backup, one clear refusal.

@@ -27,7 +27,6 @@ const startNight = `systemctl start "requeen-schedule-$(ls /var/lib/requeen/sche
 func TestFirstHour(t *testing.T) {
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "hour", Suite: "bookworm", Managers: 1, Workers: 1}), manager: "m1", worker: "w1"}
 	must(t, s.lab.DeployShop(s.ctx, lab.Shop{}, func(line string) { t.Log(line) }))
-	s.env = append(s.env, "RQ_TESTONLY_EACH_STEP=")
 	s.hostsHave("Docker 20.10.", "restic 0.14.")
 	must(t, os.Remove(filepath.Join(s.dir, "lab.rq.hcl")))
 	here, err := s.lab.Operator()

@@ -13,18 +13,22 @@ import (
 )
 
 // TestDataIncremental protects the lab's sample with the configuration that init writes, on hosts
-// like those that people rent today, and brings it back on new ones.
+// like those that people rent today. Its drill, rollback and recovery are for make torture: TestRoundTrip has its own.
 func TestDataIncremental(t *testing.T) {
 	s := newRentedShop(t, lab.Options{Name: "incr", Suite: "current", Managers: 1, Workers: 1})
 	s.hostsHave(containerdStore)
 	s.storesOnlyChanges()
 	s.readsSnapshots()
-	s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
+	if torture() {
+		s.prints(s.does("backup", "drill", "-only=application.shop"), "restored volume.shop_pgdata", "4 of 4 services run", "shop is proved")
+	}
 	s.putsOneFileBack()
-	s.rollsBackTheDifference()
-	s.movesToNewHosts("current")
-	s.recoversEverything()
-	s.runsTheReleases()
+	if torture() {
+		s.rollsBackTheDifference()
+		s.movesToNewHosts("current")
+		s.recoversEverything()
+		s.runsTheReleases()
+	}
 	s.passesResticChecks()
 }
 

@@ -51,7 +51,6 @@ type realHost struct{ *shop }
 func newRealHost(t *testing.T, name string, images ...string) realHost {
 	t.Helper()
 	h := realHost{&shop{swarm: newSwarm(t, lab.Options{Name: name, Suite: "sid", Managers: 1}), manager: "m1"}}
-	h.env = append(h.env, "RQ_TESTONLY_EACH_STEP=")
 	must(t, h.lab.ImportRealPrograms(h.ctx, h.manager, func(line string) { t.Log(line) }, images...))
 	return h
 }

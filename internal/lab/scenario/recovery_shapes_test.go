@@ -8,34 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lab"
-	"github.com/requeen/requeen/internal/testing/seed"
 )
-
-// TestRecoveryShapes recovers swarms that are not of three managers, one lab after
-// the other.
-func TestRecoveryShapes(t *testing.T) {
-	seed.Report(t)
-	tell := func(name string, o lab.Options, story func(*swarm)) {
-		reported(t, name, func(t *testing.T) { story(ofShape(t, o)) })
-	}
-	tell("a single manager with a swarm begun over its own, a damaged log, an empty certificate, and a new disk", lab.Options{Name: "s128", Suite: "sid", Managers: 1, Workers: 1}, func(s *swarm) {
-		s.begunOver()
-		if torture() {
-			s.onlyDamaged()
-			s.onlyUncertified()
-			s.onlyReplaced()
-		}
-	})
-	if torture() {
-		tell("a single manager, onto another host and address", lab.Options{Name: "s28", Suite: "sid", Managers: 1, Workers: 1}, (*swarm).toAnotherAddress)
-		tell("five managers, three with new disks", lab.Options{Name: "s528", Suite: "sid", Managers: 5}, (*swarm).threeOfFive)
-		tell("a single manager of 20.10, onto another host and address", lab.Options{Name: "s20", Suite: "bookworm", Managers: 1, Workers: 1}, (*swarm).toAnotherAddress)
-		tell("two managers, one with a new disk", lab.Options{Name: "s228", Suite: "sid", Managers: 2, Workers: 1}, (*swarm).oneOfTwo)
-		tell("five managers of 20.10", lab.Options{Name: "s520", Suite: "bookworm", Managers: 5}, (*swarm).threeOfFive)
-		tell("a single manager of 20.10", lab.Options{Name: "s120", Suite: "bookworm", Managers: 1, Workers: 1}, (*swarm).onlyReplaced)
-		tell("two managers of 20.10", lab.Options{Name: "s220", Suite: "bookworm", Managers: 2, Workers: 1}, (*swarm).oneOfTwo)
-	}
-}
 
 func ofShape(t *testing.T, o lab.Options) *swarm {
 	t.Helper()

@@ -19,21 +19,25 @@ func TestShapeOn28(t *testing.T) { shapes(t, lab.Options{Name: "g28", Suite: "si
 
 func shapes(t *testing.T, o lab.Options) {
 	g := &shaped{swarm: newSwarm(t, o), nodes: map[string]*declared{"m1": {role: "manager"}}}
-	for _, role := range []string{"manager", "manager", "worker", "worker", "manager"} {
+	for _, role := range []string{"manager", "manager", "worker", "worker"} {
 		g.adds(role)
 	}
 	for _, story := range []struct {
-		name string
-		tell func(*shaped)
+		name   string
+		tell   func(*shaped)
+		isRare bool
 	}{
-		{"one manager grows to three and two workers", (*shaped).grows},
-		{"labels and availability changed by hand are put back", (*shaped).putBack},
-		{"a dead worker is removed", (*shaped).deadWorker},
-		{"a manager gets another address", (*shaped).readdressed},
-		{"a manager moves to another host", (*shaped).moves},
-		{"an edit that would lose the quorum is refused", (*shaped).quorumLost},
-		{"three managers shrink to one", (*shaped).shrinks},
+		{"one manager grows to three and two workers", (*shaped).grows, false},
+		{"labels and availability changed by hand are put back", (*shaped).putBack, false},
+		{"a dead worker is removed", (*shaped).deadWorker, false},
+		{"a manager gets another address", (*shaped).readdressed, true},
+		{"a manager moves to another host", (*shaped).moves, false},
+		{"an edit that would lose the quorum is refused", (*shaped).quorumLost, false},
+		{"three managers shrink to one", (*shaped).shrinks, false},
 	} {
+		if story.isRare && !torture() {
+			continue
+		}
 		if !t.Run(story.name, func(t *testing.T) {
 			g.fresh(t)
 			g.writes()
@@ -188,6 +192,7 @@ func (g *shaped) readdressed() {
 // moves has the place of a manager taken by another host, which is a manager before
 // the old one goes.
 func (g *shaped) moves() {
+	g.adds("manager")
 	g.nodes["m3"].role, g.nodes["m4"].role = "", "manager"
 	g.cluster += "  prune_nodes = true\n"
 	steps := g.applies()

@@ -30,7 +30,6 @@ type roundTrip struct {
 // TestRoundTrip requires that each container sees after an episode what it saw at the backup.
 func TestRoundTrip(t *testing.T) {
 	s := &roundTrip{shop: &shop{swarm: newSwarm(t, lab.Options{Name: "trip", Suite: "current", Managers: 1}), manager: "m1"}}
-	s.env = slices.DeleteFunc(s.env, func(v string) bool { return strings.HasPrefix(v, "RQ_TESTONLY_EACH_STEP=") })
 	subjects, bystanders := drawApplications(seed.Value())
 	s.subjects, s.all = subjects, slices.Concat(subjects, bystanders)
 	for _, a := range subjects {

@@ -32,6 +32,9 @@ func TestMain(m *testing.M) {
 		os.Exit(forgetest.Main(name, os.Args[1:]))
 	}
 	os.Exit(func() int {
+		if program = os.Getenv(programVariable); program != "" {
+			return m.Run()
+		}
 		dir, err := os.MkdirTemp("", "requeen-scenario")
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
@@ -45,7 +48,11 @@ func TestMain(m *testing.M) {
 			fmt.Fprintf(os.Stderr, "building requeen: %v\n%s", err, out)
 			return 1
 		}
-		return m.Run()
+		_ = os.Unsetenv("GOGC") // it is meant for the compiler
+		if selectsTests() {
+			return m.Run()
+		}
+		return runLanes()
 	}())
 }
 
@@ -139,8 +146,7 @@ func (s *swarm) fresh(t *testing.T) *swarm {
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(s.dir, "unlock-key"), []byte(key+"\n"), 0o600))
 	}
-	// Scenarios wait for single steps and read their outcomes. TestFirstHour checks what a run prints by default.
-	s.env = append(os.Environ(), "RQ_TESTONLY_EACH_STEP=1", "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+s.journal, "NO_COLOR=1")
+	s.env = append(os.Environ(), "RQ_SSH_CONFIG="+s.lab.SSHConfig(), "XDG_STATE_HOME="+s.journal, "NO_COLOR=1")
 	return s
 }
 

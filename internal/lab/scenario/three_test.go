@@ -10,9 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
 
-	"github.com/requeen/requeen/internal/lab"
 	"github.com/requeen/requeen/internal/repository/encryption"
 )
 
@@ -22,27 +20,6 @@ type kept struct {
 	*swarm
 	bucket, nas string // where the objects of the two repositories lie
 	url         string // of the bucket
-}
-
-// TestKeptOn28 tells of one swarm what its backups are good for, one story after the
-// other.
-func TestKeptOn28(t *testing.T) {
-	s := newSwarm(t, lab.Options{Name: "t28", Suite: "sid", Managers: 3, Workers: 1})
-	k := s.keptTwice()
-	tell := func(name string, story func(*kept)) {
-		t.Run(name, func(t *testing.T) {
-			s.t = t
-			story(k)
-		})
-	}
-	tell("copies", (*kept).copies)
-	tell("what differs", (*kept).differs)
-	tell("data", (*kept).data)
-	if torture() {
-		tell("killed while two nodes are read", (*kept).cutWhileRead)
-		tell("schedules that meet", (*kept).schedules)
-		tell("everything is lost", (*kept).lost)
-	}
 }
 
 // keptTwice declares the bucket and the disk.

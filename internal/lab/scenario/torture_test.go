@@ -182,7 +182,7 @@ func TestRecoveryRefusedOn28(t *testing.T) {
 	r.tell("the backup's node certificate has expired", (*swarm).expiredRestored)
 }
 
-// TestRecoveryOn20 is for make torture; in make test TestDemo recovers a swarm of 20.10.
+// TestRecoveryOn20 is for make torture; in make test-lab TestApplications recovers a swarm of 20.10.
 func TestRecoveryOn20(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "r20", Suite: "bookworm", Managers: 3, Workers: 1})
 	r.inTurn("auto-locked: the power fails, and two disks are new", (*swarm).lockedPowerFails)

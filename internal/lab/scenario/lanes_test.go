@@ -1,0 +1,71 @@
+//go:build lab
+
+package scenario
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// lanes run side by side, since a lab mostly waits. One more lane has all tests that are not named here. The large
+// labs share a lane: Linux's default limit of inotify instances allows about 14 hosts.
+var lanes = []string{
+	"TestRoundTrip",
+	"TestThreeManagers|TestShapeOn28",
+	"TestApplications|TestDatabases|TestDataIncremental",
+}
+
+// programVariable hands the built program to the lanes.
+const programVariable = "RQ_LAB_PROGRAM"
+
+// selectsTests reports whether the command line chooses among the tests, or only lists them.
+func selectsTests() bool {
+	flag.Parse()
+	return slices.ContainsFunc([]string{"test.run", "test.skip", "test.list"}, func(name string) bool { return flag.Lookup(name).Value.String() != "" })
+}
+
+// runLanes runs each lane as a process, so that it has its own environment and its log stays in one piece.
+func runLanes() (status int) {
+	selections := []string{"-test.skip=^(" + strings.Join(lanes, "|") + ")$"}
+	for _, lane := range lanes {
+		selections = append(selections, "-test.run=^("+lane+")$")
+	}
+	var running sync.WaitGroup
+	var reporting sync.Mutex
+	for _, selection := range selections {
+		running.Go(func() {
+			cmd := exec.Command(os.Args[0], slices.Concat(os.Args[1:], []string{selection, "-test.testlogfile="})...)
+			cmd.Env = append(os.Environ(), programVariable+"="+program)
+			log, err := outputOf(cmd)
+			reporting.Lock()
+			defer reporting.Unlock()
+			fmt.Printf("%s", log)
+			if err != nil {
+				fmt.Printf("the lane %s has failed: %v\n", selection, err)
+				status = 1
+			}
+		})
+	}
+	running.Wait()
+	return status
+}
+
+// outputOf runs a lane with its log in a file beside the program, where it can be followed.
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	file, err := os.CreateTemp(filepath.Dir(program), "lane-*.log")
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	cmd.Stdout, cmd.Stderr = file, file
+	failure := cmd.Run()
+	log, err := os.ReadFile(file.Name())
+	return log, errors.Join(failure, err)
+}

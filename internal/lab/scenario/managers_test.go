@@ -1,0 +1,29 @@
+//go:build lab
+
+package scenario
+
+import (
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// TestThreeManagers backs up and recovers one swarm in the ways that matter most. The rarer cases, and the other
+// kill points, are in torture_swarm_test.go.
+func TestThreeManagers(t *testing.T) {
+	r := newStories(t, lab.Options{Name: "three", Suite: "sid", Managers: 3, Workers: 1})
+	r.tell("a backup", func(s *swarm) { s.opensByHand(s.backsUp()) })
+	r.tell("a backup is killed and continued", func(s *swarm) { s.killedAfter(6) })
+	r.tell("a backup is booted", (*swarm).drills)
+	r.tell("every engine is stopped", (*swarm).allStopped)
+	r.tell("the quorum is lost", (*swarm).twoReplaced)
+	r.tell("every disk is new", (*swarm).refusesOnEmptyDisks)
+	r.tell("auto-lock", (*swarm).lockedRotates)
+	r.tell("a pull request", (*swarm).pullRequest)
+	r.tell("a recovery is killed and continued", func(s *swarm) { s.recoveryKilledAfter(11, true, []string{"m2", "m3"}) })
+	r.tell("two repositories, and data of stopped services", func(s *swarm) { // the last, since it leaves services behind
+		k := s.fresh(s.t).keptTwice()
+		k.copies()
+		k.data()
+	})
+}
