@@ -167,22 +167,19 @@ func (t *task) watchContainers(ctx context.Context, watches map[string]*restore.
 // hasComplainedOf reports whether a step has said why a container does not run.
 func (t *task) hasComplainedOf(w *restore.Watch) bool {
 	return slices.ContainsFunc(t.plan.Steps[:t.step.ID-1], func(s plan.Step) bool {
-		return slices.ContainsFunc(t.journal.Complaints[s.ID], func(c journal.Record) bool { return strings.HasPrefix(c.Text, containerDown(w.Name, w.Node, "")) })
+		return slices.ContainsFunc(t.journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down == journal.Workload{Name: w.Name, Node: w.Node} })
 	})
 }
 
 func (t *task) complainOfServices(list []*restore.Watch) error {
-	var texts []string
-	for _, w := range list {
-		switch {
-		case w.Runs:
-		case w.Node == "":
-			texts = append(texts, words.Sentence("Service "+w.Name+notRunning+diag.Hide(w.Reason)))
-		case !t.hasComplainedOf(w):
-			texts = append(texts, words.Sentence(containerDown(w.Name, w.Node, diag.Hide(w.Reason))))
+	for _, w := range lists.Filter(list, func(w *restore.Watch) bool { return !w.Runs && (w.Node == "" || !t.hasComplainedOf(w)) }) {
+		complaint := downComplaint(w.Name, w.Node, diag.Hide(w.Reason))
+		complaint.Text = words.Sentence(complaint.Text)
+		if err := t.record(complaint); err != nil {
+			return err
 		}
 	}
-	for _, text := range slices.Concat(texts, t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
+	for _, text := range slices.Concat(t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
 		if err := t.complain(text); err != nil {
 			return err
 		}
@@ -190,13 +187,11 @@ func (t *task) complainOfServices(list []*restore.Watch) error {
 	return nil
 }
 
-const notRunning = " does not run: "
-
 // keptOut names the found data that a new host did not get, because something else was in their place, such
 // as the defaults of an installer. A file server is expected to have its data still.
 func (t *task) keptOut() (texts []string) {
 	for _, s := range t.plan.Steps {
-		if s.Kind != plan.RestoreVolume || !strings.HasPrefix(t.journal.Outcomes[s.ID].Text, keptWords) {
+		if s.Kind != plan.RestoreVolume || !t.journal.Outcomes[s.ID].Kept {
 			continue
 		}
 		held, h := t.heldSource(s.DataRestore.Backup, sourceOf(s)), t.seen.Host(s.Node)
@@ -232,7 +227,7 @@ func (t *task) withoutData() (texts []string) {
 		unused := slices.IndexFunc(t.step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
 		if unused >= 0 && !slices.Contains(t.step.Await.Volumes, m.VolumeAt) {
 			v := t.step.Await.Volumes[unused]
-			texts = appendNew(texts, fmt.Sprintf("Service %s runs on %s without its data: the volume %s is on %s.", m.service, m.hostname, v.Volume, v.Node))
+			texts = lists.AppendNew(texts, fmt.Sprintf("Service %s runs on %s without its data: the volume %s is on %s.", m.service, m.hostname, v.Volume, v.Node))
 		}
 	}
 	return texts
@@ -243,13 +238,6 @@ func sameMount(a *state.Application, one, other string) bool {
 	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
 		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
 	})
-}
-
-func appendNew(list []string, text string) []string {
-	if slices.Contains(list, text) {
-		return list
-	}
-	return append(list, text)
 }
 
 // nameOf returns the name in the configuration of a node of the swarm, "" where it has none.
@@ -274,7 +262,7 @@ func (r *runner) serviceTally() string {
 func (r *runner) foundDataLacking() bool {
 	for _, s := range r.plan.Steps {
 		for _, c := range r.journal.Complaints[s.ID] {
-			if s.Kind == plan.AwaitServices && !strings.Contains(c.Text, notRunning) {
+			if s.Kind == plan.AwaitServices && c.Down.Name == "" {
 				return true
 			}
 		}
@@ -282,22 +270,29 @@ func (r *runner) foundDataLacking() bool {
 	return false
 }
 
-const containerWord = "Container "
-
-func containerDown(name, node, why string) string {
-	return containerWord + name + " on " + node + notRunning + why
+// downComplaint returns the record of a container that does not run, or of a service if node is empty.
+func downComplaint(name, node, why string) journal.Record {
+	subject := "Service " + name
+	if node != "" {
+		subject = "Container " + name + " on " + node
+	}
+	return journal.Record{Type: journal.Complain, Down: journal.Workload{Name: name, Node: node}, Text: subject + " does not run: " + why}
 }
 
 // restoreComplaints returns the complaints of the steps that restore applications.
-func (r *runner) restoreComplaints() (texts []string) {
+func (r *runner) restoreComplaints() (list []journal.Record) {
 	for _, s := range r.plan.Steps {
 		for _, c := range r.journal.Complaints[s.ID] {
 			if s.Kind == plan.AwaitServices || s.RestoresData() && c.Service == "" {
-				texts = appendNew(texts, sentenceOrCommand(words.Capital(c.Text)))
+				list = append(list, c)
 			}
 		}
 	}
-	return texts
+	return list
+}
+
+func complaintTexts(list []journal.Record) []string {
+	return lists.AppendNew(nil, lists.Map(list, func(c journal.Record) string { return sentenceOrCommand(words.Capital(c.Text)) })...)
 }
 
 // sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.
@@ -308,9 +303,16 @@ func sentenceOrCommand(text string) string {
 	return words.Sentence(text)
 }
 
+// NotBackError is the cause of a RunError after a restore has done all its steps.
+type NotBackError struct {
+	error
+	Down []journal.Workload // empty if only data are missing
+}
+
 // servicesNotBack is the error of a restore after which not everything runs, or not all data are back.
 func (r *runner) servicesNotBack() error {
-	texts := r.restoreComplaints()
+	complaints := r.restoreComplaints()
+	texts := complaintTexts(complaints)
 	if len(texts) == 0 {
 		return nil
 	}
@@ -326,17 +328,19 @@ func (r *runner) servicesNotBack() error {
 	if tally != "" {
 		d.Summary += ", and " + tally
 	}
-	if !slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, notRunning) }) {
+	subjects := lists.Map(complaints, func(c journal.Record) journal.Workload { return c.Down })
+	down := lists.Filter(subjects, func(w journal.Workload) bool { return w.Name != "" })
+	if len(down) == 0 {
 		d.Summary += ", but not all data are back"
 		d.Remedy = "Restore the data as the message says, unless you can do without them"
 	} else if tally == "" {
 		d.Summary += ", but not everything runs"
 	}
-	if !slices.ContainsFunc(texts, func(text string) bool { return !strings.HasPrefix(text, containerWord) }) {
+	if areContainers := !slices.ContainsFunc(subjects, func(w journal.Workload) bool { return w.Node == "" }); areContainers && len(r.Behind()) == 0 {
 		d.Remedy = "Fix what the message names, then start each container"
 	}
 	if len(r.plan.FirstBackups) > 0 {
 		d.Remedy += ". When all is back, make the first backup: requeen apply"
 	}
-	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}
+	return &RunError{Step: len(r.plan.Steps) + 1, Err: &NotBackError{errors.New(strings.Join(texts, " ")), down}, Diag: d}
 }

@@ -39,7 +39,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 		case isLeftover: // it fails no recovery
 			t.note(t.step, "the stopped container %s is not made again: %s", c.Name, why)
 		default:
-			if err := t.complain(containerDown(c.Name, t.step.Node, why)); err != nil {
+			if err := t.record(downComplaint(c.Name, t.step.Node, why)); err != nil {
 				return err
 			}
 		}

@@ -40,7 +40,7 @@ func makeMounts(ctx context.Context, t *task) error {
 // in which a link's target lies.
 func (t *task) cameWithAnother(s plan.Step, held state.BackupData) bool {
 	return slices.ContainsFunc(t.plan.Steps[:s.ID-1], func(o plan.Step) bool {
-		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !strings.HasPrefix(t.journal.Outcomes[o.ID].Text, keptWords)
+		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !t.journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""
 		return isRestored && !hasOwnDisk && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
 	})

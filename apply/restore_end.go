@@ -308,7 +308,7 @@ func (t *task) keepsUnpacked(source string) bool {
 			return false
 		}
 		outcome, isDone := t.journal.Outcomes[s.ID]
-		isInPlace := isDone && !outcome.Skipped && !strings.HasPrefix(outcome.Text, keptWords)
+		isInPlace := isDone && !outcome.Skipped && !outcome.Kept
 		return isInPlace || t.stayStopped().Has(sourceOf(s))
 	})
 }

@@ -180,12 +180,12 @@ func (r *runner) applicationsNotBack() error {
 	var remedies []string
 	for _, g := range r.failures() {
 		if g.Remedy != "" && !strings.HasPrefix(g.Remedy, "Fix what the message names") {
-			remedies = appendNew(remedies, words.Sentence(g.Remedy))
+			remedies = lists.AppendNew(remedies, words.Sentence(g.Remedy))
 		}
 	}
 	lines := r.failures().Lines(r.plan)
 	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: words.Count(len(lines), "application is", "applications are") + " not back",
-		Detail: strings.Join(slices.Concat(lines, r.restoreComplaints(), lists.Map(r.Behind(), r.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), row.Remedy)}
+		Detail: strings.Join(slices.Concat(lines, complaintTexts(r.restoreComplaints()), lists.Map(r.Behind(), r.WhyBehind)), "\n"), Remedy: cmp.Or(strings.Join(remedies, " "), row.Remedy)}
 	if tally := r.serviceTally(); tally != "" {
 		d.Summary += ". Of the others, " + tally
 	}

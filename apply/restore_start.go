@@ -70,7 +70,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 			remedy = ". To bring it back: requeen apply -restore=" + t.step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.complain(containerDown(name, node, words.Clause(problems[name])+remedy)); err != nil {
+			if err := t.record(downComplaint(name, node, words.Clause(problems[name])+remedy)); err != nil {
 				return err
 			}
 		} else if wasRemoved {
@@ -114,7 +114,7 @@ func (t *task) startStopped(ctx context.Context) error {
 		}
 		if err != nil && !t.ends(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.complain(containerDown(names, node, words.Clause(whatHappened(err))+". Type there: docker start "+names))
+			err = t.record(downComplaint(names, node, words.Clause(whatHappened(err))+". Type there: docker start "+names))
 		}
 		if err != nil {
 			return err

@@ -108,15 +108,12 @@ func (t *task) tellRestore(what string, m *meter) func(StoreProgress) {
 	}
 }
 
-// keptWords begin the outcome of a step that has restored nothing, because its place holds data.
-const keptWords = "kept as it is"
-
 func waitRestored(_ context.Context, t *task) (string, error) {
 	r, d := t.restored, t.step.DataRestore
 	aside := asideWords(r, d.Dump != nil)
 	switch {
 	case r.Kept:
-		return fmt.Sprintf(keptWords+", for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
+		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
 		return "it was restored before" + aside, nil
 	case len(t.journal.Complaints[t.step.ID]) > 0 && d.Dump == nil:

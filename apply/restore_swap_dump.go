@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -22,7 +23,7 @@ func (t *task) feedDump(ctx context.Context, report func(StoreProgress)) (DataRe
 	if err := t.dataTell(ctx, "Starting "+service, t.Recoverer.Release); err != nil {
 		return DataRestored{}, err
 	}
-	t.services.tied = appendNew(t.services.tied, service)
+	t.services.tied = lists.AppendNew(t.services.tied, service)
 	var late time.Time
 	for {
 		d := t.dataRestore()

@@ -24,6 +24,9 @@ func TestARestoreNamesTheServicesThatAreNotBack(t *testing.T) {
 		q.ServiceTimeout = time.Minute
 		_, err, _ := start(p, q)
 		var failed *apply.RunError
+		if cause, is := errors.AsType[*apply.NotBackError](err); !is || len(cause.Down) != 1 || cause.Down[0].Name != "db" {
+			t.Errorf("the cause does not name db: %v", err)
+		}
 		if !errors.As(err, &failed) || failed.Diag.Code != diag.ServicesDown || failed.Diag.Detail != "Service db does not run: "+reason+"." {
 			t.Errorf("%s: the run ends with: %v", reason, err)
 		}

@@ -212,7 +212,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 	if err != nil {
 		return t.failed(err)
 	}
-	if err := t.record(journal.Record{Type: journal.Outcome, Text: seen}); err != nil {
+	if err := t.record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.restored.Kept}); err != nil {
 		return t.failed(err)
 	}
 	t.emit(Event{Type: StepDone, Text: seen})

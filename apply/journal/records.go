@@ -53,6 +53,11 @@ type Record struct {
 	// Of rested: the service. Of complain: the one whose tasks had not come yet, "" where it is something else.
 	Service string `json:"service,omitempty"`
 
+	// Of complain: the service or container that does not run.
+	Down Workload `json:"down,omitzero"`
+	// Of outcome: the step has restored nothing, because its place holds data.
+	Kept bool `json:"kept,omitempty"`
+
 	// Of data: the step that reads it, and what became of it.
 	Of   int               `json:"of,omitempty"`
 	Data *ports.StoredData `json:"data,omitempty"`
@@ -73,6 +78,12 @@ type Record struct {
 	LeftOut bool   `json:"left_out,omitempty"`
 	Again   bool   `json:"again,omitempty"`
 	Text    string `json:"text,omitempty"`
+}
+
+// Workload is a service, or a container on a node.
+type Workload struct {
+	Name string `json:"name"`
+	Node string `json:"node,omitempty"`
 }
 
 // GivenUp is the applications that one failure takes out of a restore.
@@ -116,6 +127,7 @@ func parseRecords(data []byte) ([]Record, int, error) {
 		if r.Format > Format {
 			return nil, 0, &newerError{r.Format, r.ToolVersion}
 		}
+		r.decodeReleased()
 		records = append(records, r)
 		whole += len(line) + 1
 	}

@@ -1,0 +1,16 @@
+package journal
+
+import (
+	"regexp"
+	"strings"
+)
+
+var releasedDown = regexp.MustCompile(`^(?:Service (\S+)|Container (.+?) on (\S+)) does not run: `)
+
+// decodeReleased fills the fields for which releases up to 0d3a156c wrote only a sentence. These words never change.
+func (r *Record) decodeReleased() {
+	r.Kept = r.Kept || r.Type == Outcome && strings.HasPrefix(r.Text, "kept as it is")
+	if m := releasedDown.FindStringSubmatch(r.Text); m != nil && r.Type == Complain && r.Down.Name == "" {
+		r.Down = Workload{Name: m[1] + m[2], Node: m[3]}
+	}
+}
