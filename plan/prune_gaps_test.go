@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -39,7 +40,7 @@ func (s *nightly) run(t *testing.T, night int, ahead time.Duration) {
 		t.Fatal(err)
 	}
 	b.ID, b.Gaps, b.Misdated = nightID(night), state.Gaps("state", 26*time.Hour, s.backups, b.TakenAt), state.Misdated(s.backups, b.TakenAt)
-	b.Changes = state.DataChanges(nil, "state", s.backups, b.TakenAt, b.Gaps...)
+	b.Changes = verdict.DataChanges(nil, "state", s.backups, b.TakenAt, b.Gaps...)
 	switch {
 	case night <= 62:
 		b.Data = []state.BackupData{{Kind: state.DataVolume, Name: "wiki", Node: "m1", Found: true, Files: 9, Bytes: 900}}

@@ -193,7 +193,7 @@ func boots(ctx context.Context, h *host.Host, service, dir string, f func(contex
 		return "", err
 	}
 	given, whole := false, false
-	defer func() { err = verdict(given, whole, err, drill.Close()) }()
+	defer func() { err = drillVerdict(given, whole, err, drill.Close()) }()
 	client, err := engine.New(drill.Dial)
 	if err != nil {
 		return "", err
@@ -211,10 +211,10 @@ func boots(ctx context.Context, h *host.Host, service, dir string, f func(contex
 	return version, err
 }
 
-// verdict is what came of a drill that failed with err, and whose unit then ended with ended. Only what an
+// drillVerdict is what came of a drill that failed with err, and whose unit then ended with ended. Only what an
 // engine does with a backup that it was given speaks against that. Where everything came back, it does not matter any
 // more how the unit was ended, or whether the host could still tell.
-func verdict(given, whole bool, err, ended error) error {
+func drillVerdict(given, whole bool, err, ended error) error {
 	switch {
 	case whole && !errors.Is(ended, host.ErrDrillEnded):
 		return nil

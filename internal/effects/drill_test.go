@@ -206,7 +206,7 @@ func TestHowADrillEndsTakesNothingBack(t *testing.T) {
 		{given: true, err: lost, ended: gaveUp, fails: true, speaksOf: true},
 		{err: lost, ended: gaveUp, fails: true},
 	} {
-		err := verdict(c.given, c.whole, c.err, c.ended)
+		err := drillVerdict(c.given, c.whole, c.err, c.ended)
 		if (err != nil) != c.fails || errors.As(err, new(*unbootable)) != c.speaksOf {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 )
 
 // Store makes the host's copy a backup. The copy is proved readable on a
@@ -80,7 +81,7 @@ func (w *World) Store(ctx context.Context, req ports.StoreRequest, progress func
 	if !req.Quick {
 		copies := lists.Map(req.Data, func(d ports.StoredData) state.BackupData { return d.Data })
 		earlier = lists.Filter(earlier, func(b state.Backup) bool { return !slices.Contains(manifest.Misdated, b.ID) })
-		manifest.Changes = state.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
+		manifest.Changes = verdict.DataChanges(copies, req.Run.Backup, earlier, manifest.TakenAt, manifest.Gaps...)
 	}
 	if err := w.drilled(ctx, drillLimit, copied, key, req, &manifest, progress); err != nil {
 		return state.Backup{}, err
@@ -104,7 +105,7 @@ func (w *World) reportStored(repo *repository.Repository, b *state.Backup) {
 func markSuspect(req ports.StoreRequest, earlier []state.Backup) []ports.StoredData {
 	list := slices.Clone(req.Data)
 	copies := lists.Map(list, func(d ports.StoredData) state.BackupData { return d.Data })
-	for i, d := range state.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
+	for i, d := range verdict.MarkSuspect(copies, req.Run.Backup, earlier, func(id string) bool { return slices.Contains(req.Accepted, id) }) {
 		list[i].Data = d
 	}
 	return list

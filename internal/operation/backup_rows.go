@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -118,7 +119,7 @@ func (r *rowSearch) sorted() []*view.TableHistory {
 		if before != nil {
 			losses[h] = *before
 		}
-		isLacking := before != nil && !isBack && after.RowsLeftOf(before.Table)*2 < before.Rows
+		isLacking := before != nil && !isBack && verdict.RowsLeftOf(after.Table, before.Table)*2 < before.Rows
 		return r.opts.Text != "" || isLacking && !before.Transient
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/database"
@@ -149,5 +148,3 @@ func (d Database) Flaw(source string) (has, remedy string) {
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
 }
-
-func (d BackupData) isByTool() bool { return slices.ContainsFunc(d.Databases, Database.IsByTool) }

@@ -2,19 +2,10 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"time"
 
-	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
-)
-
-// A copy has to lose so much to be suspect: small sources halve all the time.
-const (
-	leastBytesLost = 1 << 20
-	leastFilesLost = 50
 )
 
 // IsSuspect reports whether a copy does not continue the last good one: it has lost data, or holds another
@@ -26,7 +17,7 @@ func (d *BackupData) IsRuined() bool { return d.Grade() == GradeRuined }
 
 // SuspectWords returns Suspect, also for a backup that has only ShrunkFrom.
 func (d *BackupData) SuspectWords() string {
-	return cmp.Or(d.Suspect, shrunkWords(d.ShrunkFrom, d.Bytes))
+	return cmp.Or(d.Suspect, ShrunkWords(d.ShrunkFrom, d.Bytes))
 }
 
 // IsDoubtful reports whether a copy was made, and was not good then.
@@ -63,258 +54,27 @@ func (b *Backup) HoldsGoodDatabase(id, service string) bool {
 	return b.HoldsWhole(id) || len(own) > 0 && !slices.ContainsFunc(own, Database.IsFlawed)
 }
 
-// MarkSuspect returns the copies of a new backup, with those marked that do not continue their last good copies in
-// the block's earlier backups. For an accepted source, the copy that was reported last counts as good. So an
-// approval covers no later loss.
-func MarkSuspect(copies []BackupData, block string, earlier []Backup, accepted func(source string) bool) []BackupData {
-	h, marked := historyOf(block, earlier, accepted), slices.Clone(copies)
-	for i := range marked {
-		d := &marked[i]
-		d.Suspect, d.Replaces, d.ShrunkFrom, d.LostSince, d.AcceptedAt = "", "", 0, "", h.acceptedAt[d.ID()]
-		d.Owned = slices.Clone(d.Owned)
-		for i := range d.Owned {
-			d.Owned[i].Shrunk = false
-		}
-		last := h.last(d.ID(), func(*BackupData) bool { return true })
-		crashing := h.crashingDatabase(d, cmp.Or(last, &BackupData{}))
-		if d.Missing || d.Kind == DataImage {
-			continue
-		}
-		if was := h.unaccepted[d.ID()]; was != nil && was.Replaces != "" && h.hasSameNewDatabase(d, was) {
-			d.Suspect, d.Replaces = was.Suspect, was.Replaces // whether or not its server runs
-			continue
-		}
-		if d.Suspect, d.Replaces = h.otherDatabase(d, copies); d.Suspect != "" {
-			continue
-		}
-		if last == nil {
-			continue
-		}
-		if gone := h.goneDatabase(last, d, copies); gone != nil {
-			d.Suspect, d.Replaces = "no longer holds its "+database.Named(gone.Kind).Title, d.ID()
-			continue
-		}
-		if d.MayShrink {
-			continue
-		}
-		if h.markLoss(d); crashing != nil && !d.HasLostRows() {
-			d.Suspect = "holds " + crashing.Words() + ", which can't start"
-		}
-		was, now := sizesOf(last, d)
-		isSmaller := now.Bytes < was.Bytes/10*9 || d.Bytes < last.Bytes/10*9
-		if hasMoved(last, d) && isSmaller {
-			d.Suspect = fmt.Sprintf("is now on %s, without the data that it had on %s", d.Node, last.Node)
-			d.Replaces = d.ID()
-		}
-	}
-	return marked
+// ShrunkWords describes a loss of bytes.
+func ShrunkWords(was, now int64) string {
+	return "has shrunk from " + words.Size(was) + " to " + words.Size(now)
 }
 
-// history holds the copies in a block's backups, by source.
-type history struct {
-	good       []map[string]*BackupData // of each backup, the newest first
-	copies     map[string][]pastCopy    // the same, by source
-	newest     *Backup
-	acceptedAt map[string]time.Time // see BackupData
-	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
-	unaccepted map[string]*BackupData
-}
+// HasLostRows reports whether a copy is suspect for the rows of a database.
+func (d *BackupData) HasLostRows() bool { return d.LostSince != "" && d.ShrunkFrom == 0 }
 
-func historyOf(block string, earlier []Backup, accepted func(source string) bool) (h history) {
-	list := lists.Filter(earlier, func(b Backup) bool {
-		return b.Backup == block && b.Kind != KindQuick && b.Problem == nil && len(b.Suspect) == 0
-	})
-	slices.SortStableFunc(list, func(a, b Backup) int { return b.TakenAt.Compare(a.TakenAt) })
-	hasNewer := map[string]bool{}
-	h.unaccepted, h.copies, h.acceptedAt = map[string]*BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
-	for at := range list {
-		b := &list[at]
-		h.newest = &list[0]
-		good := map[string]*BackupData{}
-		for i := range b.Data {
-			d := &b.Data[i]
-			if d.Missing {
-				continue
-			}
-			id := d.ID()
-			isAccepted := d.IsSuspect() && !hasNewer[id] && accepted(id)
-			if isAccepted {
-				h.acceptedAt[id] = b.TakenAt
-			} else if !hasNewer[id] {
-				h.acceptedAt[id] = d.AcceptedAt
-			}
-			if !d.IsSuspect() || isAccepted {
-				good[id], h.copies[id] = d, append(h.copies[id], pastCopy{d, b})
-			} else if !hasNewer[id] {
-				h.unaccepted[id] = d
-			}
-			hasNewer[id] = true
-		}
-		h.good = append(h.good, good)
-	}
-	return h
-}
-
-// last returns the newest good copy of a source that fits, or nil.
-func (h history) last(id string, fits func(*BackupData) bool) *BackupData {
-	for _, good := range h.good {
-		if d := good[id]; d != nil && fits(d) {
-			return d
-		}
-	}
-	return nil
-}
-
-// otherDatabase says that a copy holds another database than before, and returns the source of the earlier one. Both
-// are empty where it does not. all are the copies of the new backup.
-func (h history) otherDatabase(d *BackupData, all []BackupData) (text, replaces string) {
-	for _, now := range d.Instances {
-		last := h.last(d.ID(), func(o *BackupData) bool { return o.instanceAt(now.Kind, now.Directory) != nil })
-		if last != nil && (last.instanceAt(now.Kind, now.Directory).Mark == now.Mark || h.isFromOtherSource(d, now)) {
-			continue
-		}
-		server := lists.Pointer(d.Databases, func(db *Database) bool { return db.Kind == now.Kind && db.Directory == now.Directory })
-		name := database.Named(now.Kind).Title
-		if server != nil {
-			name = server.Words()
-		}
-		if last == nil && server != nil {
-			last = h.leftBy(*server, now.Mark, all)
-		}
-		if last == nil {
-			continue
-		}
-		text = "holds a new " + name + ", not the one that was backed up"
-		if last.ID() != d.ID() {
-			text += " in " + last.ID()
-		}
-		if last.Node != d.Node {
-			text += " on " + last.Node
-		}
-		return text, last.ID()
-	}
-	return "", ""
-}
-
-// isFromOtherSource reports whether a good copy of another source has an instance, as after a restore with OLD=NEW.
-func (h history) isFromOtherSource(d *BackupData, i Instance) bool {
-	for id := range h.copies {
-		isOther := SourceSubject(id) != SourceSubject(d.ID())
-		if isOther && h.last(id, func(o *BackupData) bool {
-			return slices.ContainsFunc(o.Instances, func(was Instance) bool { return was.Mark == i.Mark })
-		}) != nil {
-			return true
-		}
-	}
-	return false
-}
-
-// hasSameNewDatabase reports whether a copy has the instances of a suspect one, and no server has gone back to a good one.
-func (h history) hasSameNewDatabase(d, suspect *BackupData) bool {
-	isBack := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && h.hasRunOn(d.ID(), i) })
-	isAnyNew := slices.ContainsFunc(d.Instances, func(i Instance) bool { return d.runsOn(i) && !h.hasRunOn(d.ID(), i) })
-	hasSameInstances := len(d.Instances) > 0 && slices.Equal(suspect.Instances, d.Instances)
-	return hasSameInstances && (isAnyNew || !isBack)
-}
-
-// runsOn reports whether a server ran on an instance of the copy.
-func (d *BackupData) runsOn(i Instance) bool {
-	return slices.Contains(d.Instances, i) && slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Directory == i.Directory })
-}
-
-// hasRunOn reports whether a server ran on an instance in a good copy of a source.
-func (h history) hasRunOn(id string, i Instance) bool {
-	return h.last(id, func(o *BackupData) bool { return o.runsOn(i) }) != nil
-}
-
-// goneDatabase returns an instance of the last good copy on which a server ran and that no new copy has, and nil if the
-// source still has one of its kind. An application that no longer uses the source may have taken its database along.
-func (h history) goneDatabase(last, d *BackupData, all []BackupData) *Instance {
-	hasSameUsers := d.Application == last.Application && len(d.OtherApplications) >= len(last.OtherApplications) && len(d.Containers) >= len(last.Containers)
-	if d.Lasting == nil || !hasSameUsers {
+// ShrunkPaths returns the owned paths for whose loss alone a directory is suspect.
+func (d *BackupData) ShrunkPaths() []OwnedPath {
+	if d.Replaces != "" || len(d.Crashing) > 0 {
 		return nil
 	}
-	return lists.Pointer(last.Instances, func(was *Instance) bool {
-		isElsewhere := slices.ContainsFunc(all, func(o BackupData) bool {
-			return o.Node == d.Node && slices.ContainsFunc(o.Instances, func(i Instance) bool { return i.Mark == was.Mark })
-		})
-		stillRuns := slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Kind == was.Kind || db.Directory == was.Directory })
-		isLeft := isElsewhere || stillRuns || slices.ContainsFunc(d.Instances, func(i Instance) bool { return i.Kind == was.Kind })
-		return !isLeft && h.hasRunOn(d.ID(), *was)
-	})
+	return lists.Filter(d.Owned, func(o OwnedPath) bool { return o.Shrunk })
 }
 
-// leftBy returns the last copy of the database that a server has left for the one with the mark, or nil. A further
-// replica leaves none.
-func (h history) leftBy(server Database, mark string, all []BackupData) (left *BackupData) {
-	for _, good := range h.good {
-		hasRun := false
-		for _, d := range good {
-			marks := d.marksOf(server)
-			if slices.Contains(marks, mark) {
-				return nil
-			}
-			for _, m := range marks {
-				hasRun = true
-				stillRuns := slices.ContainsFunc(all, func(o BackupData) bool {
-					return slices.Contains(o.marksOf(server), m) || o.Missing && o.ID() == d.ID()
-				})
-				if !stillRuns && (left == nil || d.ID() < left.ID()) {
-					left = d
-				}
-			}
-		}
-		if hasRun {
-			break
-		}
+// For returns the copy as some applications see it: a loss in the paths of others does not make it suspect.
+func (d BackupData) For(isMeant func(application string) bool) *BackupData {
+	shrunk := d.ShrunkPaths()
+	if len(shrunk) > 0 && !slices.ContainsFunc(shrunk, func(o OwnedPath) bool { return slices.ContainsFunc(o.Applications, isMeant) }) {
+		d.Suspect, d.ShrunkFrom, d.LostSince = "", 0, ""
 	}
-	return left
-}
-
-func (d *BackupData) instanceAt(kind, directory string) *Instance {
-	return lists.Pointer(d.Instances, func(o *Instance) bool { return o.Kind == kind && o.Directory == directory })
-}
-
-// marksOf returns the marks of the instances on which a service's servers of one kind ran.
-func (d *BackupData) marksOf(server Database) (marks []string) {
-	for _, db := range d.Databases {
-		if at := d.instanceAt(db.Kind, db.Directory); at != nil && db.Kind == server.Kind && db.Name == server.Name {
-			marks = append(marks, at.Mark)
-		}
-	}
-	return marks
-}
-
-// hasMoved reports whether a source was read on another node than before, and nothing shows that its data came along.
-func hasMoved(last, d *BackupData) bool {
-	isOfNode := d.Found && !d.Shared && d.Dump == nil
-	hasSameDatabase := slices.ContainsFunc(d.Instances, func(o Instance) bool { return slices.Contains(last.Instances, o) })
-	return isOfNode && d.Node != last.Node && !d.SamePlace(last) && !hasSameDatabase
-}
-
-// sizesOf returns the sizes of two copies in one measure: without logs and caches where both were measured so.
-// Both are zero where they have no common measure.
-func sizesOf(last, d *BackupData) (was, now Lasting) {
-	switch {
-	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
-		return *last.Lasting, *d.Lasting
-	case d.isByTool() && !last.isByTool(): // it lacks the old log, which may be most of the files
-		return was, now
-	}
-	return Lasting{Bytes: last.Bytes}, Lasting{Bytes: d.Bytes}
-}
-
-// lossWords says that a source has lost more than half of its bytes or files, and is empty where it has not.
-func lossWords(was, now Lasting, isReported bool) string {
-	switch {
-	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported):
-		return shrunkWords(was.Bytes, now.Bytes)
-	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
-		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)
-	}
-	return ""
-}
-
-func shrunkWords(was, now int64) string {
-	return "has shrunk from " + words.Size(was) + " to " + words.Size(now)
+	return &d
 }

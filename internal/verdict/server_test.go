@@ -235,8 +235,8 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 			})
 		}
 	}
-	b.Data = state.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
-	b.Changes = state.DataChanges(b.Data, block, earlier, s.now)
+	b.Data = verdict.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
+	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true

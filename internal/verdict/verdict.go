@@ -146,7 +146,7 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	}
 	for _, name := range names {
 		if good != nil && good.Source(source) != nil {
-			held.bytes = good.Source(source).BytesOf(name)
+			held.bytes = bytesOf(good.Source(source), name)
 		}
 		a := j.application(name)
 		a.isTaken = true

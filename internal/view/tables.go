@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -52,7 +53,7 @@ func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
 	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
-		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || now.RowsLeftOf(was.Table) < was.Rows
+		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.RowsLeftOf(now.Table, was.Table) < was.Rows
 		if isLargest := before == nil || isBack || was.Rows-now.Rows >= before.Rows-after.Rows; hasFallen && isLargest {
 			before, after = was, now
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -93,7 +94,7 @@ func (p *Planner) lostTablesWords(c *lineage.Candidate, source string) string {
 	if held == nil || !held.HasLostRows() {
 		return ""
 	}
-	names := held.LostTableNames(p.Holder(c, held.LostSince).Backup.Source(source))
+	names := verdict.LostTableNames(held, p.Holder(c, held.LostSince).Backup.Source(source))
 	if len(names) == 0 {
 		return ""
 	}

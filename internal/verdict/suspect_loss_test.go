@@ -1,4 +1,4 @@
-package state
+package verdict
 
 import (
 	"fmt"
@@ -6,13 +6,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 // describedCopy returns the copy of a PostgreSQL with tables as NAME=ROWS, or NAME=~ROWS for an estimate.
-func describedCopy(text string) BackupData {
-	d := BackupData{Kind: DataVolume, Name: "db", Lasting: &Lasting{Files: 900, Bytes: 100 << 20},
-		Databases: []Database{{Kind: PostgreSQL, Name: "db", Method: ByBaseBackup, Directory: "."}}}
-	var tables []Table
+func describedCopy(text string) state.BackupData {
+	d := state.BackupData{Kind: state.DataVolume, Name: "db", Lasting: &state.Lasting{Files: 900, Bytes: 100 << 20},
+		Databases: []state.Database{{Kind: state.PostgreSQL, Name: "db", Method: state.ByBaseBackup, Directory: "."}}}
+	var tables []state.Table
 	for field := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(field, "=")
 		number, _ := strconv.ParseInt(strings.TrimPrefix(value, "~"), 10, 64)
@@ -25,17 +27,17 @@ func describedCopy(text string) BackupData {
 		case "DOWN":
 			d.Databases = nil
 		case "PAUSED":
-			d.Databases[0].Method = ByPause
+			d.Databases[0].Method = state.ByPause
 		case "REDIS":
 			d.Databases[0].Kind, d.Databases[0].Name = "redis", value
 		default:
-			t := NewTable(name, number)
+			t := state.NewTable(name, number)
 			t.Estimated, t.Unknown = value[0] == '~', value == "?"
 			tables = append(tables, t)
 		}
 	}
 	if tables != nil {
-		d.Contents = []Contents{NewContents(d.Databases[0].Kind, d.Databases[0].Name, tables)}
+		d.Contents = []state.Contents{state.NewContents(d.Databases[0].Kind, d.Databases[0].Name, tables)}
 	}
 	return d
 }
@@ -73,26 +75,26 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 		"never ran":                   {day, "CRASHED DOWN, CRASHED DOWN"},
 		"an accepted crash, and more": {day, "a=1, !CRASHED DOWN, ACCEPT CRASHED DOWN, CRASHED DOWN, a=1, !CRASHED DOWN"},
 	} {
-		var earlier []Backup
+		var earlier []state.Backup
 		for i, text := range strings.Split(c.copies, ", ") {
 			text, want := strings.CutPrefix(text, "!")
 			d := describedCopy(text)
 			d.TakenAt = time.Unix(0, 0).Add(time.Duration(i) * c.interval)
-			d = MarkSuspect([]BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
+			d = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
 			if d.IsSuspect() != want || strings.Contains(d.Suspect, "orders") {
 				t.Errorf("%s: copy %d (%s) has the doubt %q", name, i, text, d.Suspect)
 			}
-			earlier = append(earlier, Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Data: []BackupData{d.Public()}})
+			earlier = append(earlier, state.Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Data: []state.BackupData{d.Public()}})
 		}
 	}
 }
 
 func TestARewriteOverHoursIsOneChange(t *testing.T) {
-	var earlier []Backup
+	var earlier []state.Backup
 	for hour, old := range []int64{700, 500, 300, 100, 0} {
 		at := time.Unix(int64(hour)*3600, 0)
-		copies := []BackupData{{Kind: DataVolume, Name: "uploads", TakenAt: at, Lasting: &Lasting{Files: 700, Bytes: 1 << 20, Old: old}}}
-		earlier = append(earlier, Backup{ID: fmt.Sprint(hour), TakenAt: at, Data: copies, Changes: DataChanges(copies, "", earlier, at)})
+		copies := []state.BackupData{{Kind: state.DataVolume, Name: "uploads", TakenAt: at, Lasting: &state.Lasting{Files: 700, Bytes: 1 << 20, Old: old}}}
+		earlier = append(earlier, state.Backup{ID: fmt.Sprint(hour), TakenAt: at, Data: copies, Changes: DataChanges(copies, "", earlier, at)})
 	}
 	if got := earlier[4].Changes; len(got) != 1 || got[0].Before != "0" {
 		t.Errorf("%+v", got)

@@ -1,41 +1,43 @@
-package state
+package verdict
 
 import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/requeen/requeen/internal/state"
 )
 
 func TestMarkSuspect(t *testing.T) {
 	const mib = 1 << 20
-	type change = func(*BackupData)
-	copyWith := func(bytes int64, changes ...change) BackupData {
-		d := BackupData{Kind: DataVolume, Name: "db", Node: "m1", Found: true, Bytes: bytes}
+	type change = func(*state.BackupData)
+	copyWith := func(bytes int64, changes ...change) state.BackupData {
+		d := state.BackupData{Kind: state.DataVolume, Name: "db", Node: "m1", Found: true, Bytes: bytes}
 		for _, c := range changes {
 			c(&d)
 		}
 		return d
 	}
 	lasting := func(files, bytes int64, rule string) change {
-		return func(d *BackupData) { d.Lasting = &Lasting{Files: files, Bytes: bytes, Rule: rule} }
+		return func(d *state.BackupData) { d.Lasting = &state.Lasting{Files: files, Bytes: bytes, Rule: rule} }
 	}
 	instance := func(directory, mark string) change {
-		return func(d *BackupData) {
-			d.Instances = append(d.Instances, Instance{Kind: PostgreSQL, Directory: directory, Mark: mark})
+		return func(d *state.BackupData) {
+			d.Instances = append(d.Instances, state.Instance{Kind: state.PostgreSQL, Directory: directory, Mark: mark})
 		}
 	}
 	server := func(directory string) change {
-		return func(d *BackupData) {
-			d.Databases = []Database{{Kind: PostgreSQL, Name: "db", Method: ByBaseBackup, Directory: directory}}
+		return func(d *state.BackupData) {
+			d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: "db", Method: state.ByBaseBackup, Directory: directory}}
 		}
 	}
-	released := func(d *BackupData) { d.ShrunkFrom = 10 * mib }
-	replaced := func(d *BackupData) { d.Suspect, d.Replaces = "holds a new PostgreSQL", d.ID() }
-	onW1 := func(d *BackupData) { d.Node = "w1" }
-	type copies = []BackupData
+	released := func(d *state.BackupData) { d.ShrunkFrom = 10 * mib }
+	replaced := func(d *state.BackupData) { d.Suspect, d.Replaces = "holds a new PostgreSQL", d.ID() }
+	onW1 := func(d *state.BackupData) { d.Node = "w1" }
+	type copies = []state.BackupData
 	for name, c := range map[string]struct {
 		earlier copies // of one night each, the oldest first
-		now     BackupData
+		now     state.BackupData
 		want    string
 	}{
 		"the first":                    {nil, copyWith(1), ""},
@@ -49,7 +51,7 @@ func TestMarkSuspect(t *testing.T) {
 		"small files":                  {copies{copyWith(mib, lasting(502, 9000, "a"))}, copyWith(mib, lasting(21, 400, "a")), "from 502 files to 21"},
 		"the first measure":            {copies{copyWith(10 * mib)}, copyWith(10*mib, lasting(5, 900, "a")), ""},
 		"a new pattern":                {copies{copyWith(10*mib, lasting(5, 9*mib, "a"))}, copyWith(10*mib, lasting(1, 900, "b")), ""},
-		"a cache":                      {copies{copyWith(10 * mib)}, copyWith(0, func(d *BackupData) { d.MayShrink = true }), ""},
+		"a cache":                      {copies{copyWith(10 * mib)}, copyWith(0, func(d *state.BackupData) { d.MayShrink = true }), ""},
 		"a larger new database":        {copies{copyWith(mib, instance(".", "a"))}, copyWith(9*mib, instance(".", "b")), "holds a new PostgreSQL"},
 		"after a night without a mark": {copies{copyWith(mib, instance(".", "a")), copyWith(mib)}, copyWith(mib, instance(".", "b")), "holds a new PostgreSQL"},
 		"a new data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17"))},
@@ -57,7 +59,7 @@ func TestMarkSuspect(t *testing.T) {
 		"a renamed data directory":                 {copies{copyWith(mib, instance("./17", "a"), server("./17"))}, copyWith(mib, instance("./pg", "a"), server("./pg")), ""},
 		"moved without its data":                   {copies{copyWith(9000)}, copyWith(1024, onW1), "is now on w1, without the data that it had on m1"},
 		"a database is gone from many uploads":     {copies{copyWith(9*mib, instance("./db", "a"), server("./db"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), "no longer holds its PostgreSQL"},
-		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"), server("."))}, copyWith(0, lasting(0, 0, "a"), func(d *BackupData) { d.MayShrink = true }), "no longer holds"},
+		"a wiped database in a volume called logs": {copies{copyWith(9*mib, instance(".", "a"), server("."))}, copyWith(0, lasting(0, 0, "a"), func(d *state.BackupData) { d.MayShrink = true }), "no longer holds"},
 		"an unused data directory is removed":      {copies{copyWith(9*mib, instance("./old", "a"))}, copyWith(8*mib, lasting(9, 8*mib, "a")), ""},
 		"back on the old data directory": {copies{copyWith(mib, instance("./17", "a"), server("./17")), copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./18"), replaced)},
 			copyWith(mib, instance("./17", "a"), instance("./18", "b"), server("./17")), ""},
@@ -66,13 +68,25 @@ func TestMarkSuspect(t *testing.T) {
 		"a queue moves without its log": {copies{copyWith(9*mib, lasting(2, 88, "a"))}, copyWith(2048, lasting(2, 88, "a"), onW1), "is now on w1"},
 		"moved with its data":           {copies{copyWith(9000)}, copyWith(9000, onW1), ""},
 	} {
-		var earlier []Backup
+		var earlier []state.Backup
 		for night, d := range c.earlier {
-			earlier = append(earlier, Backup{Backup: "state", TakenAt: time.Unix(int64(night)*86400, 0), Data: copies{d}})
+			earlier = append(earlier, state.Backup{Backup: "state", TakenAt: time.Unix(int64(night)*86400, 0), Data: copies{d}})
 		}
 		got := MarkSuspect(copies{c.now}, "state", earlier, func(string) bool { return false })[0]
 		if got.IsSuspect() != (c.want != "") || !strings.Contains(got.Suspect, c.want) {
 			t.Errorf("%s: %q, want %q", name, got.Suspect, c.want)
+		}
+	}
+}
+
+func TestADatabaseFromAnotherSourceIsNoRuin(t *testing.T) {
+	volume := func(name, mark string) state.BackupData {
+		return state.BackupData{Kind: state.DataVolume, Name: name, Instances: []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: mark}}}
+	}
+	earlier := []state.Backup{{Data: []state.BackupData{volume("shop", "production"), volume("stage", "empty")}}}
+	for mark, want := range map[string]state.Grade{"production": state.GradeGood, "new": state.GradeRuined} {
+		if d := MarkSuspect([]state.BackupData{volume("stage", mark)}, "", earlier, func(string) bool { return false })[0]; d.Grade() != want {
+			t.Errorf("%s: %+v", mark, d)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package state
+package verdict
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 )
 
 const (
@@ -28,13 +29,13 @@ var transientStore = regexp.MustCompile(`(?i)(cache|queue|session|broker)s?([_.-
 
 // pastCopy is a good copy with its backup.
 type pastCopy struct {
-	*BackupData
-	backup *Backup
+	*state.BackupData
+	backup *state.Backup
 }
 
 // comparedCopies returns the last good copy of a source, and then those of the last day, the fullest first. The newest
 // one with counted rows is always among them. None is from before an accepted loss.
-func (h history) comparedCopies(d *BackupData) (list []pastCopy) {
+func (h history) comparedCopies(d *state.BackupData) (list []pastCopy) {
 	hasRows := false
 	for _, c := range h.copies[d.ID()] {
 		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparedSpan
@@ -45,12 +46,12 @@ func (h history) comparedCopies(d *BackupData) (list []pastCopy) {
 	}
 	slices.SortStableFunc(list[min(1, len(list)):], func(a, b pastCopy) int {
 		sizeA, sizeB := sizesOf(a.BackupData, b.BackupData)
-		return cmp.Or(cmp.Compare(b.rows(), a.rows()), cmp.Compare(sizeB.Bytes, sizeA.Bytes), cmp.Compare(sizeB.Old, sizeA.Old))
+		return cmp.Or(cmp.Compare(rows(b.BackupData), rows(a.BackupData)), cmp.Compare(sizeB.Bytes, sizeA.Bytes), cmp.Compare(sizeB.Old, sizeA.Old))
 	})
 	return list
 }
 
-func (d *BackupData) rows() (sum int64) {
+func rows(d *state.BackupData) (sum int64) {
 	for _, c := range d.Contents {
 		sum += c.Rows
 	}
@@ -58,8 +59,8 @@ func (d *BackupData) rows() (sum int64) {
 }
 
 // markLoss marks a copy that has lost rows, bytes or files. A reported loss is measured against the same copy until it ends.
-func (h history) markLoss(d *BackupData) {
-	reported := cmp.Or(h.unaccepted[d.ID()], &BackupData{})
+func (h history) markLoss(d *state.BackupData) {
+	reported := cmp.Or(h.unaccepted[d.ID()], &state.BackupData{})
 	isReported := reported.LostSince != "" || reported.ShrunkFrom > 0
 	compared := lists.Filter(h.copies[d.ID()], func(c pastCopy) bool { return isReported && c.backup.ID == reported.LostSince })
 	if len(compared) == 0 {
@@ -78,7 +79,7 @@ func (h history) markLoss(d *BackupData) {
 			}
 		}
 		if d.Suspect == "" {
-			if d.Suspect = d.lostFiles(c.BackupData, reported, isCounted); d.Suspect != "" {
+			if d.Suspect = lostFiles(d, c.BackupData, reported, isCounted); d.Suspect != "" {
 				d.ShrunkFrom = max(c.Bytes, 1)
 			}
 		}
@@ -90,9 +91,6 @@ func (h history) markLoss(d *BackupData) {
 	d.LostTables = nil
 }
 
-// HasLostRows reports whether a copy is suspect for the rows of a database.
-func (d *BackupData) HasLostRows() bool { return d.LostSince != "" && d.ShrunkFrom == 0 }
-
 // hasLost reports whether less than half of an amount is left. A reported loss lasts until four fifths are back.
 func hasLost(was, now, least int64, isReported bool) bool {
 	if isReported {
@@ -103,7 +101,7 @@ func hasLost(was, now, least int64, isReported bool) bool {
 
 // lostRows describes the rows that a database has lost since a good copy, and is empty where that is no alarm.
 // The text is for a manifest, so it names no table.
-func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isReported bool) string {
+func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Contents, isReported bool) string {
 	unit := "rows"
 	if database.Named(now.Kind).IsCache {
 		if unit = "keys"; transientStore.MatchString(now.Name) {
@@ -111,7 +109,7 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 		}
 	}
 	before, after, trends := was.Index(), now.Index(), h.trends(d, good, was)
-	added := lists.Filter(now.List(), func(t Table) bool { old, _ := before(t.Mark); return old.Rows == 0 && !isReported })
+	added := lists.Filter(now.List(), func(t state.Table) bool { old, _ := before(t.Mark); return old.Rows == 0 && !isReported })
 	var had, has int64
 	emptied, about := "", ""
 	if was.Inexact {
@@ -127,7 +125,7 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 			return reported.Suspect
 		}
 		left := remainingRows(old, t, isReported)
-		if at := slices.IndexFunc(added, old.mayBeRenamedTo); left*2 < old.Rows && at >= 0 {
+		if at := slices.IndexFunc(added, func(o state.Table) bool { return mayBeRenamedTo(old, o) }); left*2 < old.Rows && at >= 0 {
 			left, added = old.Rows, slices.Delete(added, at, at+1)
 		}
 		had, has = had+old.Rows, has+left
@@ -149,8 +147,8 @@ func (h history) lostRows(d *BackupData, good pastCopy, was, now Contents, isRep
 }
 
 // LostTableNames returns the tables of an earlier copy that have lost most of their rows, as far as that copy has their names.
-func (d *BackupData) LostTableNames(earlier *BackupData) (names []string) {
-	for _, was := range cmp.Or(earlier, &BackupData{}).Contents {
+func LostTableNames(d *state.BackupData, earlier *state.BackupData) (names []string) {
+	for _, was := range cmp.Or(earlier, &state.BackupData{}).Contents {
 		now := d.ContentsLike(was)
 		if now == nil {
 			continue
@@ -159,7 +157,7 @@ func (d *BackupData) LostTableNames(earlier *BackupData) (names []string) {
 		for _, old := range was.Tables {
 			t, isGone := find(old.Mark)
 			mayBeRenamed := isGone && len(d.LostTables) > 0
-			if slices.Contains(d.LostTables, old.Mark) || !old.Transient && !mayBeRenamed && t.RowsLeftOf(old)*2 < old.Rows {
+			if slices.Contains(d.LostTables, old.Mark) || !old.Transient && !mayBeRenamed && RowsLeftOf(t, old)*2 < old.Rows {
 				names = append(names, old.Name)
 			}
 		}
@@ -168,11 +166,11 @@ func (d *BackupData) LostTableNames(earlier *BackupData) (names []string) {
 }
 
 // RowsLeftOf returns the rows by which an alarm compares the table with an earlier count.
-func (t Table) RowsLeftOf(was Table) int64 { return remainingRows(was, t, false) }
+func RowsLeftOf(t state.Table, was state.Table) int64 { return remainingRows(was, t, false) }
 
 // remainingRows returns the rows of a table, or its earlier rows where poor statistics could explain the difference.
-func remainingRows(was, now Table, isReported bool) int64 {
-	hasStatistics := now.Estimated && now.Rows > CountLimit
+func remainingRows(was, now state.Table, isReported bool) int64 {
+	hasStatistics := now.Estimated && now.Rows > state.CountLimit
 	isCertain := now.IsExact() && (was.IsExact() || isReported) || now.HasLostMost(was)
 	isBeyondError := now.Rows*4 < was.Rows || isReported && now.Rows*2 < was.Rows
 	if isCertain || isBeyondError && (hasStatistics || now.IsExact()) {
@@ -181,7 +179,7 @@ func remainingRows(was, now Table, isReported bool) int64 {
 	return was.Rows
 }
 
-func (t Table) mayBeRenamedTo(added Table) bool {
+func mayBeRenamedTo(t state.Table, added state.Table) bool {
 	return added.LeastRows()*5 >= t.LeastRows()*4 && added.LeastRows() <= 2*t.LeastRows()
 }
 
@@ -196,13 +194,13 @@ type trend struct {
 // isDrained reports whether the table behaves like a queue. One halving may have been the removal of test data.
 func (t trend) isDrained() bool { return t.halvings > 1 }
 
-func (t trend) hasOnlyGrown(table Table) bool {
+func (t trend) hasOnlyGrown(table state.Table) bool {
 	isSteady := t.filledFor >= steadySpan && table.Rows >= leastSteadyRows
 	return !t.hasFallen && (isSteady || !t.wasEmpty && table.Rows >= largeTableRows)
 }
 
 // trends returns the past of a database's tables up to a good copy, by their marks.
-func (h history) trends(d *BackupData, good pastCopy, contents Contents) map[string]trend {
+func (h history) trends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]trend {
 	trends, later := map[string]trend{}, contents.List()
 	for _, c := range h.copies[d.ID()] {
 		earlier := c.ContentsLike(contents)
@@ -232,18 +230,20 @@ func (h history) trends(d *BackupData, good pastCopy, contents Contents) map[str
 
 // crashingDatabase returns a server that ran on a source and can't start, unless that was accepted. It reduces
 // d.Crashing to such servers, and keeps each there until it runs again: stopping its service fixes nothing.
-func (h history) crashingDatabase(d, last *BackupData) (found *Database) {
+func (h history) crashingDatabase(d, last *state.BackupData) (found *state.Database) {
 	observed := d.Crashing
 	d.Crashing = nil
 	for _, name := range lists.Set(slices.Concat(observed, cmp.Or(h.unaccepted[d.ID()], last).Crashing)) {
-		isServer := func(db Database) bool { return db.Name == name && db.Kind != SQLite && db.Method != ByNothing }
-		ran := h.last(d.ID(), func(o *BackupData) bool { return slices.ContainsFunc(o.Databases, isServer) })
+		isServer := func(db state.Database) bool {
+			return db.Name == name && db.Kind != state.SQLite && db.Method != state.ByNothing
+		}
+		ran := h.last(d.ID(), func(o *state.BackupData) bool { return slices.ContainsFunc(o.Databases, isServer) })
 		if ran == nil {
 			continue
 		}
 		server := lists.Find(ran.Databases, isServer)
-		runs := slices.ContainsFunc(d.Databases, func(db Database) bool {
-			hasAnswered := db.IsByTool() || db.Method == BySnapshot || d.ContentsLike(Contents{Kind: db.Kind, Name: db.Name}) != nil
+		runs := slices.ContainsFunc(d.Databases, func(db state.Database) bool {
+			hasAnswered := db.IsByTool() || db.Method == state.BySnapshot || d.ContentsLike(state.Contents{Kind: db.Kind, Name: db.Name}) != nil
 			isSame := db.Name == name || db.Directory == server.Directory
 			return isSame && (hasAnswered || !slices.Contains(observed, name))
 		})
