@@ -150,6 +150,7 @@ var shapeChanges = map[string]struct {
 // without them.
 func TestEveryChangeIsOneDifference(t *testing.T) {
 	names := slices.Sorted(maps.Keys(shapeChanges))
+	note := seed.Require(t, "changes with and without steps")
 	seed.Check(t, func(r *rapid.T) {
 		cfg, st := shaped(t)
 		cfg.Repositories = []schema.Repository{{Name: "local", URL: "file:///srv/backups", Recipients: []string{"age1"}}}
@@ -171,6 +172,7 @@ func TestEveryChangeIsOneDifference(t *testing.T) {
 				want[s] = true
 			}
 		}
+		note(out > 0 && len(want) > 0)
 		list := plan.Differences(cfg, st)
 		if len(list) != count || !slices.Equal(list, plan.Differences(cfg, st)) {
 			r.Fatalf("%d changes, differences %+v", count, list)

@@ -72,6 +72,7 @@ func (d *disaster) obeys(p *plan.Plan) (any bool) {
 // TestASecondDisaster: while a swarm is brought back, hosts die, return, or lose what they held,
 // and plans are cut. Once all hosts are there, what the plans say leads to a swarm that answers.
 func TestASecondDisaster(t *testing.T) {
+	note := seed.Require(t, "an interrupted recovery")
 	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(1, 3).Draw(t, "managers"), 0)
 		e.allow, e.backup, e.autolock, e.key, e.dead = allowances()[15], "fresh", false, false, false
@@ -99,6 +100,7 @@ func TestASecondDisaster(t *testing.T) {
 				n = rapid.IntRange(0, n).Draw(t, "cut after")
 			}
 			log = append(log, fmt.Sprintf("plan %s: %s: %s, unmet %s; %d steps are run", ask, p.Condition.Name, p.Summary, unmetText(p), n))
+			note(p.Recovery != nil && 0 < n && n < len(p.Steps))
 			d.run(p, n)
 			for _, broken := range d.broken {
 				if !strings.Contains(broken, "the margin is") { // which is held against other worlds

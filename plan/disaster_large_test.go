@@ -80,8 +80,10 @@ func sameEnd(t *rapid.T, e emergency) *disaster {
 // TestWorldsThatAreAlike: what the walk says of an emergency is what comes of it.
 func TestWorldsThatAreAlike(t *testing.T) {
 	walks := map[string]*walk{}
+	note := seed.Require(t, "an emergency with a recovery")
 	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(1, 4).Draw(t, "managers"), rapid.IntRange(0, 2).Draw(t, "workers"))
+		note(e.expected() != "")
 		on := e.terms
 		on.dead = false
 		of := fmt.Sprint(len(e.managers), e.workers, on)
@@ -100,9 +102,11 @@ func TestWorldsThatAreAlike(t *testing.T) {
 
 // TestALargerEmergency: what holds of every small cluster holds of larger ones.
 func TestALargerEmergency(t *testing.T) {
+	note := seed.Require(t, "an emergency with a recovery")
 	seed.Check(t, func(t *rapid.T) {
 		e := drawEmergency(t, rapid.IntRange(5, 7).Draw(t, "managers"), rapid.SampledFrom([]int{0, 3, 40, 200}).Draw(t, "workers"))
 		first := rungOf(e.world().plan(t))
+		note(first != "")
 		if want := e.expected(); first != want {
 			t.Fatalf("%s: rung %q is planned where %q would do", e, first, want)
 		}

@@ -109,7 +109,7 @@ func tameCopies(t *rapid.T, cfg *schema.Config, st *state.State) {
 // made, cuts that, and plans without asking again and again, cut anywhere: what the
 // services wait for is restored, and they run.
 func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
-	asked := 0
+	note := seed.Require(t, "a restore that is interrupted after its stop")
 	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		m.run(m.plan(t, true), -1)
@@ -123,7 +123,6 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 		if len(only) == 0 {
 			return
 		}
-		asked++
 		p, err := plan.Build(plan.Input{Config: m.cfg, State: m.observe(), Now: m.now, ToolVersion: "test", Restore: b.ID, Only: only})
 		if err != nil || len(p.Unmet) > 0 || len(p.Steps) < len(only) {
 			t.Fatalf("%v: %s", err, p.Summary)
@@ -132,6 +131,7 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 		cut := rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after")
 		m.run(p, cut)
 		withheld := cut > 0 && p.Steps[0].Kind == plan.Quiesce
+		note(withheld && cut < len(p.Steps))
 		for range rapid.IntRange(0, 3).Draw(t, "cuts") {
 			next := m.plan(t, false)
 			partRules(t, plan.Input{Config: m.cfg, State: m.observe(), Now: m.now}, next)
@@ -146,7 +146,6 @@ func TestACutRestoreOfDataReachesTheSameEnd(t *testing.T) {
 			}
 		}
 	})
-	t.Logf("%d restores", asked)
 }
 
 // TestPlansOfPartsKeepTheRules: of a world that is well, whatever it has beside its

@@ -148,6 +148,7 @@ func drawBackup(t *rapid.T) state.Backup {
 
 // TestEveryPlanKeepsTheRules builds from anything that can be observed.
 func TestEveryPlanKeepsTheRules(t *testing.T) {
+	note := seed.Require(t, "a step that writes")
 	seed.Check(t, func(t *rapid.T) {
 		in := drawWild(t)
 		in.NoLock = rapid.Bool().Draw(t, "no lock")
@@ -157,6 +158,7 @@ func TestEveryPlanKeepsTheRules(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range p.Steps {
+			note(s.Writes())
 			if in.NoLock && s.Writes() {
 				t.Fatalf("without the lock: %s %s", s.Kind, s.Node)
 			}
@@ -273,9 +275,12 @@ func drawTame(t *rapid.T) *model {
 }
 
 func TestAPlanThatRanLeavesNone(t *testing.T) {
+	note := seed.Require(t, "a plan with steps")
 	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
-		m.run(m.plan(t, rapid.Bool().Draw(t, "asked")), -1)
+		p := m.plan(t, rapid.Bool().Draw(t, "asked"))
+		note(len(p.Steps) > 0)
+		m.run(p, -1)
 		finished(t, m)
 	})
 }
@@ -283,11 +288,14 @@ func TestAPlanThatRanLeavesNone(t *testing.T) {
 // TestACutPlanReachesTheSameEnd cuts plans anywhere, again and again, each time
 // leaving what the steps did on the host, and plans anew from what is seen.
 func TestACutPlanReachesTheSameEnd(t *testing.T) {
+	note := seed.Require(t, "an interrupted plan")
 	seed.Check(t, func(t *rapid.T) {
 		m := drawTame(t)
 		for range rapid.IntRange(1, 4).Draw(t, "cuts") {
 			p := m.plan(t, false)
-			m.run(p, rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after"))
+			done := rapid.IntRange(0, len(p.Steps)).Draw(t, "cut after")
+			note(0 < done && done < len(p.Steps))
+			m.run(p, done)
 			if rapid.Bool().Draw(t, "torn") {
 				tear(m)
 			}

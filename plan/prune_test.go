@@ -145,6 +145,7 @@ func TestPruneNowKeepsWhatIsRestored(t *testing.T) {
 // changes what goes of the others, nothing goes that is another's, and what a plan
 // leaves has nothing more to go.
 func TestPruneProperties(t *testing.T) {
+	note := seed.Require(t, "a plan that deletes a backup")
 	seed.Check(t, func(t *rapid.T) {
 		in := drawPruning(t)
 		p, err := plan.Build(in)
@@ -159,6 +160,7 @@ func TestPruneProperties(t *testing.T) {
 		for _, j := range p.Steps[i].Prune.Remove {
 			goes[j.ID] = true
 		}
+		note(len(goes) > 0)
 		repo := &in.State.Repositories[0]
 		newest, left := "", []state.Backup{}
 		for _, b := range repo.Backups {

@@ -66,7 +66,7 @@ func drawShape(t *rapid.T, in *plan.Input) {
 // TestEveryShapePlanKeepsTheRules plans shapes from anything that can be observed. The
 // quorum is counted from the observation, apart from the planner's own simulation.
 func TestEveryShapePlanKeepsTheRules(t *testing.T) {
-	shapes := 0
+	note := seed.Require(t, "a step on the shape")
 	seed.Check(t, func(t *rapid.T) {
 		in := drawWild(t)
 		drawShape(t, &in)
@@ -93,12 +93,9 @@ func TestEveryShapePlanKeepsTheRules(t *testing.T) {
 		}
 		shapeRules(t, in, p)
 		for _, s := range p.Steps {
-			if s.Shapes() {
-				shapes++
-			}
+			note(s.Shapes())
 		}
 	})
-	t.Logf("%d steps on the shape", shapes)
 }
 
 func shapeRules(t *rapid.T, in plan.Input, p *plan.Plan) {

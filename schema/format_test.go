@@ -110,6 +110,7 @@ func TestFormatIsIdempotent(t *testing.T) {
 		"c = {a=1,b=2}\n", "d = {\na=1 # one\nbbb = [\n1,\n2,\n]\n}\n", "node \"m1\" {\n", "connection { ssh=\"x\" }\n", "}\n", "e = a ? -1 : !true\n", "f = <<EOT\n  text  \n\tmore ${ a }\nEOT\n",
 		"g = <<-EOT\n    text\n  EOT\n", "h = f(1,\n2,g( ))\n", "i = [for x in [1] :x if x>0]\n", "j = a[ 0 ].b[*].c\n", "k = (1+2)*-3%2\n", "l = \"$${x}\"\n",
 	}
+	note := seed.Require(t, "a file that formatting changes")
 	seed.Check(t, func(t *rapid.T) {
 		src := strings.Join(rapid.SliceOfN(rapid.SampledFrom(pieces), 0, 12).Draw(t, "pieces"), "")
 		once, ds := Format("x.rq.hcl", []byte(src))
@@ -119,6 +120,7 @@ func TestFormatIsIdempotent(t *testing.T) {
 			}
 			return
 		}
+		note(string(once) != src)
 		twice := mustFormat(t, once)
 		if !bytes.Equal(once, twice) {
 			t.Fatalf("%q gives %q, then %q", src, once, twice)

@@ -50,9 +50,11 @@ func TestParseTarget(t *testing.T) {
 }
 
 func TestTargetIsNeverAnOption(t *testing.T) {
+	note := seed.Require(t, "a valid target")
 	seed.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringMatching(`(ssh://)?[-a-z@:\[\]%. /]{0,20}`)).Draw(t, "s")
 		got, err := ParseTarget(s)
+		note(err == nil)
 		if err != nil {
 			return
 		}
@@ -81,9 +83,12 @@ func TestParseDuration(t *testing.T) {
 }
 
 func TestParseDurationIsNeverNegative(t *testing.T) {
+	note := seed.Require(t, "a valid duration")
 	seed.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringMatching(`([0-9.]{1,12}(ns|us|µs|ms|s|m|h|d|w)){1,4}`)).Draw(t, "s")
-		if d, err := ParseDuration(s); err == nil && d < 0 {
+		d, err := ParseDuration(s)
+		note(err == nil)
+		if err == nil && d < 0 {
 			t.Fatalf("%q is %s", s, d)
 		}
 	})

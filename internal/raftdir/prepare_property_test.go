@@ -19,6 +19,7 @@ import (
 // objects, every raft ID ever seen is its own or refused, and its term is above
 // every one that was observed.
 func TestPrepareKeeps(t *testing.T) {
+	note := seed.Require(t, "a tail that is kept")
 	seed.Check(t, func(r *rapid.T) {
 		b := build(t, drawOptions(r))
 		p := preparation()
@@ -35,6 +36,7 @@ func TestPrepareKeeps(t *testing.T) {
 		out := filepath.Join(t.TempDir(), "prepared")
 		done, err := raftdir.Prepare(t.Context(), b.Dir, out, p)
 		must(t, err)
+		note(done.TailKept > 0)
 		is, err := raftdir.Inventory(t.Context(), out, nil)
 		must(t, err)
 		if extra := len(is.Secrets) - len(was.Secrets); extra != done.TailKept || (!p.KeepTail && extra != 0) {

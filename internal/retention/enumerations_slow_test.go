@@ -16,6 +16,7 @@ import (
 // judged again, and what pruning step by step has left of the good ones is what one
 // look at all of them would have.
 func TestThreeYears(t *testing.T) {
+	note := seed.Require(t, "rules that delete a backup")
 	seed.Check(t, func(t *rapid.T) {
 		rules, all := drawRules(t), drawYears(t)
 		every := rapid.IntRange(1, 12).Draw(t, "pruned after")
@@ -39,6 +40,7 @@ func TestThreeYears(t *testing.T) {
 					t.Fatalf("judged again, %d of %d stay", len(again), len(stay))
 				}
 			}
+			note(len(stay) < len(have))
 			have = stay
 		}
 		once, _ := split(t, rules, all)

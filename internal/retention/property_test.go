@@ -124,6 +124,7 @@ func bounded(t *rapid.T, rules KeepRules, verdicts []Verdict) {
 // was the newest of its own period, or the one that the rule has no room for any more.
 // No rule lets another's go.
 func TestANewBackupTakesOnePlaceOfARule(t *testing.T) {
+	note := seed.Require(t, "a backup that replaces another")
 	seed.Check(t, func(t *rapid.T) {
 		all := drawYears(t)
 		for i := range all {
@@ -147,6 +148,7 @@ func TestANewBackupTakesOnePlaceOfARule(t *testing.T) {
 					t.Fatalf("%+v keeps %s, and all rules together do not", one, it.ID)
 				}
 			}
+			note(lost > 0)
 			if lost > 1 && one.WithinSeconds == 0 {
 				t.Fatalf("%+v lets %d go for one", one, lost)
 			}
@@ -173,6 +175,7 @@ func (r KeepRules) each() []KeepRules {
 
 // One in doubt changes nothing for any other, wherever it stands.
 func TestDoubtChangesNothing(t *testing.T) {
+	note := seed.Require(t, "a backup in doubt beside a good one that is deleted")
 	seed.Check(t, func(t *rapid.T) {
 		rules, all := drawRules(t), drawYears(t)
 		all = all[:min(60, len(all))]
@@ -182,6 +185,7 @@ func TestDoubtChangesNothing(t *testing.T) {
 		good := slices.DeleteFunc(slices.Clone(all), func(it Item) bool { return it.Fault != "" })
 		with, _ := split(t, rules, all)
 		without, _ := split(t, rules, good)
+		note(len(good) < len(all) && len(without) < len(good))
 		with = slices.DeleteFunc(with, func(it Item) bool { return it.Fault != "" })
 		if !slices.EqualFunc(with, without, same) {
 			t.Fatalf("with those in doubt %d good ones stay, without %d", len(with), len(without))
@@ -191,6 +195,7 @@ func TestDoubtChangesNothing(t *testing.T) {
 
 // A period whose newest backup stays loses no source that one of its backups holds, nor that source's newest copy.
 func TestAKeptPeriodKeepsEachSource(t *testing.T) {
+	note := seed.Require(t, "a source in a kept period")
 	seed.Check(t, func(t *rapid.T) {
 		rules, all := drawRules(t), drawYears(t)
 		good := slices.DeleteFunc(all[:min(120, len(all))], func(it Item) bool { return it.Fault != "" })
@@ -209,7 +214,9 @@ func TestAKeptPeriodKeepsEachSource(t *testing.T) {
 				}
 			}
 			for of, it := range newest {
-				if slices.Index(keys, of[0]) < p.n && !among(stay, it) {
+				isKept := slices.Index(keys, of[0]) < p.n
+				note(isKept)
+				if isKept && !among(stay, it) {
 					t.Fatalf("%s %d: %s is gone, the newest of %s that holds %s", p.name, p.n, it.ID, of[0], of[1])
 				}
 			}

@@ -44,6 +44,20 @@ func Check(t *testing.T, property func(*rapid.T)) {
 	rapid.Check(t, property)
 }
 
+// Require fails the test at its end unless note was called with true. A property calls note with
+// whether it has drawn the relevant case, since without that case it passes and shows nothing.
+func Require(t *testing.T, relevant string) (note func(isRelevant bool)) {
+	t.Helper()
+	isDrawn := false
+	t.Cleanup(func() {
+		t.Helper()
+		if !isDrawn && !t.Failed() {
+			t.Errorf("never drawn with RQ_SEED=%d: %s", Value(), relevant)
+		}
+	})
+	return func(isRelevant bool) { isDrawn = isDrawn || isRelevant }
+}
+
 // seedRapid leaves a -rapid.seed that was typed. rapid counts up from its seed, so ours are far apart.
 var seedRapid = sync.OnceValue(func() error {
 	if flag.Lookup("rapid.seed").Value.String() != "0" {
