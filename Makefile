@@ -26,7 +26,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-beside enumerations lab-test lab-recoveries lab-others torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version restic qemu
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint enumerations test-lab lab-test torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version tools lab-tools qemu
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -73,100 +73,98 @@ recording: build
 	$(GO) run ./internal/lab/record -out internal/lab/demo.svg -- internal/lab/demo.sh $(BIN)
 
 # The tags of the tests: none for the quick suite, slow for what takes minutes, lab for real swarms, and
-# torture, with lab, for the scenarios that make test has no time for. A tag adds files and leaves out none.
+# torture, with lab, for the scenarios that make test-lab has no time for. A tag adds files and leaves out none.
 ALL_TAGS := slow,lab,torture
+
+# Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
+# once, also for another clone.
+NO_LAB := test scripts enumerations race vet lint browser-test
+$(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
+$(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
+# Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
+$(NO_LAB): export GOGC = 400
+lint: export GOMEMLIMIT = 6GiB
+# The linter vets. go's record of what passed is not kept (-count=1): for it go looks up each file that a
+# test opened, a third of the whole time.
+TEST = $(GO) test -vet=off -count=1
+
+# Tests run the real restic and sqlite3. Programs that this machine lacks are unpacked here.
+TOOLS := $(CURDIR)/.cache/tools
+$(NO_LAB): export PATH := $(PATH):$(TOOLS)/bin
+tools:
+	@internal/testing/tools.sh '$(TOOLS)' restic sqlite3
+
+# The hosts of a lab see this machine's /usr/bin, so for them the programs are installed.
+lab-tools:
+	@[ "$$(id -u)" = 0 ] || { echo "A lab needs root. The tests that need none: make test"; exit 1; }
+	@{ command -v restic && command -v sqlite3; } >/dev/null || \
+	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic sqlite3; }
 
 # The pattern for the tests in some files.
 tests_in = ^($(shell grep -Eho '^func (Test|Fuzz|Example)\w*' $(1) | cut -c6- | paste -sd'|'))$$
 
-# ONLY_SLOW runs the tests of the files with the tag, so that make test does not run the quick ones twice.
+# ONLY_SLOW runs the tests of the files with the tag, so that .ci/run does not run the quick ones twice.
 SLOW_FILES = $(shell grep -rlx --include='*_test.go' '//go:build slow' .)
 SLOW_PACKAGES = $(sort $(dir $(SLOW_FILES)))
-ONLY_SLOW = -tags slow -count=1 -run '$(call tests_in,$(SLOW_FILES))'
+ONLY_SLOW = -tags slow -run '$(call tests_in,$(SLOW_FILES))'
 # The slow tests of these packages start processes by the thousand, and run before the labs. Those of
 # the others only compute, and run beside the labs, which mostly wait.
 SCRIPTED := ./internal/host/% ./internal/cli/%
 
-test: unit scripts
-	@$(MAKE) --no-print-directory -k -j 4 enumerations lint-beside $(LAB_TESTS) || $(SAY_WHAT_FAILED)
-
 # The tests sync thousands of small files, which is quick in memory. TMPDIR names another place.
 MEMORY = $(shell [ -w /dev/shm ] && ! grep -q ' /dev/shm .*noexec' /proc/mounts && \
   [ "$$(df -Pk /dev/shm | awk 'END { print $$4 }')" -gt 2000000 ] && echo /dev/shm)
+IN_MEMORY = TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp)
 
-# Some packages mostly wait, so more of them run at once than there are processors. Memory is collected less
-# often (GOGC): that is a fifth less work for the tests of plans and of configurations. go's record of what
-# passed is not kept (-count=1): for it go looks up each file that a test opened, a third of the whole time.
-unit: vet restic
-	GOGC=400 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -vet=off -count=1 -p 4 -parallel 8 -timeout 30m ./...
+# Some packages mostly wait, so more of them run at once than there are processors.
+test: go-version tools
+	$(IN_MEMORY) $(TEST) -p 4 -parallel 8 -timeout 30m ./...
+unit: test
 
-scripts: go-version restic
-	$(GO) test $(ONLY_SLOW) -p 1 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+scripts: go-version tools
+	@$(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
+
+enumerations: go-version tools
+	@$(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 60m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 
 # The quick tests of the packages that start goroutines, with the race detector. It is no part of make
 # test: everything is compiled a second time for it.
 CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.Go\(|AfterFunc\(' . | xargs -n 1 dirname | sort -u)
-race: go-version restic
+race: go-version tools
 	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
-	CGO_ENABLED=1 TMPDIR=$(or $(TMPDIR),$(MEMORY),/tmp) $(GO) test -race -vet=off -count=1 -timeout 60m $(CONCURRENT)
+	CGO_ENABLED=1 $(IN_MEMORY) $(TEST) -race -timeout 60m $(CONCURRENT)
 
-# Tests run the real restic and sqlite3. root gets them installed.
-restic:
-	@{ command -v restic && command -v sqlite3; } >/dev/null || { [ "$$(id -u)" = 0 ] && command -v apt-get >/dev/null && \
-	  { apt-get update -q; DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends restic sqlite3; }; } || \
-	  { echo "The tests need restic 0.14 or later, and sqlite3. Install them: sudo apt-get install restic sqlite3"; exit 1; }
-
-# The second run finds a scenario of make test that needs a file of make torture.
+# make lint has the same checks, and more.
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...
-	$(GO) vet -tags lab ./internal/lab/...
 
 # What is new since the commit in .golangci.yml, tests too. Its history has to be here.
 LINT := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --allow-parallel-runners
 lint: go-version
 	@since=$$(sed -n 's/.*new-from-rev: //p' .golangci.yml); git cat-file -e "$$since^{commit}" 2>/dev/null || git fetch --quiet --unshallow || \
 	  { echo "make lint compares with commit $$since, which this clone lacks. Fetch the whole history: git fetch --unshallow"; exit 1; }
+	@internal/testing/tools.sh '$(TOOLS)' shellcheck
 	internal/lab/shellcheck.sh
 	$(LINT) --build-tags $(ALL_TAGS) ./...
 	@# The example calls a workflow of its own, which is looked for at the top of a repository.
 	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \
 	  $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml
 
-lint-beside:
-	@mkdir -p bin
-	@internal/lab/beside.sh bin/lint.log $(MAKE) --no-print-directory lint
-
-enumerations: go-version
-	@mkdir -p bin
-	@GOGC=400 internal/lab/beside.sh bin/enumerations.log $(GO) test $(ONLY_SLOW) -timeout 85m -v $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
-	@grep -E 'states|worlds' bin/enumerations.log
-
 # Real swarms on this machine: needs root, installs the packages it lacks, and
-# fails (never skips) where a lab can't be made. The recoveries have a lab of their
-# own beside everybody else's, since a lab mostly waits; the others' packages come one
-# after the other (-p 1).
-LAB_TESTS := lab-recoveries lab-others
-RECOVERIES := ^Test(Recovery|Data|Kept|RoundTrip)
-SAY_WHAT_FAILED = { for log in $(LAB_TESTS:%=bin/%.log); do internal/lab/failures.sh $$log; done; exit 1; }
-
-lab-test: go-version
-	@$(MAKE) --no-print-directory -k -j 2 $(LAB_TESTS) || $(SAY_WHAT_FAILED)
-
-lab-recoveries: go-version
+# fails (never skips) where a lab can't be made.
+LAB_PACKAGES := $(addprefix ./internal/lab/,scenario objectstore filesystems)
+test-lab: go-version lab-tools
 	@mkdir -p bin
-	@set -o pipefail; $(GO) test -tags lab -count=1 -timeout 85m -v -run '$(RECOVERIES)' ./internal/lab/scenario 2>&1 | tee bin/$@.log
-
-# Shown when it has ended: the lines of two tests among each other tell nothing.
-lab-others: go-version
-	@mkdir -p bin
-	@$(GO) test -tags lab -p 1 -count=1 -timeout 85m -v -skip '$(RECOVERIES)' ./internal/lab/... >bin/$@.log 2>&1; status=$$?; cat bin/$@.log; exit $$status
+	@set -o pipefail; $(TEST) -tags lab -p 2 -parallel 4 -timeout 60m -v $(LAB_PACKAGES) 2>&1 | tee bin/lab.log || \
+	  { internal/lab/failures.sh bin/lab.log; exit 1; }
+lab-test: test-lab
 
 # Every test, and a share of the kill points. LABS parts run side by side, since a lab mostly waits. The seed
 # is drawn, unless RQ_SEED names one. It stands in the report with what passed, so that a run that was
 # interrupted goes on with the same seed; remove the report to begin again.
 LABS   ?= 3
 REPORT := $(CURDIR)/bin/torture.report
-torture: go-version restic
+torture: go-version lab-tools
 	@mkdir -p bin && touch $(REPORT)
 	@seed=$${RQ_SEED:-$$(sed -n 's/^# RQ_SEED=//p' $(REPORT) | tail -n 1)}; export RQ_SEED=$${seed:-$$RANDOM}; \
 	  echo "# RQ_SEED=$$RQ_SEED" | tee -a $(REPORT); \
@@ -174,7 +172,7 @@ torture: go-version restic
 	  awk '/^(ok|FAIL) [^\/]*$$/{last[$$2]=$$1} END{for(n in last) c[last[n]]++; print c["ok"]+0 " parts passed, " c["FAIL"]+0 " failed"}' $(REPORT); exit $$status
 
 PART = @internal/lab/torture-part.sh $(REPORT) $@
-TORTURE = $(PART) RQ_TORTURE=1 $(GO) test -count=1 -timeout 8h -v
+TORTURE = $(PART) RQ_TORTURE=1 $(TEST) -timeout 8h -v
 SCENARIO = $(TORTURE) -tags $(ALL_TAGS) ./internal/lab/scenario
 
 # Each scenario is a part, such as torture-TestRollback, so a new test needs no entry here.
@@ -201,16 +199,16 @@ torture-scripts:
 torture-actors: export GOGC = 400
 torture-actors:
 	$(TORTURE) -tags slow -run 'TestEveryActorWithApplications' ./internal/testing/others
-# All tests without a lab, the enumerations among them, with another seed than that of make test.
+# All tests without a lab, the enumerations among them, with another seed than that of .ci/run.
 torture-seed:
-	$(PART) GOGC=400 $(GO) test -tags slow -count=1 -timeout 2h ./...
+	$(PART) GOGC=400 $(TEST) -tags slow -timeout 2h ./...
 # Four seeds in a row draw every kind of cluster in TestEveryEmergency.
 torture-emergencies-%:
-	$(PART) GOGC=400 RQ_SEED=$$(($${RQ_SEED:-0} + $*)) $(GO) test -tags slow -count=1 -timeout 1h -run 'TestEveryEmergency$$' ./plan
+	$(PART) GOGC=400 RQ_SEED=$$(($${RQ_SEED:-0} + $*)) $(TEST) -tags slow -timeout 1h -run 'TestEveryEmergency$$' ./plan
 # The page of requeen ui in Debian's Chromium.
-browser-test: go-version restic
+browser-test: go-version tools
 	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
-	$(GO) test -tags torture -count=1 -run 'TestPageInChromium' ./internal/operation
+	$(TEST) -tags torture -run 'TestPageInChromium' ./internal/operation
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/reference/performance.md

@@ -1,4 +1,4 @@
-# Runs the tests that need no root. Those on real swarms need it: make test.
+# Runs the tests that need no root. Those on real swarms need it: make test-lab.
 name: test
 
 on:
@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [unit, scripts, enumerations, race, lint]
+        target: [test, scripts, enumerations, race, lint]
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
@@ -28,5 +28,4 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends restic sqlite3
       - run: make ${{ matrix.target }}

@@ -4,7 +4,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
+	"regexp"
+	"strconv"
 	"testing"
 )
 
@@ -103,20 +104,16 @@ func TestAnotherModuleCompiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := strings.TrimSuffix(module, "/")
-	mod := strings.Replace(string(own), "module "+ours, "module example.org/importer", 1) +
-		"\nrequire " + ours + " v0.0.0\n\nreplace " + ours + " => " + checkout + "\n"
-	sums, err := os.ReadFile(filepath.Join(checkout, "go.sum"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, text := range map[string]string{"go.mod": mod, "go.sum": string(sums), "main.go": importer} {
+	// In a workspace the packages are those that are compiled already. With a replace directive they would be compiled again.
+	version := regexp.MustCompile(`(?m)^go .*\n`).FindString(string(own))
+	workspace := version + "use .\nuse " + strconv.Quote(checkout) + "\n"
+	for name, text := range map[string]string{"go.mod": "module example.org/importer\n" + version, "go.work": workspace, "main.go": importer} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	cmd := exec.Command("go", "build", "-mod=mod", "-o", os.DevNull, ".")
-	cmd.Dir = dir
+	cmd := exec.Command("go", "build", "-o", os.DevNull, ".")
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOWORK="+filepath.Join(dir, "go.work"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
 	}

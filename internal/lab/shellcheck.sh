@@ -1,17 +1,6 @@
 #!/bin/sh
 # Checks every shell script of the repository; one without a #! line is a fragment for POSIX sh.
-# As root it installs shellcheck where that is missing.
 set -eu
-
-if ! command -v shellcheck >/dev/null; then
-	if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null; then
-		echo "shellcheck is not installed. Install its package: sudo apt-get install shellcheck" >&2
-		exit 1
-	fi
-	echo "installing on this machine: shellcheck"
-	apt-get update -q >/dev/null || true # one source that is away need not matter
-	DEBIAN_FRONTEND=noninteractive apt-get install -qy --no-install-recommends -o DPkg::Lock::Timeout=600 shellcheck >/dev/null
-fi
 
 # The scripts of this release were not written for shellcheck. They are held to its warnings, but
 # for those on what they do on purpose: a word "done", an unquoted list, a pattern or a
