@@ -124,8 +124,10 @@ unit: test
 scripts: go-version tools
 	@$(TEST) $(ONLY_SLOW) -p 2 -parallel 8 -timeout 30m $(filter $(SCRIPTED),$(SLOW_PACKAGES))
 
+# Of the largest enumerations a sample. All, as in make torture: make enumerations RQ_SAMPLE=
+RQ_SAMPLE ?= 1
 enumerations: go-version tools
-	@$(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 60m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
+	@RQ_SAMPLE=$(RQ_SAMPLE) $(IN_MEMORY) $(TEST) $(ONLY_SLOW) -timeout 60m $(filter-out $(SCRIPTED),$(SLOW_PACKAGES))
 
 # The quick tests of the packages that start goroutines, with the race detector. It is no part of make
 # test: everything is compiled a second time for it.

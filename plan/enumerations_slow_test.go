@@ -40,6 +40,7 @@ func TestARestoreThatIsAskedFor(t *testing.T) {
 		}
 	}
 	t.Logf("%d plans, %d cuts", planned, cuts)
+	seed.Require(t, "a restore")(planned > 0)
 	f.report(t)
 }
 
@@ -143,6 +144,7 @@ func TestEveryEmergencyWithAFailingEngine(t *testing.T) {
 		}
 	}
 	t.Logf("%d failures of an engine", tried)
+	seed.Require(t, "a step on a failing engine")(tried > 0)
 	f.report(t)
 }
 
@@ -169,7 +171,9 @@ func TestEveryEmergency(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // worlds are many, and short-lived
 	var all tally
 	began := time.Now()
-	each(drawnGroups(), func(g group) { g.through(&all) })
+	isSampled := seed.Sample(t, 7)
+	sample := slices.DeleteFunc(drawnGroups(), func(g group) bool { return g.managers > 1 && !isSampled() })
+	each(sample, func(g group) { g.through(&all) })
 	t.Logf("%d states (of 1 to 5 managers: %v), and %d that differ from one of them only in what is allowed and never asked for; plans lead to %d worlds that differ, with %d cuts; %s",
 		all.states, all.by[1:], all.same, all.worlds, all.cuts, time.Since(began).Round(time.Second))
 	all.report(t)
@@ -198,6 +202,8 @@ func TestEveryShape(t *testing.T) {
 			all = append(all, list...)
 		}
 	}
+	isSampled := seed.Sample(t, 7)
+	all = slices.DeleteFunc(all, func(e edit) bool { return len(e.managers) > 1 && !isSampled() })
 	var f failures
 	var lock sync.Mutex
 	var wait sync.WaitGroup

@@ -17,6 +17,7 @@ import (
 func TestEveryActorWithApplications(t *testing.T) {
 	const share = 19
 	seed.Report(t)
+	isSampled := seed.Sample(t, 3)
 	root, torture, tried := journalRoot(t), os.Getenv("RQ_TORTURE") != "", 0
 	for _, k := range []work{foundBackup, totalLoss, statelessLoss} {
 		t.Run(k.name, func(t *testing.T) {
@@ -27,7 +28,7 @@ func TestEveryActorWithApplications(t *testing.T) {
 					for h, how := range hows {
 						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
 						isDrawn := torture || isAlone && how.cut || (i+n+seed.Value())%share == h
-						if !isDrawn || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
+						if !isDrawn || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) || a.name != "nobody" && !isSampled() {
 							continue
 						}
 						s := v.try(t, root)
@@ -54,6 +55,7 @@ func TestEveryActorWithApplications(t *testing.T) {
 // three, and also the calls that only ask again.
 func TestEveryActor(t *testing.T) {
 	seed.Report(t)
+	isSampled := seed.Sample(t, 7)
 	root, torture, all := journalRoot(t), os.Getenv("RQ_TORTURE") != "", 0
 	for _, k := range works {
 		t.Run(k.name, func(t *testing.T) {
@@ -63,7 +65,7 @@ func TestEveryActor(t *testing.T) {
 				for n, at := range places {
 					for h, how := range hows {
 						v := world{work: k, actor: a, at: at, cut: how.cut, journal: how.journal}
-						if !torture && (i+n+seed.Value())%len(hows) != h || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) {
+						if !torture && (i+n+seed.Value())%len(hows) != h || !strings.Contains(v.String(), os.Getenv("RQ_OTHERS")) || a.name != "nobody" && !isSampled() {
 							continue
 						}
 						found.add(v, v.try(t, root))

@@ -58,6 +58,21 @@ func Require(t *testing.T, relevant string) (note func(isRelevant bool)) {
 	return func(isRelevant bool) { isDrawn = isDrawn || isRelevant }
 }
 
+// Sample thins a large enumeration, which calls isSampled once for each case. With RQ_SAMPLE, which
+// make enumerations sets, every nth case is sampled, and the seed chooses the first. Without it all are.
+func Sample(t *testing.T, n int) (isSampled func() bool) {
+	t.Helper()
+	if os.Getenv("RQ_SAMPLE") == "" {
+		return func() bool { return true }
+	}
+	note, turn := Require(t, "a case of the enumeration"), Value()
+	return func() bool {
+		turn++
+		note(turn%n == 0)
+		return turn%n == 0
+	}
+}
+
 // seedRapid leaves a -rapid.seed that was typed. rapid counts up from its seed, so ours are far apart.
 var seedRapid = sync.OnceValue(func() error {
 	if flag.Lookup("rapid.seed").Value.String() != "0" {
