@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -106,10 +106,6 @@ func (r *runner) engineNodes() (nodes []string) {
 // eachNode calls f for all nodes at once, and returns the errors in their order.
 func eachNode(nodes []string, f func(i int, node string) error) []error {
 	failed := make([]error, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		wg.Go(func() { failed[i] = f(i, node) })
-	}
-	wg.Wait()
+	parallel.Indexes(len(nodes), parallel.All, func(i int) { failed[i] = f(i, nodes[i]) })
 	return slices.DeleteFunc(failed, func(err error) bool { return err == nil })
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -18,10 +19,8 @@ func (t *task) keepVolumes(ctx context.Context, services []string) error {
 		return nil
 	}
 	nodes := t.engineNodes()
-	found, failed := make([][]ports.AnonymousVolume, len(nodes)), make([]error, len(nodes))
-	eachNode(nodes, func(i int, node string) error {
-		found[i], failed[i] = keepers.KeepVolumes(ctx, node, services)
-		return nil
+	found, failed := parallel.Try(nodes, parallel.All, func(node string) ([]ports.AnonymousVolume, error) {
+		return keepers.KeepVolumes(ctx, node, services)
 	})
 	var refusal error
 	for i, node := range nodes {

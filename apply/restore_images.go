@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -103,7 +104,6 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
 }
 
 func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad, progress func(StoreProgress)) ([]ports.ImageLoaded, error) {
-	loaded, errs := make([]ports.ImageLoaded, len(loads)), make([]error, len(loads))
 	m := t.restoringMeter()
 	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
 		transfer := m.transfer(sourceOf(t.step), part{t.step.ID, sourceOf(t.step), l.Node})
@@ -111,19 +111,10 @@ func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.Im
 		return loader(ctx, l, transfer.counting(progress))
 	}
 	if len(loads) == 1 {
-		loaded[0], errs[0] = load(loads[0])
-		return loaded, errs[0]
+		loaded, err := load(loads[0])
+		return []ports.ImageLoaded{loaded}, err
 	}
-	free := make(chan struct{}, loadsAtOnce)
-	var wg sync.WaitGroup
-	for i, l := range loads {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			loaded[i], errs[i] = load(l)
-		})
-	}
-	wg.Wait()
+	loaded, errs := parallel.Try(loads, loadsAtOnce, load)
 	return loaded, errors.Join(errs...)
 }
 

@@ -120,6 +120,7 @@ var walls = map[string]struct {
 	"internal/repository/wait":            {nil, "waiting that a context ends"},
 	"internal/repository/layout":          {[]string{"internal/diag", "internal/repository/repoerr", "internal/state", "internal/words"}, "the names in a repository, which its storages know too"},
 	"internal/lists":                      {nil, "operations on slices that the standard library lacks; every package may import it"},
+	"internal/parallel":                   {nil, "worker loops; every package may import it"},
 
 	"apply/internal/restore": {[]string{"apply/journal", "apply/restoring", "plan", "internal/state", "internal/words"}, "the pure parts of a restore: its record, its applications, and whether they run"},
 }
@@ -201,7 +202,7 @@ func checkDirect(t *testing.T, name string, p *packages.Package) {
 		if !strings.HasPrefix(path, module) {
 			continue
 		}
-		if ours := strings.TrimPrefix(path, module); !slices.Contains(wall.may, ours) && ours != "internal/lists" {
+		if ours := strings.TrimPrefix(path, module); !slices.Contains(wall.may, ours) && ours != "internal/lists" && ours != "internal/parallel" {
 			t.Errorf("%s imports %s, which its wall forbids (%s)", name, ours, wall.why)
 		}
 	}

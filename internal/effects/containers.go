@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/state"
@@ -35,15 +36,7 @@ func (w *World) putContainers(ctx context.Context, writer *repository.Writer, ma
 		return nil
 	}
 	byNode := words.Alike(manifest.Containers, func(c state.BackupContainer) string { return c.Node })
-	read := make([]map[string]engine.Definition, len(byNode))
-	var places []int
-	for i := range byNode {
-		places = append(places, i)
-	}
-	eachAtOnce(places, nodesAtOnce, func(i int) error {
-		read[i] = w.definitions(ctx, byNode[i])
-		return nil
-	})
+	read := parallel.Map(byNode, nodesAtOnce, func(list []state.BackupContainer) map[string]engine.Definition { return w.definitions(ctx, list) })
 	manifest.Containers = nil
 	definitions := map[string]engine.Definition{}
 	for i, list := range byNode {

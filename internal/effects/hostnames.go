@@ -8,27 +8,20 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
 
 // hostnamesOn returns the search for hostnames in the data on some nodes.
 func (w *World) hostnamesOn(nodes ...string) engine.Hostnames {
-	search := func(ctx context.Context, mounts []engine.WritableMount) (all []engine.DataName, _ error) {
-		var mu sync.Mutex
-		err := errors.Join(eachAtOnce(nodes, nodesAtOnce, func(node string) error {
-			found, err := w.dataNames(ctx, node, mounts)
-			mu.Lock()
-			defer mu.Unlock()
-			all = append(all, found...)
-			return err
-		})...)
-		if err != nil && slices.ContainsFunc(mounts, isOfErlang) { // a silent node keeps no other program down
+	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
+		found, errs := parallel.Try(nodes, nodesAtOnce, func(node string) ([]engine.DataName, error) { return w.dataNames(ctx, node, mounts) })
+		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, isOfErlang) { // a silent node keeps no other program down
 			return nil, fmt.Errorf("the hostname in the data can't be read: %w", err)
 		}
-		return all, ctx.Err()
+		return slices.Concat(found...), ctx.Err()
 	}
 	return engine.Hostnames{Search: search, Report: func(kept engine.KeptHostname) {
 		if w.o.OnHostname != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -24,16 +25,12 @@ func (w *World) AskRegistries(ctx context.Context, images []ports.RegistryImage)
 	logins := lists.Map(images, func(image ports.RegistryImage) string { return w.loginOf(ctx, image) })
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	answers, indexes := make([]state.RegistryAnswer, len(images)), make([]int, len(images))
-	for i := range indexes {
-		indexes[i] = i
-	}
-	eachAtOnce(indexes, questionsAtOnce, func(i int) error {
+	answers := make([]state.RegistryAnswer, len(images))
+	parallel.Indexes(len(images), questionsAtOnce, func(i int) { // after a failure the answer stays unknown
 		_ = w.onEngineFor(ctx, images[i].Node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 			answers[i], err = c.AskRegistry(ctx, images[i].Reference, logins[i])
 			return err
 		})
-		return nil // the answer stays unknown
 	})
 	return answers
 }
@@ -48,21 +45,19 @@ func (w *World) ContainersWithoutImages(ctx context.Context, restores []ports.Co
 		isGone     bool
 	}
 	var questions []question
-	var indexes []int
 	for _, r := range restores {
 		list, _ := w.recreations(ctx, r)
 		for i := range list {
-			indexes, questions = append(indexes, len(questions)), append(questions, question{node: r.Node, work: r.List[i], recreation: list[i]})
+			questions = append(questions, question{node: r.Node, work: r.List[i], recreation: list[i]})
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, registryTimeout)
 	defer cancel()
-	eachAtOnce(indexes, questionsAtOnce, func(i int) error {
+	parallel.Indexes(len(questions), questionsAtOnce, func(i int) {
 		_ = w.onEngineFor(ctx, questions[i].node, registryTimeout, func(ctx context.Context, c *engine.Client) (err error) {
 			questions[i].isGone, err = c.IsImageGone(ctx, questions[i].recreation)
 			return err
 		})
-		return nil
 	})
 	return lists.Map(lists.Filter(questions, func(q question) bool { return q.isGone }), func(q question) ports.ContainerWork { return q.work })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -87,7 +88,7 @@ func (s Side) Record(ctx context.Context, m *state.Move) error {
 
 // eachService calls f for the services side by side. One that the swarm does not have is passed over.
 func (s Side) eachService(ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error) error {
-	return cmp.Or(eachAtOnce(list, releasesAtOnce, func(o state.MovedService) error {
+	return cmp.Or(parallel.Map(list, releasesAtOnce, func(o state.MovedService) error {
 		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) })
 		if err == nil || errors.Is(err, engine.ErrNoSuchService) {
 			return nil
@@ -119,7 +120,7 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 		if err != nil {
 			return err
 		}
-		return errors.Join(eachAtOnce(nodes, nodesAtOnce, func(node string) error {
+		return errors.Join(parallel.Map(nodes, nodesAtOnce, func(node string) error {
 			return s.w.onEngineFor(ctx, node, stopPatience, func(ctx context.Context, c *engine.Client) error {
 				return stoppedContainers{s.w, node, c}.stop(ctx, some.Containers[node])
 			})
@@ -177,7 +178,7 @@ func (s Side) SetAvailability(ctx context.Context, nodeID, availability string) 
 
 // eachNode calls f for the containers of each old node.
 func (s Side) eachNode(ctx context.Context, m *state.Move, f func(context.Context, *engine.Client, []state.MovedContainer) error) error {
-	return errors.Join(eachAtOnce(words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node }), nodesAtOnce, func(list []state.MovedContainer) error {
+	return errors.Join(parallel.Map(words.Alike(m.Containers, func(c state.MovedContainer) string { return c.Node }), nodesAtOnce, func(list []state.MovedContainer) error {
 		return s.w.onEngineFor(ctx, list[0].Node, stopPatience, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, list) })
 	})...)
 }

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/parallel"
 )
 
 var _ ports.EarlyStarter = (*World)(nil)
@@ -35,7 +35,7 @@ func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, se
 
 // withholdAll scales services to 0, and labels them as waiting. A service that the swarm does not have is passed over.
 func withholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
-	return cmp.Or(eachAtOnce(services, releasesAtOnce, func(name string) error {
+	return cmp.Or(parallel.Map(services, releasesAtOnce, func(name string) error {
 		if err := c.WithholdService(ctx, name, label, scales[name]); !errors.Is(err, engine.ErrNoSuchService) {
 			return err
 		}
@@ -49,27 +49,12 @@ func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, serv
 		return err
 	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-	return cmp.Or(eachAtOnce(services, releasesAtOnce, func(name string) error {
+	return cmp.Or(parallel.Map(services, releasesAtOnce, func(name string) error {
 		if err := c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...); !errors.Is(err, engine.ErrNoSuchService) {
 			return err
 		}
 		return nil
 	})...)
-}
-
-// eachAtOnce calls f for each item, for at most limit at once, and returns the errors in the items' order.
-func eachAtOnce[T any](items []T, limit int, f func(T) error) []error {
-	errs, free := make([]error, len(items)), make(chan struct{}, limit)
-	var wg sync.WaitGroup
-	for i, item := range items {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			errs[i] = f(item)
-		})
-	}
-	wg.Wait()
-	return errs
 }
 
 // Aliases asks each host of the places once.

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -104,7 +105,7 @@ func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held
 		return isMade, nil
 	}
 	return isMade, w.guardedEngine(ctx, list[0].Node, guardOf(list[0]), func(ctx context.Context, c *engine.Client) error {
-		eachAtOnce(volumes, volumesAtOnce, func(i int) error { // a volume's own step reports its error
+		parallel.Each(volumes, volumesAtOnce, func(i int) { // a volume's own step reports its error
 			v, err := c.Volume(ctx, list[i].Volume)
 			if isMade[i] = err == nil && v.Looked == state.Absent; isMade[i] {
 				v, err = volumeOf(ctx, c, list[i], held[i])
@@ -112,7 +113,6 @@ func (w *World) placeVolumes(ctx context.Context, list []ports.DataRestore, held
 			if err == nil && v.Plain() {
 				all[i].Place = v.Mountpoint
 			}
-			return err
 		})
 		return nil
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -37,7 +38,7 @@ type stoppingNode struct {
 // Stop implements ports.Stopper.
 func (w *World) Stop(ctx context.Context, s ports.Stop) error {
 	nodes := lists.Map(s.Nodes, func(name string) *stoppingNode { return &stoppingNode{name: name} })
-	for _, err := range eachAtOnce(nodes, nodesAtOnce, func(n *stoppingNode) error { return w.findDatabases(ctx, n, s.Workloads) }) {
+	for _, err := range parallel.Map(nodes, nodesAtOnce, func(n *stoppingNode) error { return w.findDatabases(ctx, n, s.Workloads) }) {
 		if err == nil {
 			continue
 		}
@@ -49,7 +50,7 @@ func (w *World) Stop(ctx context.Context, s ports.Stop) error {
 		if err := s.Halt(ctx, clients); err != nil {
 			return err
 		}
-		eachAtOnce(nodes, nodesAtOnce, func(n *stoppingNode) error { return w.awaitClients(ctx, n, clients) })
+		parallel.Map(nodes, nodesAtOnce, func(n *stoppingNode) error { return w.awaitClients(ctx, n, clients) })
 	}
 	var servers []*source.MemoryServer
 	for _, n := range nodes {
@@ -57,7 +58,7 @@ func (w *World) Stop(ctx context.Context, s ports.Stop) error {
 	}
 	err := saveAndHalt(ctx, s, servers)
 	if err != nil { // a server that is not reached accepts writes again after database.WriteBlock
-		eachAtOnce(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Unblock(context.WithoutCancel(ctx)) })
+		parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Unblock(context.WithoutCancel(ctx)) })
 	}
 	return err
 }
@@ -141,14 +142,14 @@ func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServ
 		}
 		return err
 	}
-	if err := report(eachAtOnce(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Save(ctx) })); err != nil {
+	if err := report(parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.Save(ctx) })); err != nil {
 		return err
 	}
 	ending, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ended := make(chan []error, 1)
 	go func() {
-		ended <- eachAtOnce(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.End(ending) })
+		ended <- parallel.Map(servers, savesAtOnce, func(m *source.MemoryServer) error { return m.End(ending) })
 	}()
 	if err := s.Halt(ctx, s.Workloads); err != nil {
 		return err

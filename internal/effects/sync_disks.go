@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,13 +22,7 @@ func dataRootOf(h state.Host) string { return cmp.Or(h.Engine.DataRoot, "/var/li
 
 // SyncDisks makes what requeen and the engine have written on hosts survive a power cut. A drill keeps nothing.
 func (w *World) SyncDisks(ctx context.Context, hosts []state.Host) error {
-	failures := make([]error, len(hosts))
-	var running sync.WaitGroup
-	for i := range hosts {
-		running.Go(func() { failures[i] = w.syncDisks(ctx, hosts[i]) })
-	}
-	running.Wait()
-	return errors.Join(failures...)
+	return errors.Join(parallel.Map(hosts, parallel.All, func(h state.Host) error { return w.syncDisks(ctx, h) })...)
 }
 
 func (w *World) syncDisks(ctx context.Context, seen state.Host) error {

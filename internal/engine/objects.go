@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/api/types/swarm"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
@@ -98,20 +98,12 @@ func getsPort(spec *swarm.ServiceSpec) bool {
 }
 
 func sideBySide(ctx context.Context, list []Wanted, bring func(Wanted) error) error {
-	errs := make([]error, len(list))
-	free := make(chan struct{}, atOnce)
-	var all sync.WaitGroup
-	for i, w := range list {
-		free <- struct{}{}
-		all.Go(func() {
-			defer func() { <-free }()
-			if errs[i] = ctx.Err(); errs[i] == nil {
-				errs[i] = bring(w)
-			}
-		})
-	}
-	all.Wait()
-	return firstError(errs)
+	return firstError(parallel.Map(list, atOnce, func(w Wanted) error {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return bring(w)
+	}))
 }
 
 // firstError says how many others there are: hundreds of one cause are one.

@@ -7,10 +7,10 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/parallel"
 )
 
 // dialScript connects to each IP address and port at once, with bash, which most hosts
@@ -92,14 +92,12 @@ func (h *Host) DialAll(ctx context.Context, addrs []string) (map[string]ssh.TCPA
 
 // probePorts dials at once those addresses of which nothing is told yet.
 func (h *Host) probePorts(ctx context.Context, addrs []string, told map[string]ssh.TCPAnswer) (map[string]ssh.TCPAnswer, error) {
-	answers, errs := make([]ssh.TCPAnswer, len(addrs)), make([]error, len(addrs))
-	var wg sync.WaitGroup
-	for i, addr := range addrs {
-		if answers[i] = told[addr]; answers[i] == "" {
-			wg.Go(func() { answers[i], errs[i] = h.ProbePort(ctx, addr) })
+	answers, errs := parallel.Try(addrs, parallel.All, func(addr string) (ssh.TCPAnswer, error) {
+		if told[addr] != "" {
+			return told[addr], nil
 		}
-	}
-	wg.Wait()
+		return h.ProbePort(ctx, addr)
+	})
 	all := map[string]ssh.TCPAnswer{}
 	for i, addr := range addrs {
 		all[addr] = answers[i]

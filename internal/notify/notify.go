@@ -5,8 +5,9 @@ package notify
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
+
+	"github.com/requeen/requeen/internal/parallel"
 )
 
 // Deadline is how long all deliveries of one run may take together.
@@ -33,21 +34,16 @@ func To(url string, m Message) Delivery {
 // Deliver makes all deliveries side by side, and returns the error of each. It does not
 // wait for those that are unfinished when the context ends.
 func Deliver(ctx context.Context, deliveries []Delivery) []error {
-	errs := make([]error, len(deliveries))
-	var all sync.WaitGroup
-	for i, deliver := range deliveries {
+	return parallel.Map(deliveries, parallel.All, func(deliver Delivery) error {
 		done := make(chan error, 1)
 		go func() { done <- guarded(func() error { return deliver(ctx) }) }()
-		all.Go(func() {
-			select {
-			case errs[i] = <-done:
-			case <-ctx.Done():
-				errs[i] = errSlow
-			}
-		})
-	}
-	all.Wait()
-	return errs
+		select {
+		case err := <-done:
+			return err
+		case <-ctx.Done():
+			return errSlow
+		}
+	})
 }
 
 // guarded turns a panic into an error. Its value is left out, since it may quote a URL.

@@ -3,9 +3,9 @@ package observe
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -22,19 +22,15 @@ func askForIncomplete(ctx context.Context, m machine, e engineAPI, swarm *state.
 			images = append(images, image)
 		}
 	}
-	var wg sync.WaitGroup
-	for _, image := range images {
-		wg.Go(func() {
-			image.InRegistry = slices.ContainsFunc(image.Digests, func(reference string) bool {
-				if state.IsLocalImage(reference) {
-					return false
-				}
-				answer, err := e.AskRegistry(ctx, reference, m.RegistryLogin(ctx, reference))
-				return err == nil && answer.Has == state.Present
-			})
+	parallel.Each(images, parallel.All, func(image *state.LocalImage) {
+		image.InRegistry = slices.ContainsFunc(image.Digests, func(reference string) bool {
+			if state.IsLocalImage(reference) {
+				return false
+			}
+			answer, err := e.AskRegistry(ctx, reference, m.RegistryLogin(ctx, reference))
+			return err == nil && answer.Has == state.Present
 		})
-	}
-	wg.Wait()
+	})
 }
 
 func isImageUsed(image *state.LocalImage, swarm *state.Swarm, storage *state.Storage) bool {

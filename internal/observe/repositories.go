@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/url"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repourl"
 	"github.com/requeen/requeen/internal/state"
@@ -121,12 +121,7 @@ func bare(raw string) string {
 // Repositories looks at the declared repositories alone, sorted by name.
 func Repositories(ctx context.Context, cfg *schema.Config, o Options) []state.Repository {
 	l := &look{cfg: cfg, ports: ports{repository: openRepository}, o: o.withDefaults()}
-	s := &state.State{Repositories: make([]state.Repository, len(cfg.Repositories))}
-	var all sync.WaitGroup
-	for i, r := range cfg.Repositories {
-		all.Go(func() { s.Repositories[i] = l.repository(ctx, r) })
-	}
-	all.Wait()
+	s := &state.State{Repositories: parallel.Map(cfg.Repositories, parallel.All, func(r schema.Repository) state.Repository { return l.repository(ctx, r) })}
 	state.ShareDrills(s.Repositories)
 	settle(s)
 	return s.Repositories

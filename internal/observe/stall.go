@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -128,16 +128,8 @@ func wholeLog(d state.SwarmDir) *state.RaftReport {
 // logs reads the hosts' logs side by side.
 func (l *look) logs(ctx context.Context, hosts []*state.Host) map[*state.Host]*state.RaftReport {
 	logs := map[*state.Host]*state.RaftReport{}
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for _, h := range hosts {
-		wg.Go(func() {
-			log := wholeLog(l.surveyed(ctx, *h))
-			mu.Lock()
-			defer mu.Unlock()
-			logs[h] = log
-		})
+	for i, log := range parallel.Map(hosts, parallel.All, func(h *state.Host) *state.RaftReport { return wholeLog(l.surveyed(ctx, *h)) }) {
+		logs[hosts[i]] = log
 	}
-	wg.Wait()
 	return logs
 }

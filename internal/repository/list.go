@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -82,37 +84,29 @@ func inTime(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // readEach reads the manifests of the places that have one, the newest first.
 func (r *Repository) readEach(ctx context.Context, places map[string][]store.Object, shared []store.Object) (list []state.Backup) {
-	var all sync.WaitGroup
 	var mu sync.Mutex
-	turn := make(chan struct{}, store.RequestsAtOnce)
-	for _, id := range slices.Backward(slices.Sorted(maps.Keys(places))) {
+	ids := lists.Filter(slices.Sorted(maps.Keys(places)), func(id string) bool { return hasManifest(r.backupPrefix(id), places[id]) })
+	slices.Reverse(ids)
+	parallel.Each(ids, store.RequestsAtOnce, func(id string) {
 		there := places[id]
-		if !hasManifest(r.backupPrefix(id), there) {
-			continue
+		b, err := state.Backup{}, context.Cause(ctx)
+		if err == nil {
+			b, err = r.read(ctx, id, there, func() ([]store.Object, error) { return shared, nil })
 		}
-		turn <- struct{}{}
-		all.Go(func() {
-			defer func() { <-turn }()
-			b, err := state.Backup{}, context.Cause(ctx)
-			if err == nil {
-				b, err = r.read(ctx, id, there, func() ([]store.Object, error) { return shared, nil })
-			}
-			if err != nil && ctx.Err() != nil {
-				err = context.Cause(ctx)
-			}
-			if errors.Is(err, fs.ErrNotExist) {
-				return // somebody has removed the backup since the listing
-			}
-			if err != nil {
-				b = unreadable(id, r.cluster, err)
-				b.Pinned = r.pinOf(ctx, id, there)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			list = append(list, b)
-		})
-	}
-	all.Wait()
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+		if errors.Is(err, fs.ErrNotExist) {
+			return // somebody has removed the backup since the listing
+		}
+		if err != nil {
+			b = unreadable(id, r.cluster, err)
+			b.Pinned = r.pinOf(ctx, id, there)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		list = append(list, b)
+	})
 	return list
 }
 

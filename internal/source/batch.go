@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
@@ -144,7 +145,7 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	defer b.helper.close()
 	b.room = min(spoolLimit, (b.helper.free-changes.Reserve)/4)
 	b.servers = sync.OnceValues(func() (host.Databases, error) { return b.host.Databases(ctx, "") })
-	each(b.items, func(it *item) {
+	parallel.Each(b.items, sourcesAtOnce, func(it *item) {
 		k, err := kindOf(it.req.Source)
 		if it.err = err; err == nil {
 			it.err = k.add(ctx, b, it)
@@ -159,13 +160,13 @@ func (b *batch) read(ctx context.Context) (c *restic.Composition, err error) {
 	count := func(it *item) { b.recordContents(ctx, &it.out, it.place.path, it.databases) }
 	streams := lists.Filter(b.good(), func(it *item) bool { return !it.isTree })
 	var counting sync.WaitGroup // beside restic, and over before any pause
-	counting.Go(func() { each(streams, count) })
+	counting.Go(func() { parallel.Each(streams, sourcesAtOnce, count) })
 	err = b.readFiles(ctx)
 	if counting.Wait(); err != nil {
 		return nil, err
 	}
 	b.settle(ctx)
-	each(b.trees(), count)
+	parallel.Each(b.trees(), sourcesAtOnce, count)
 	c = &restic.Composition{Host: b.node, Time: b.doors.Now().UTC()}
 	if c.Copies, err = b.readChanges(ctx); err != nil {
 		return nil, err
@@ -386,18 +387,4 @@ func (b *batch) counter() func(int64) {
 		b.moved(max(0, n-counted))
 		counted = max(n, counted)
 	}
-}
-
-// each calls f for the elements side by side.
-func each[T any](list []T, f func(T)) {
-	free := make(chan struct{}, sourcesAtOnce)
-	var running sync.WaitGroup
-	for _, element := range list {
-		free <- struct{}{}
-		running.Go(func() {
-			defer func() { <-free }()
-			f(element)
-		})
-	}
-	running.Wait()
 }

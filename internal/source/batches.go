@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/state"
@@ -30,7 +31,7 @@ func (r *Reader) storeBatches(ctx context.Context, list []ports.DataRequest, pro
 		name := repository.Folder(req.Source)
 		return &item{req: req, out: ports.StoredData{Data: req.Source}, folder: restic.Folder{Name: name, From: name}}
 	})
-	each(items, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
+	parallel.Each(items, sourcesAtOnce, func(it *item) { it.volume, it.err = r.volumeOf(ctx, it.req) })
 	readable := lists.Filter(items, func(it *item) bool { return it.err == nil })
 	batchOf := map[int]int{} // by moment; 0 is the common one
 	for _, it := range readable {

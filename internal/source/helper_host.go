@@ -26,6 +26,7 @@ import (
 	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 
@@ -278,26 +279,20 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 		ctx, cancel = context.WithTimeout(ctx, q.Limit)
 		defer cancel()
 	}
-	answers := make([]treeAnswer, len(q.Folders))
-	var settling sync.WaitGroup
-	for i, folder := range q.Folders {
-		settling.Go(func() {
-			a := &answers[i]
-			var err error
-			switch a.IsStill, err = h.tree(folder).Settle(ctx, step); {
-			case errors.Is(err, context.DeadlineExceeded):
-				a.IsTooSlow = true
-			case errors.Is(err, changes.ErrCopy):
-				a.CopyError = err.Error()
-			case err != nil:
-				a.Error = err.Error()
-			}
-			t := h.tree(folder)
-			if a.HasChanged = t.HasChanged(); len(t.counter.census.Owned) > 0 {
-				a.Changed = t.ChangedPaths()
-			}
-		})
-	}
-	settling.Wait()
-	return answers
+	return parallel.Map(q.Folders, parallel.All, func(folder string) (a treeAnswer) {
+		var err error
+		switch a.IsStill, err = h.tree(folder).Settle(ctx, step); {
+		case errors.Is(err, context.DeadlineExceeded):
+			a.IsTooSlow = true
+		case errors.Is(err, changes.ErrCopy):
+			a.CopyError = err.Error()
+		case err != nil:
+			a.Error = err.Error()
+		}
+		t := h.tree(folder)
+		if a.HasChanged = t.HasChanged(); len(t.counter.census.Owned) > 0 {
+			a.Changed = t.ChangedPaths()
+		}
+		return a
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/imagetar"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository/restic"
 )
 
@@ -52,7 +53,7 @@ func (b *batch) addImages(ctx context.Context) {
 		q.Socket = socket
 		saved, _ = b.helper.call(ctx, request{Images: &q})
 	}
-	each(images, func(it *item) {
+	parallel.Each(images, sourcesAtOnce, func(it *item) {
 		a, isSaved := saved.Archives[it.folder.Name]
 		if !isSaved {
 			it.err = b.addStream(ctx, it, stream{Request: it.req}, it.newImage.Bytes)

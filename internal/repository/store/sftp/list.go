@@ -6,8 +6,8 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync"
 
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
 )
@@ -42,19 +42,13 @@ func (s *sftpStore) List(ctx context.Context, prefix string) ([]store.Object, er
 func (s *sftpStore) readDirectories(ctx context.Context, keys []string) ([][]fs.FileInfo, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	listings, slots := make([][]fs.FileInfo, len(keys)), make(chan struct{}, directoriesAtOnce)
-	var wg sync.WaitGroup
-	for i, key := range keys {
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			var err error
-			if listings[i], err = s.readDirectory(ctx, key); err != nil {
-				fail(err)
-			}
-		})
-	}
-	wg.Wait()
+	listings := parallel.Map(keys, directoriesAtOnce, func(key string) []fs.FileInfo {
+		entries, err := s.readDirectory(ctx, key)
+		if err != nil {
+			fail(err)
+		}
+		return entries
+	})
 	return listings, context.Cause(ctx)
 }
 
