@@ -35,7 +35,7 @@ func copyAhead(ctx context.Context, t *task) error {
 		call, cancel := context.WithCancelCause(call)
 		defer cancel(nil)
 		m, copies := newMeter(), part{step: t.step.ID}
-		m.estimated, m.compressed = true, true
+		m.estimated = true
 		m.expect(copies, unknownSize) // until the differences are known
 		transfer := m.transfer("the copies on "+t.step.Node, copies)
 		report := transfer.counting(t.tellRestore("the copies", m))

@@ -2,14 +2,12 @@ package effects
 
 import (
 	"context"
-	"io"
 	"path"
 	"slices"
 	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
-	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -29,10 +27,9 @@ func copyKey(d ports.DataRestore) string {
 
 // aheadCopy is a copy on its way to the state of a backup.
 type aheadCopy struct {
-	host.Copy
-	backup    string
-	held      state.BackupData
-	isCurrent bool
+	host.CopyUpdate
+	backup string
+	held   state.BackupData
 }
 
 // copyUpdate brings the copies of one node to the state of their backups.
@@ -42,80 +39,33 @@ type copyUpdate struct {
 	repo     *repository.Repository
 	progress func(ports.StoreProgress)
 	copies   []*aheadCopy
-
-	files, bytes int64 // that were transferred
-	read         int64 // from the repository
 }
 
 // add adds a source, unless no snapshot has it in a folder.
 func (u *copyUpdate) add(d ports.DataRestore, r host.DataRestore, held state.BackupData) {
 	if held.Folder != "" && held.Inside == nil && held.Dump == nil && r.Place != "" && r.Mounted.Name == "" {
-		u.copies = append(u.copies, &aheadCopy{Copy: r.CopyOrder(copyKey(d)), backup: d.Backup, held: held})
+		r.File, r.Bytes = held.File, held.SizeOnDisk()
+		u.copies = append(u.copies, &aheadCopy{CopyUpdate: host.CopyUpdate{Copy: r.CopyOrder(copyKey(d))}, backup: d.Backup, held: held})
 	}
 }
 
-// run edits the copies, which hold what the host has recorded.
-func (u *copyUpdate) run(ctx context.Context, recorded []host.Copy) error {
-	for _, c := range u.copies {
-		c.Holds = lists.Find(recorded, func(o host.Copy) bool { return o.Key == c.Key }).Holds
-	}
+// run updates the copies. isLast reports that their adoption follows.
+func (u *copyUpdate) run(ctx context.Context, isLast bool) error {
+	var updates []*host.CopyUpdate
 	for _, some := range words.Alike(u.copies, func(c *aheadCopy) string { return c.backup + "/" + c.held.Object }) {
-		if err := u.edit(ctx, some); err != nil {
+		trees, versions, err := u.repo.Trees(ctx, some[0].backup, lists.Map(some, func(c *aheadCopy) state.BackupData { return c.held }))
+		if err != nil {
 			return err
 		}
+		for i, c := range some {
+			if c.Source, c.Wanted = trees[i], versions[i]; c.Wanted != nil {
+				updates = append(updates, &c.CopyUpdate)
+			}
+		}
 	}
-	return nil
-}
-
-// edit edits copies of one snapshot.
-func (u *copyUpdate) edit(ctx context.Context, some []*aheadCopy) error {
-	differences := lists.Map(some, func(c *aheadCopy) *repository.Difference {
-		return &repository.Difference{Folder: c.held.Folder, IsStream: c.held.Stream, From: c.Holds}
+	return u.host.UpdateCopies(ctx, u.guard, updates, isLast, func(bytes, total int64) {
+		u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: bytes, Total: total})
 	})
-	delta, err := u.repo.Delta(ctx, some[0].backup, some[0].held.Object, differences)
-	if err != nil {
-		return err
-	}
-	var orders []host.Copy
-	total := u.read
-	for i, c := range some {
-		d := differences[i]
-		if c.Wanted, c.isCurrent = d.To, d.To != nil && d.Edit == nil; c.isCurrent {
-			c.Wanted = c.Holds // it may differ in what no restore sets
-		}
-		if d.Edit == nil {
-			continue
-		}
-		if d.Edit.Action == changes.Replace {
-			d.Files, d.Bytes = c.held.Files, c.held.SizeOnDisk()
-		}
-		order := c.Copy
-		order.Edit, order.Place.Folder, order.Place.Bytes = d.Edit, d.Folder, min(d.Bytes, c.held.SizeOnDisk())
-		orders, total = append(orders, order), total+order.Place.Bytes
-	}
-	if len(orders) == 0 {
-		return nil
-	}
-	edited, err := u.host.EditCopies(ctx, u.guard, orders, u.served(delta, total))
-	for i, c := range some {
-		if slices.ContainsFunc(edited, func(o host.Copy) bool { return o.Key == c.Key }) {
-			c.isCurrent, u.files, u.bytes = true, u.files+differences[i].Files, u.bytes+differences[i].Bytes
-		}
-	}
-	return err
-}
-
-func (u *copyUpdate) served(delta *repository.Delta, total int64) *host.ResticSnapshot {
-	return &host.ResticSnapshot{ID: delta.ID, Serve: func(ctx context.Context, run func(context.Context, host.ResticLink) error) error {
-		before := u.read
-		reads := func(n int64) { // one call at a time
-			u.read = before + n
-			u.progress(ports.StoreProgress{Stage: ports.StageStore, Bytes: u.read, Total: total})
-		}
-		return delta.Serve(ctx, reads, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, host.ResticLink{Password: password, Conn: conn})
-		})
-	}}
 }
 
 // CopyAhead brings the copies that one node keeps for a move to the state of the requests' backup.
@@ -136,16 +86,17 @@ func (w *World) CopyAhead(ctx context.Context, list []ports.DataRestore, progres
 		return out, err
 	}
 	keys, err := u.host.CopyKeys(ctx, u.guard.Cluster)
-	if err == nil && len(keys)+len(u.copies) > 0 {
-		var kept []host.Copy
-		if kept, err = u.host.KeepCopies(ctx, u.guard, lists.Map(u.copies, func(c *aheadCopy) string { return c.Key })); err == nil {
-			err = u.run(ctx, kept)
+	if err == nil && len(keys) > 0 {
+		err = u.host.KeepCopies(ctx, u.guard, lists.Map(u.copies, func(c *aheadCopy) string { return c.Key }))
+	}
+	if err == nil && len(u.copies) > 0 {
+		if _, err = u.host.Restic(ctx); err == nil { // the cut-over needs it for a source without a copy
+			err = u.run(ctx, false)
 		}
 	}
-	out.Files, out.Bytes = u.files, u.bytes
 	for _, d := range list {
-		if slices.ContainsFunc(u.copies, func(c *aheadCopy) bool { return c.isCurrent && c.Key == copyKey(d) }) {
-			out.Sources++
+		if c := lists.Find(u.copies, func(c *aheadCopy) bool { return c.IsCurrent && c.Key == copyKey(d) }); c != nil {
+			out.Sources, out.Files, out.Bytes = out.Sources+1, out.Files+c.Transfer.Files, out.Bytes+c.Transfer.Bytes
 		} else {
 			out.LeftOut = append(out.LeftOut, d.Kind+"."+d.Name)
 		}
@@ -199,7 +150,7 @@ func (w *World) DropAhead(ctx context.Context, d ports.DataRestore) error {
 	}
 	keys, err := h.CopyKeys(ctx, d.Cluster)
 	if err == nil && len(keys) > 0 {
-		_, err = h.KeepCopies(ctx, guardOf(d), nil)
+		err = h.KeepCopies(ctx, guardOf(d), nil)
 	}
 	return err
 }
@@ -238,9 +189,7 @@ func (w *World) adoptCopies(ctx context.Context, repo *repository.Repository, li
 		return nil
 	}
 	u.host, _ = w.host(list[0].Node) // it has listed the keys
-	if recorded, err := u.host.Copies(ctx, u.guard); err == nil {
-		_ = u.run(ctx, recorded)
-	}
+	_ = u.run(ctx, true)
 	adopted, _ := u.host.AdoptCopies(ctx, u.guard, append(useless, lists.Map(u.copies, func(c *aheadCopy) host.Copy { return c.Copy })...))
 	return adopted
 }

@@ -1,15 +1,18 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
-	"maps"
 	"path"
-	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/requeen/requeen/internal/helper/fill"
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
@@ -33,14 +36,10 @@ func (h *Host) CopyKeys(ctx context.Context, cluster string) ([]string, error) {
 	return strings.Fields(strings.TrimPrefix(words.LastLine(out), "keys")), err
 }
 
-// Copies returns the cluster's copies.
-func (h *Host) Copies(ctx context.Context, g Guard) ([]Copy, error) {
-	return h.onCopies(ctx, g, fill.Request{Act: fill.ListCopies})
-}
-
-// KeepCopies removes all of the cluster's copies but some, and returns those that are left.
-func (h *Host) KeepCopies(ctx context.Context, g Guard, keys []string) ([]Copy, error) {
-	return h.onCopies(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: lists.Map(keys, func(key string) Copy { return Copy{Key: key} })})
+// KeepCopies removes all of the cluster's copies but some.
+func (h *Host) KeepCopies(ctx context.Context, g Guard, keys []string) error {
+	_, err := h.onCopies(ctx, g, fill.Request{Act: fill.KeepCopies, Copies: lists.Map(keys, func(key string) Copy { return Copy{Key: key} })})
+	return err
 }
 
 // AdoptCopies makes copies the unpacked data of their restores, and returns the IDs of those. It removes the copies
@@ -50,34 +49,62 @@ func (h *Host) AdoptCopies(ctx context.Context, g Guard, orders []Copy) ([]strin
 	return lists.Map(adopted, func(c Copy) string { return c.Place.ID }), err
 }
 
-// EditCopies transfers a delta, with one run of restic for each mount, and applies the orders' edits. It returns the
-// copies that it has edited: none is made of a place into which it could not be renamed.
-func (h *Host) EditCopies(ctx context.Context, g Guard, orders []Copy, delta *ResticSnapshot) ([]Copy, error) {
-	attempt := rand.Text()
-	prepared, err := h.onCopies(ctx, g, fill.Request{Act: fill.PrepareCopies, Attempt: attempt, Copies: orders})
-	if err != nil || len(prepared) == 0 {
-		return nil, err
-	}
-	byStage := map[string][]Copy{}
+// buildsAtOnce is how many copies one host builds side by side.
+const buildsAtOnce = 4
+
+// CopyUpdate is the order for a copy with the files that it is to hold, and the outcome.
+type CopyUpdate struct {
+	Copy
+	Source staging.Source
+
+	IsCurrent bool
+	Transfer  staging.Transfer
+}
+
+// UpdateCopies brings copies to what is wanted. None is made of a place into which it could not be renamed. isLast
+// reports that their adoption follows. The total of the progress is the size of the new copies.
+func (h *Host) UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64)) error {
+	orders := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
+	prepared, err := h.onCopies(ctx, g, fill.Request{Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders})
+	var (
+		builds     errgroup.Group
+		mu         sync.Mutex
+		sum, total int64
+	)
 	for _, c := range prepared {
-		c.Edit = lists.Find(orders, func(o Copy) bool { return o.Key == c.Key }).Edit
-		byStage[c.Stage] = append(byStage[c.Stage], c)
+		total += c.Place.Bytes
 	}
-	var whole []Copy
-	for _, stage := range slices.Sorted(maps.Keys(byStage)) {
-		transfer := Copy{Dir: stage}.Transfer()
-		r := DataRestore{ID: transfer.ID, Place: transfer.Path, Cluster: g.Cluster, Token: g.Token, MachineID: g.MachineID, Snapshot: delta}
-		folders := lists.Map(byStage[stage], func(c Copy) string { return c.Place.Folder })
-		if err = h.restoreSnapshot(ctx, r, attempt, "", strings.Join(folders, " ")); err != nil {
-			break
+	updateOf := func(c Copy) *CopyUpdate {
+		return lists.Find(updates, func(u *CopyUpdate) bool { return u.Key == c.Key })
+	}
+	builds.SetLimit(buildsAtOnce)
+	for _, c := range prepared {
+		u, counted := updateOf(c), int64(0)
+		if u.IsCurrent = c.Holds != nil; u.IsCurrent {
+			continue
 		}
-		whole = append(whole, byStage[stage]...)
+		tree := &Tree{Source: u.Source, Progress: func(bytes int64) {
+			mu.Lock()
+			defer mu.Unlock()
+			sum, counted = sum+max(bytes-counted, 0), max(bytes, counted)
+			progress(sum, total)
+		}}
+		builds.Go(func() error {
+			command, err := h.fillCommand(ctx, g, fill.Request{Act: fill.BuildCopy, Copies: []Copy{c}})
+			if err == nil {
+				u.Transfer, err = h.runBuild(ctx, command, staging.Request{Version: string(c.Wanted), IsFile: c.Place.IsFile, IsLast: isLast}, tree)
+			}
+			tree.Progress(u.Transfer.Bytes) // a short build reports none
+			u.IsCurrent = err == nil
+			return err
+		})
 	}
-	if len(whole) == 0 {
-		return nil, err
+	err = cmp.Or(err, builds.Wait())
+	if built := lists.Filter(prepared, func(c Copy) bool { return c.Holds == nil && updateOf(c).IsCurrent }); len(built) > 0 {
+		_, failure := h.onCopies(ctx, g, fill.Request{Act: fill.FinishCopies, Copies: built})
+		return cmp.Or(err, failure)
 	}
-	edited, failed := h.onCopies(ctx, g, fill.Request{Act: fill.EditCopies, Attempt: attempt, Copies: whole})
-	return edited, errors.Join(err, failed)
+	return err
 }
 
 func (h *Host) onCopies(ctx context.Context, g Guard, q fill.Request) ([]Copy, error) {

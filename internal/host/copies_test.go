@@ -4,6 +4,7 @@ package host
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"testing/iotest"
 
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/restic"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
@@ -46,15 +48,12 @@ func (c *copyHost) guard() Guard { return Guard{Cluster: "prod", Token: 7, Machi
 
 func (c *copyHost) recorded() (only Copy) {
 	c.t.Helper()
-	list, err := c.host.Copies(c.t.Context(), c.guard())
-	if c.must(err); len(list) > 0 {
-		return list[0]
-	}
+	c.must(json.Unmarshal([]byte(read(c.t, c.path("state/ahead/prod/"+copyKey+".json"))), &only))
 	return only
 }
 
-// order backs the directory up, and returns the order for its copy with the delta.
-func (c *copyHost) order() (Copy, *ResticSnapshot) {
+// order backs the directory up, and returns the order for its copy.
+func (c *copyHost) order() *CopyUpdate {
 	c.t.Helper()
 	ctx := c.t.Context()
 	added, err := c.repo.Serve(ctx, restic.Access{MayAdd: true}, func(ctx context.Context, password string, conn io.ReadWriter) error {
@@ -62,32 +61,51 @@ func (c *copyHost) order() (Copy, *ResticSnapshot) {
 		return err
 	})
 	c.must(err)
-	d := restic.Difference{Folder: "volume-pg", From: c.recorded().Holds}
-	delta, err := c.repo.Delta(ctx, added.Snapshots[0], []*restic.Difference{&d})
+	tree, err := c.repo.Tree(ctx, added.Snapshots[0], "volume-pg")
 	c.must(err)
-	order := c.r.CopyOrder(copyKey)
-	order.Holds, order.Wanted, order.Edit, order.Place.Folder = d.From, d.To, d.Edit, d.Folder
-	return order, &ResticSnapshot{ID: delta.ID, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
-		_, err := delta.Serve(ctx, restic.Access{Snapshots: []string{delta.ID}}, func(ctx context.Context, password string, conn io.ReadWriter) error {
-			return run(ctx, ResticLink{Password: password, Conn: conn})
-		})
-		return err
-	}}
+	tree.IsFile = c.r.File
+	order := &CopyUpdate{Copy: c.r.CopyOrder(copyKey), Source: tree}
+	order.Wanted, err = tree.Top(ctx)
+	c.must(err)
+	return order
 }
 
-func (c *copyHost) update() Copy {
+func (c *copyHost) build(order *CopyUpdate) error {
+	return c.host.UpdateCopies(c.t.Context(), c.guard(), []*CopyUpdate{order}, false, func(_, _ int64) {})
+}
+
+func (c *copyHost) update() *CopyUpdate {
 	c.t.Helper()
-	order, delta := c.order()
-	edited, err := c.host.EditCopies(c.t.Context(), c.guard(), []Copy{order}, delta)
-	if c.must(err); len(edited) != 1 {
-		c.t.Fatalf("edited are %v", edited)
+	order := c.order()
+	if c.must(c.build(order)); !order.IsCurrent {
+		c.t.Fatal("the copy was left out")
 	}
 	return order
 }
 
-func (c *copyHost) adopt(order Copy, want ...string) {
+// stalledSource sends no chunk, and fails after a call of meanwhile.
+type stalledSource struct {
+	staging.Source
+	meanwhile func()
+}
+
+func (s stalledSource) Fetch(context.Context, []staging.ChunkID, func([]byte) error) error {
+	s.meanwhile()
+	return errLine
+}
+
+func (c *copyHost) interruptUpdate(meanwhile func()) {
 	c.t.Helper()
-	adopted, err := c.host.AdoptCopies(c.t.Context(), c.guard(), []Copy{order})
+	order := c.order()
+	order.Source = stalledSource{order.Source, meanwhile}
+	if err := c.build(order); err == nil || order.IsCurrent {
+		c.t.Fatalf("the interrupted copy counts as current: %v", err)
+	}
+}
+
+func (c *copyHost) adopt(order *CopyUpdate, want ...string) {
+	c.t.Helper()
+	adopted, err := c.host.AdoptCopies(c.t.Context(), c.guard(), []Copy{order.Copy})
 	if c.must(err); !slices.Equal(adopted, want) {
 		c.t.Fatalf("adopted are %q, want %q", adopted, want)
 	}
@@ -105,7 +123,7 @@ func (c *copyHost) restoresWithoutTransfer() DataRestored {
 
 func TestACopyOutlastsAnInterruptedTransfer(t *testing.T) {
 	c := newCopyHost(t)
-	first := c.update()
+	c.update()
 	if keys, err := c.host.CopyKeys(t.Context(), "prod"); err != nil || !slices.Equal(keys, []string{copyKey}) {
 		t.Errorf("the keys are %q: %v", keys, err)
 	}
@@ -113,15 +131,13 @@ func TestACopyOutlastsAnInterruptedTransfer(t *testing.T) {
 	write(t, c.path("from/new"), "new", 0o600)
 	c.must(os.Remove(c.path("from/link")))
 
-	order, delta := c.order()
-	interrupted := &ResticSnapshot{ID: delta.ID, Serve: func(ctx context.Context, run func(context.Context, ResticLink) error) error {
-		return errors.Join(delta.Serve(ctx, run), context.Canceled)
-	}}
-	if _, err := c.host.EditCopies(t.Context(), c.guard(), []Copy{order}, interrupted); err == nil || string(c.recorded().Holds) != string(first.Wanted) {
-		t.Fatalf("the copy holds %s: %v", c.recorded().Holds, err)
+	c.interruptUpdate(func() {})
+	write(t, c.recorded().Dir+"/data.requeen-ahead.part.X/data/new", "of an earlier release", 0o600)
+	order := c.update()
+	if order.Transfer != (staging.Transfer{Files: 1, Bytes: 3}) {
+		t.Errorf("the transfer is %+v", order.Transfer)
 	}
-	order = c.update()
-	if left, _ := filepath.Glob(c.recorded().Dir + "/*"); len(left) != 1 {
+	if left, _ := filepath.Glob(c.recorded().Dir + "/data*"); len(left) != 1 {
 		t.Errorf("the copy's directory has %q", left)
 	}
 	c.adopt(order, c.r.ID)
@@ -134,13 +150,12 @@ func TestAHalfEditedCopyIsNotAdopted(t *testing.T) {
 	c := newCopyHost(t)
 	first := c.update()
 	write(t, c.path("from/base/new"), "new", 0o600)
-	c.must(os.Remove(c.path("from/link"))) // that edit comes first
-	base, outside := c.recorded().Transfer().Path+"/base", c.path("outside")
+	c.must(os.Remove(c.path("from/link")))
+	base, outside := c.recorded().Dir+"/data/base", c.path("outside")
 	c.must(errors.Join(os.Rename(base, outside), os.Symlink(outside, base)))
 
-	order, delta := c.order()
-	if _, err := c.host.EditCopies(t.Context(), c.guard(), []Copy{order}, delta); err == nil || c.recorded().Holds != nil || exists(outside+"/new") {
-		t.Fatalf("the copy holds %s: %v", c.recorded().Holds, err)
+	if c.interruptUpdate(func() {}); c.recorded().Holds != nil || exists(outside+"/new") {
+		t.Fatalf("a link was followed, or the copy holds %s", c.recorded().Holds)
 	}
 	c.adopt(first)
 	_, err := c.restore(c.whole())
@@ -173,12 +188,35 @@ func TestACopyFillsAMountPoint(t *testing.T) {
 
 func TestACopyNeedsRoom(t *testing.T) {
 	c := newCopyHost(t)
-	order, delta := c.order()
+	order := c.order()
 	order.Place.Bytes = 1 << 60
-	if _, err := c.host.EditCopies(t.Context(), c.guard(), []Copy{order}, delta); err == nil || !strings.Contains(err.Error(), "Free space there") {
+	if err := c.build(order); err == nil || !strings.Contains(err.Error(), "Free space there") {
 		t.Errorf("without room: %v", err)
 	}
-	if left, err := c.host.KeepCopies(t.Context(), c.guard(), nil); err != nil || len(left) > 0 || exists(c.path("state/ahead")) {
-		t.Errorf("left are %v: %v", left, err)
+	if err := c.host.KeepCopies(t.Context(), c.guard(), nil); err != nil || exists(c.path("state/ahead")) {
+		t.Errorf("copies are left: %v", err)
+	}
+}
+
+func TestACopyIsTakenFromABuildThatHangs(t *testing.T) {
+	c := newCopyHost(t)
+	var order *CopyUpdate
+	c.interruptUpdate(func() { order = c.update() })
+	c.adopt(order, c.r.ID)
+	c.restoresWithoutTransfer()
+	c.holds(".hidden", "base/1", "base/2", "link")
+}
+
+func TestACopyOfASingleFile(t *testing.T) {
+	c := newCopyHost(t)
+	c.update() // it was a directory at first
+	c.must(errors.Join(os.RemoveAll(c.path("from")), os.Remove(c.r.Place)))
+	c.r.File = true
+	write(t, c.path("from"), "the first text", 0o640)
+	c.update()
+	write(t, c.path("from"), "the last", 0o640)
+	c.adopt(c.update(), c.r.ID)
+	if c.restoresWithoutTransfer(); read(t, c.r.Place) != "the last" {
+		t.Errorf("the file has %q", read(t, c.r.Place))
 	}
 }

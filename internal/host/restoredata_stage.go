@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/helper/staging"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // Tree is the files of a snapshot, from which the helper can restore only those that the host lacks.
@@ -34,25 +35,30 @@ func (h *Host) buildTree(ctx context.Context, r DataRestore, attempt string) err
 		return err
 	}
 	tree := r.Snapshot.Tree
+	q := staging.Request{Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder, Copies: tree.Copies, IsLast: !r.OnlyStage}
+	_, err = h.runBuild(ctx, h.restoreCommand(r, "build", attempt, helper, digit(!tree.Copies), digit(r.OnlyStage)), q, tree)
+	return err
+}
+
+// runBuild has the helper that a command starts carry out a request, after the command's own input.
+func (h *Host) runBuild(ctx context.Context, c ssh.Command, q staging.Request, tree *Tree) (staging.Transfer, error) {
 	stdin, requests := io.Pipe()
 	answers, stdout := io.Pipe()
-	c := h.restoreCommand(r, "build", attempt, helper, digit(!tree.Copies), digit(r.OnlyStage))
-	c.Stdin, c.Stdout = stdin, stdout
+	c.Stdin, c.Stdout = io.MultiReader(cmp.Or(c.Stdin, io.MultiReader()), stdin), stdout
 	ended := make(chan error, 1)
 	go func() {
 		ended <- h.refused(h.Run(ctx, c))
 		_, _ = stdin.Close(), stdout.Close()
 	}()
-	q := staging.Request{Folder: r.Snapshot.Folder, Version: r.Snapshot.ID + "/" + r.Snapshot.Folder, Copies: tree.Copies, IsLast: !r.OnlyStage}
-	err = staging.Build(ctx, q, tree.Source, answers, requests, tree.Progress)
+	transfer, err := staging.Build(ctx, q, tree.Source, answers, requests, tree.Progress)
 	_ = requests.Close()
 	switch failure := <-ended; {
 	case err == nil || errors.Is(err, staging.ErrEnded):
-		return cmp.Or(failure, err)
+		err = cmp.Or(failure, err)
 	case errors.As(err, new(*staging.NoRoomError)):
-		return h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.roomRemedy(ctx))
+		err = h.Fail(ErrNoRoom, diag.NoRoom, err.Error(), h.roomRemedy(ctx))
 	}
-	return err
+	return transfer, err
 }
 
 // fetchData fills the directory of an attempt. restic is the quicker for an empty one. Where it fails, as it does on

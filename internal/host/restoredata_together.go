@@ -120,24 +120,23 @@ func (h *Host) fill(ctx context.Context, r DataRestore, q fill.Request) ([]fill.
 }
 
 func askFill[T fill.Place | fill.Copy](ctx context.Context, h *Host, g Guard, q fill.Request) (passed []T, err error) {
-	helper, err := h.EnsureHelper(ctx)
+	c, err := h.fillCommand(ctx, g, q)
 	if err != nil {
 		return nil, err
 	}
-	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
-	request, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	locks := "1"
-	if q.Act == fill.Fill {
-		locks = "0"
-	}
-	out, err := h.Output(ctx, ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
-		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, locks}})
+	out, err := h.Output(ctx, c)
 	if err != nil {
 		return nil, h.refused(err)
 	}
 	err = json.Unmarshal([]byte(words.LastLine(out)), &passed)
 	return passed, err
+}
+
+func (h *Host) fillCommand(ctx context.Context, g Guard, q fill.Request) (ssh.Command, error) {
+	helper, err := h.EnsureHelper(ctx)
+	q.Dir, q.Cluster = h.pool.stateDir(), g.Cluster
+	request, _ := json.Marshal(q) // of texts and numbers
+	locks := q.Act != fill.Fill && q.Act != fill.BuildCopy
+	return ssh.Command{Script: scripts.Fill, Stdin: bytes.NewReader(request), Root: true,
+		Args: []string{q.Dir, g.Cluster, strconv.FormatUint(g.Token, 10), g.MachineID, helper, digit(locks)}}, err
 }

@@ -4,6 +4,4 @@
 //
 // A write through mmap changes a file's times only where its page was clean. So files are flushed after their state
 // is noted and before they are read, and the next backup reads every file again that has changed during this one.
-//
-// An Edit is the other direction: it brings a restored copy, which nobody uses, to the state of a later backup.
 package changes

@@ -1,7 +1,6 @@
 package fill
 
 import (
-	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -18,8 +17,7 @@ func (s Copies) Adopt(orders []Copy) (adopted []Copy, err error) {
 	for _, c := range orders {
 		recorded := s.read(c.Key)
 		hasOtherRestore := slices.ContainsFunc(others[c.Place.Path], func(id string) bool { return id != c.Place.ID })
-		isWanted := recorded.Holds != nil && bytes.Equal(recorded.Holds, c.Wanted)
-		if isWanted && !hasOtherRestore && s.adopt(recorded.Transfer().Path, c) {
+		if recorded.holds(c.Wanted) && !hasOtherRestore && s.adopt(recorded.data(), c) {
 			adopted, places = append(adopted, Copy{Key: c.Key, Place: c.Place}), append(places, c.Place)
 		}
 		err = errors.Join(err, s.remove(recorded))

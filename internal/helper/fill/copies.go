@@ -6,21 +6,24 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 )
 
 // A move copies its data ahead. Each copy lies in a directory of root's, on the mount of its place, so that a rename
-// can take it there. A transfer goes beside the copy, which stays valid until the transfer is whole.
+// can take it there. That directory is a stage of package staging.
 
 // Copies are those that a host keeps for one cluster.
 type Copies struct {
@@ -32,17 +35,16 @@ type Copies struct {
 type Copy struct {
 	Key string // stands for its place, and is a file name
 	Dir string
-	// Holds identifies its content. It is nil while it has none, or is being edited.
+	// Holds identifies its content. It is nil while it has none, or is being built.
 	Holds []byte
+	// Attempt is the only one that may build it.
+	Attempt string `json:",omitempty"`
 
 	// The rest is in no record.
 
-	Place Place         `json:",omitzero"`  // its Bytes are those of the transfer, and its Folder is where that has the copy
-	Edit  *changes.Edit `json:",omitempty"` // turns what it holds into Wanted
-	// Wanted is what it holds after the edit.
+	Place Place `json:",omitzero"`
+	// Wanted is what it holds after the build.
 	Wanted []byte `json:",omitempty"`
-	// Stage is the Dir of the copy beside which its transfer is unpacked.
-	Stage string `json:",omitempty"`
 	// Replaces lets it be adopted for a place that holds something.
 	Replaces bool `json:",omitempty"`
 }
@@ -52,19 +54,18 @@ const CopiesDir = "ahead"
 
 const (
 	ownPrefix    = ".requeen-" // restore_inside.sh takes no such entry for data
-	dataName     = "data"
+	dataName     = staging.TreeName
 	recordSuffix = ".json"
 )
 
-// Transfer returns the restore as which restore_data.sh unpacks a transfer beside the copy.
-func (c Copy) Transfer() Place { return Place{ID: CopiesDir, Path: filepath.Join(c.Dir, dataName)} }
+func (c Copy) data() string { return filepath.Join(c.Dir, dataName) }
 
 func (s Copies) recordsDir() string { return filepath.Join(s.Dir, CopiesDir, s.Cluster) }
 
 func (s Copies) recordFile(c Copy) string { return filepath.Join(s.recordsDir(), c.Key+recordSuffix) }
 
 func (s Copies) write(c Copy) error {
-	text, _ := json.Marshal(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds}) // of texts and bytes
+	text, _ := json.Marshal(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt}) // of texts and bytes
 	if err := os.MkdirAll(s.recordsDir(), 0o700); err != nil {
 		return err
 	}
@@ -78,33 +79,22 @@ func (s Copies) read(key string) Copy {
 	if json.Unmarshal(text, &c) != nil || c.Key != key || !strings.HasSuffix(c.Dir, filepath.Join(CopiesDir, s.Cluster, key)) {
 		return Copy{Key: key}
 	}
-	if _, err := os.Lstat(c.Transfer().Path); err != nil {
+	if _, err := os.Lstat(c.data()); err != nil {
 		c.Holds = nil
 	}
 	return c
 }
 
-// List returns all copies.
-func (s Copies) List() (list []Copy) {
+// Keep removes all copies but some.
+func (s Copies) Keep(some []Copy) (err error) {
 	entries, _ := os.ReadDir(s.recordsDir())
 	for _, entry := range entries {
-		if key, is := strings.CutSuffix(entry.Name(), recordSuffix); is {
-			list = append(list, s.read(key))
+		key, isRecord := strings.CutSuffix(entry.Name(), recordSuffix)
+		if isRecord && !slices.ContainsFunc(some, func(c Copy) bool { return c.Key == key }) {
+			err = errors.Join(err, s.remove(s.read(key)))
 		}
 	}
-	return list
-}
-
-// Keep removes all copies but some, and returns those that are left.
-func (s Copies) Keep(some []Copy) ([]Copy, error) {
-	for _, c := range s.List() {
-		if !slices.ContainsFunc(some, func(o Copy) bool { return o.Key == c.Key }) {
-			if err := s.remove(c); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return s.List(), nil
+	return err
 }
 
 // remove also removes the directories around a copy that it leaves empty.
@@ -112,7 +102,7 @@ func (s Copies) remove(c Copy) error {
 	around := []string{s.recordsDir()}
 	if c.Holds = nil; c.Dir != "" {
 		// On a full disk the record can't be written, but it is valid only with the data under their name.
-		if err := os.Rename(c.Transfer().Path, c.Transfer().beside()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Rename(c.data(), c.data()+ownPrefix+CopiesDir); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		if err := os.RemoveAll(c.Dir); err != nil {
@@ -129,47 +119,44 @@ func (s Copies) remove(c Copy) error {
 	return nil
 }
 
-// Prepare makes the directories for the transfers of copies, one on each mount. It leaves out the copies that could
-// not be renamed into their places. A copy that is to be replaced is removed first.
+// Prepare hands the copies that don't hold what is wanted to an attempt; they hold nothing until Finish. It leaves out
+// those that could not be renamed into their places. Only a copy without data keeps the Bytes of its Place.
 func (s Copies) Prepare(attempt string, orders []Copy) (prepared []Copy, _ error) {
-	stages, needed := map[string]string{}, map[string]int64{}
+	needed := map[string]int64{}
 	for _, c := range orders {
-		c.Dir = s.directoryFor(c)
 		recorded := s.read(c.Key)
-		isEdited := c.Edit.Action != changes.Replace
-		isAsOrdered := recorded.Dir == c.Dir && bytes.Equal(recorded.Holds, c.Holds)
-		if !isEdited || !isAsOrdered {
-			if err := s.remove(recorded); err != nil {
-				return nil, err
-			}
-			c.Holds = nil
+		if recorded.holds(c.Wanted) {
+			prepared = append(prepared, recorded)
+			continue
 		}
-		if c.Dir == "" || isEdited && !isAsOrdered {
+		c.Dir, c.Attempt = s.directoryFor(c), attempt
+		if info, err := os.Lstat(c.data()); err == nil && recorded.Dir == c.Dir && info.IsDir() != c.Place.IsFile {
+			c.Place.Bytes = 0
+		} else if err := s.remove(recorded); err != nil {
+			return nil, err
+		}
+		if c.Dir == "" {
 			continue
 		}
 		if err := s.makeDirectory(c); err != nil {
 			return nil, err
 		}
-		if !isSameDevice(c.Dir, nearestPath(c.Place.Path)) { // a subvolume of btrfs lies between them
-			if err := s.remove(c); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		disk := filepath.Dir(c.Dir)
-		c.Stage, c.Edit = cmp.Or(stages[disk], c.Dir), nil
-		stages[disk], needed[disk], prepared = c.Stage, needed[disk]+c.Place.Bytes, append(prepared, c)
-	}
-	for disk, stage := range stages {
-		if free := changes.Free(disk); free < needed[disk] {
-			return nil, fmt.Errorf("%s has %s free, and the data need %s. Free space there", disk, words.DecimalSize(free), words.DecimalSize(needed[disk]))
-		}
-		if err := os.MkdirAll(filepath.Join(Copy{Dir: stage}.Transfer().part(attempt), dataName), 0o700); err != nil {
+		if isSameDevice(c.Dir, nearestPath(c.Place.Path)) { // else a subvolume of btrfs lies between them
+			needed[filepath.Dir(c.Dir)] += c.Place.Bytes
+			prepared = append(prepared, c)
+		} else if err := s.remove(c); err != nil {
 			return nil, err
+		}
+	}
+	for disk, size := range needed {
+		if free := changes.Free(disk); free < size {
+			return nil, fmt.Errorf("%s has %s free, and the data need %s. Free space there", disk, words.DecimalSize(free), words.DecimalSize(size))
 		}
 	}
 	return prepared, nil
 }
+
+func (c Copy) holds(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }
 
 // directoryFor returns where a copy belongs, "" for nowhere.
 func (s Copies) directoryFor(c Copy) string {
@@ -204,14 +191,12 @@ func isSameDevice(a, b string) bool {
 
 // makeDirectory records a copy's directory before it makes it, and removes what interrupted transfers have left there.
 func (s Copies) makeDirectory(c Copy) error {
-	if c.Holds == nil {
-		if err := s.write(c); err != nil {
-			return err
-		}
+	if err := s.write(c); err != nil {
+		return err
 	}
 	entries, _ := os.ReadDir(c.Dir)
 	for _, entry := range entries {
-		if entry.Name() != dataName {
+		if entry.Name() != dataName && entry.Name() != staging.ListingName {
 			if err := os.RemoveAll(filepath.Join(c.Dir, entry.Name())); err != nil {
 				return err
 			}
@@ -220,44 +205,45 @@ func (s Copies) makeDirectory(c Copy) error {
 	return os.MkdirAll(c.Dir, 0o700)
 }
 
-// Edit applies the edits of copies whose transfers are whole, and removes the transfers. A copy holds nothing from the
-// first change until it is synced.
-func (s Copies) Edit(attempt string, orders []Copy) (edited []Copy, err error) {
-	for _, c := range orders {
-		if failed := s.edit(attempt, c); failed != nil {
-			err = errors.Join(err, failed)
-			continue
-		}
-		edited = append(edited, Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted})
+// Build serves the build of a prepared copy, without the host's lock. The process has to end when it returns: only
+// that stops a build whose connection hangs, and frees the copy for the attempt that has taken it over.
+func (s Copies) Build(c Copy, in io.Reader, out io.Writer) error {
+	dir, err := syscall.Open(c.Dir, syscall.O_RDONLY, 0)
+	if err == nil {
+		err = errors.Join(syscall.Flock(dir, syscall.LOCK_EX), s.checkAttempt(c))
 	}
-	stages := lists.Set(lists.Map(orders, func(c Copy) string { return c.Stage }))
-	for _, stage := range stages {
-		err = errors.Join(err, os.RemoveAll(Copy{Dir: stage}.Transfer().part(attempt)))
+	if err == nil && !c.Place.IsFile {
+		err = os.MkdirAll(c.data(), 0o700)
 	}
-	if len(edited) == 0 {
-		return nil, err
-	}
-	if err := syncDisks(stages); err != nil {
-		return nil, err
-	}
-	for _, c := range edited {
-		err = errors.Join(err, s.write(c))
-	}
-	return edited, err
-}
-
-func (s Copies) edit(attempt string, c Copy) error {
-	if recorded := s.read(c.Key); recorded.Dir != c.Dir || !bytes.Equal(recorded.Holds, c.Holds) {
-		return fmt.Errorf("another run has changed the copy of %s", c.Place.Path)
-	}
-	root, err := os.OpenRoot(filepath.Dir(c.Dir))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = root.Close() }()
-	if err := s.write(Copy{Key: c.Key, Dir: c.Dir}); err != nil {
+	ended := make(chan error, 1)
+	go func() { ended <- staging.Serve(c.Dir, "", in, out) }()
+	for ; err == nil; err = s.checkAttempt(c) {
+		select {
+		case err := <-ended:
+			return err
+		case <-time.After(200 * time.Millisecond):
+		}
+	}
+	return err
+}
+
+func (s Copies) checkAttempt(c Copy) error {
+	if s.read(c.Key).Attempt != c.Attempt {
+		return fmt.Errorf("another run has changed the copy of %s", c.Place.Path)
+	}
+	return nil
+}
+
+// Finish syncs copies that were built, and records what they hold.
+func (s Copies) Finish(built []Copy) error {
+	if err := errors.Join(lists.Map(built, s.checkAttempt)...); err != nil {
 		return err
 	}
-	transfer := Copy{Dir: filepath.Base(c.Stage)}.Transfer().part(attempt)
-	return c.Edit.Apply(root, filepath.Join(c.Key, dataName), filepath.Join(transfer, dataName, c.Place.Folder))
+	if err := syncDisks(lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))); err != nil {
+		return err
+	}
+	return errors.Join(lists.Map(built, func(c Copy) error { return s.write(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) })...)
 }

@@ -16,10 +16,10 @@ const (
 	Lay   Act = "lay"
 	Fill  Act = "fill"
 
-	ListCopies    Act = "list-copies"
 	KeepCopies    Act = "keep-copies"
 	PrepareCopies Act = "prepare-copies"
-	EditCopies    Act = "edit-copies"
+	BuildCopy     Act = "build-copy" // the protocol of package staging follows the request
+	FinishCopies  Act = "finish-copies"
 	AdoptCopies   Act = "adopt-copies"
 )
 
@@ -54,14 +54,14 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 		passed, err = h.Lay(q.Attempt, q.Places, q.Whole)
 	case Fill:
 		passed, err = h.Fill(q.Places)
-	case ListCopies:
-		passed = copies.List()
 	case KeepCopies:
-		passed, err = copies.Keep(q.Copies)
+		err = copies.Keep(q.Copies)
 	case PrepareCopies:
 		passed, err = copies.Prepare(q.Attempt, q.Copies)
-	case EditCopies:
-		passed, err = copies.Edit(q.Attempt, q.Copies)
+	case BuildCopy:
+		return copies.Build(q.Copies[0], in, out)
+	case FinishCopies:
+		err = copies.Finish(q.Copies)
 	case AdoptCopies:
 		passed, err = copies.Adopt(q.Copies)
 	default:

@@ -18,8 +18,8 @@ import (
 	"github.com/requeen/requeen/internal/helper/changes"
 )
 
-// treeName is the tree's directory in the stage.
-const treeName = "data"
+// TreeName is the tree's directory in the stage.
+const TreeName = "data"
 
 // build brings the stage's tree to the state of a listing.
 type build struct {
@@ -38,6 +38,7 @@ type build struct {
 	reportedAt time.Time
 	claimed    map[uint64]bool // the inodes with several names that the tree has
 	lacks      map[ChunkID][]gap
+	transfer   Transfer
 }
 
 // batch is some files of one directory.
@@ -57,16 +58,18 @@ func (b *build) run() (err error) {
 		defer func() { _ = b.place.Close() }()
 	}
 	b.isLocal, b.claimed, b.lacks = changes.IsLocal(b.stagePath), map[uint64]bool{}, map[ChunkID][]gap{}
-	if b.listing = savedListing(b.stage, b.Version); b.listing == nil {
-		if b.listing, err = b.peer.listing(); err != nil {
-			return err
-		}
+	if b.listing, err = b.loadListing(); err != nil {
+		return err
 	}
 	if err := b.openTree(); err != nil {
 		return err
 	}
 	defer func() { _ = b.tree.Close() }()
-	for _, step := range []func() error{b.makeDirectories, b.makeFiles, b.linkFurtherNames, b.finishDirectories} {
+	steps := []func() error{b.makeDirectories, b.makeFiles, b.linkFurtherNames, b.finishDirectories}
+	if b.IsFile {
+		steps = []func() error{b.makeFiles}
+	}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -82,13 +85,17 @@ func (b *build) run() (err error) {
 
 // openTree opens the tree. restic unpacks it two levels deeper, so its leftover is moved up.
 func (b *build) openTree() (err error) {
-	folder := path.Join(treeName, b.Folder)
+	if b.IsFile {
+		b.tree, err = b.stage.OpenRoot(".")
+		return err
+	}
+	folder := path.Join(TreeName, b.Folder)
 	if left, _ := fs.ReadDir(b.stage.FS(), folder); len(left) == 1 && left[0].IsDir() && b.isResticFolder() {
 		const top = "top"
-		err = errors.Join(b.stage.RemoveAll(top), b.stage.Rename(path.Join(folder, left[0].Name()), top), b.stage.RemoveAll(treeName), b.stage.Rename(top, treeName))
+		err = errors.Join(b.stage.RemoveAll(top), b.stage.Rename(path.Join(folder, left[0].Name()), top), b.stage.RemoveAll(TreeName), b.stage.Rename(top, TreeName))
 	}
 	if err == nil {
-		b.tree, err = b.stage.OpenRoot(treeName)
+		b.tree, err = b.stage.OpenRoot(TreeName)
 	}
 	return err
 }

@@ -10,11 +10,13 @@ import (
 	"path"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -26,6 +28,11 @@ func (b *build) link(at site, f *File) (isDone bool, _ error) {
 		_ = unix.Linkat(at.live.fd, f.Name, at.staged.fd, f.Name, 0) // else the file is copied
 		st, err = at.staged.stat(f.Name)
 	}
+	if isPatchable := f.earlier != nil && b.markOf(&st) == f.earlier.Verified && isRegular(&st) && st.Nlink == 1; isPatchable {
+		// The flush stores this time before the first write, so the saved mark does not match after a power failure.
+		return false, at.staged.Chtimes(f.Name, time.Time{}, time.Now())
+	}
+	f.earlier = nil
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return false, nil
@@ -129,6 +136,7 @@ func (b *build) checkRoom(batches []batch) error {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		needed += max(size, 0)
+		b.transfer.Files++
 		return true, nil
 	})
 	needed += min(needed/4, mostSpare)
@@ -161,11 +169,13 @@ func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	var offset int64
+	present := f.earlierChunks()
 	err = staged.Truncate(f.size())
 	for _, c := range f.Chunks {
 		switch {
 		case err != nil:
 			return false, err
+		case present[offset] == c:
 		case offset >= before.Size && c.ID == zeros(), offset < before.Size && readChunk(staged, offset, c, buffer):
 			err = b.advance(c.Size)
 		case readChunk(live, offset, c, buffer):
@@ -173,6 +183,7 @@ func (b *build) copyChunks(at site, f *File) (isDone bool, err error) {
 		default:
 			b.mu.Lock()
 			b.lacks[c.ID] = append(b.lacks[c.ID], gap{at.path, f, offset})
+			b.transfer.Bytes += c.Size
 			b.mu.Unlock()
 		}
 		offset += c.Size
@@ -209,12 +220,13 @@ func (b *build) fetchChunks() error {
 	if err := b.peer.send(message{Lacks: slices.Collect(maps.Keys(b.lacks))}); err != nil {
 		return err
 	}
-	for content := []byte{}; len(b.lacks) > 0; {
-		if err := b.peer.from.Decode(&content); err != nil {
+	for compressed := []byte{}; len(b.lacks) > 0; {
+		if err := b.peer.from.Decode(&compressed); err != nil {
 			return err
 		}
+		content, err := archive.DecompressAll(compressed)
 		id := IDOf(content)
-		if b.lacks[id] == nil {
+		if err != nil || b.lacks[id] == nil {
 			return errors.New("a chunk has arrived with other bytes than were asked for")
 		}
 		for _, g := range b.lacks[id] {

@@ -2,11 +2,15 @@ package staging
 
 import (
 	"bufio"
+	"bytes"
 	"crypto/sha256"
 	"encoding/gob"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -18,6 +22,14 @@ type Directory struct {
 	Self  File
 	Files []File   // all entries but directories
 	Below []string // the names of the directories in it
+	// Subtree is zero where a file in or below the directory has hard links.
+	Subtree Subtree
+}
+
+// Subtree identifies the content of a directory, and counts the entries of the listing that have it.
+type Subtree struct {
+	ID          string
+	Directories int
 }
 
 // File is an entry as the backup has it.
@@ -35,6 +47,9 @@ type File struct {
 
 	// Verified is the state in which the stage's entry was found to be right.
 	Verified mark
+
+	// earlier is the entry as an earlier version had it, where that differs.
+	earlier *File
 }
 
 // Position is the place of a file in a listing.
@@ -76,8 +91,8 @@ func (b *build) markOf(st *unix.Stat_t) mark {
 	return m
 }
 
-// listingName is the file in the stage that has the listing of the last build, with its marks.
-const listingName = "listing"
+// ListingName is the file in the stage that has the listing of the last build, with its marks.
+const ListingName = "listing"
 
 // sendListing encodes one directory at a time, so that no buffer holds the whole listing.
 func sendListing(to *gob.Encoder, list []Directory) error {
@@ -97,26 +112,82 @@ func receiveListing(from *gob.Decoder) (list []Directory, err error) {
 	return list, err
 }
 
-// savedListing returns the listing of the last build, or nil if that was of another version or did not end.
-func savedListing(stage *os.Root, version string) []Directory {
-	f, err := stage.Open(listingName)
+// savedListing returns the listing of the last build that has ended, or nil.
+func savedListing(stage *os.Root) (list []Directory, version string) {
+	f, err := stage.Open(ListingName)
 	if err != nil {
-		return nil
+		return nil, ""
 	}
 	defer func() { _ = f.Close() }()
-	from, saved := gob.NewDecoder(bufio.NewReaderSize(f, bufferSize)), ""
-	if from.Decode(&saved) != nil || saved != version {
-		return nil
+	from := gob.NewDecoder(bufio.NewReaderSize(f, bufferSize))
+	if err = from.Decode(&version); err == nil {
+		list, err = receiveListing(from)
 	}
-	list, err := receiveListing(from)
 	if err != nil {
+		return nil, ""
+	}
+	return list, version
+}
+
+// loadListing returns the listing of the requested version. Unchanged directories and marks come from the last build.
+func (b *build) loadListing() ([]Directory, error) {
+	saved, version := savedListing(b.stage)
+	if saved != nil && version == b.Version {
+		return saved, nil
+	}
+	known, positions := map[string]Subtree{}, map[string]int{}
+	for i, d := range saved {
+		known[d.Path], positions[d.Path] = d.Subtree, i
+	}
+	if err := b.peer.send(message{NeedsListing: true, Known: known}); err != nil {
+		return nil, err
+	}
+	list, err := receiveListing(b.peer.from)
+	for i := 0; i < len(list); i++ {
+		d := list[i]
+		if at, isSaved := positions[d.Path]; d.Subtree.ID != "" && d.Subtree == known[d.Path] {
+			saved[at].Self = d.Self
+			i += copy(list[i:], saved[at:at+d.Subtree.Directories]) - 1
+		} else if isSaved {
+			inheritMarks(d.Files, saved[at].Files)
+		}
+	}
+	return list, err
+}
+
+// inheritMarks compares two versions of a directory's files, which are sorted by name.
+func inheritMarks(files, earlier []File) {
+	for i := range files {
+		f := &files[i]
+		at, isFound := slices.BinarySearchFunc(earlier, f.Name, func(e File, name string) int { return strings.Compare(e.Name, name) })
+		if isFound && f.FirstName == nil && f.equals(&earlier[at]) {
+			f.Verified = earlier[at].Verified
+		} else if isFound {
+			f.earlier = &earlier[at]
+		}
+	}
+}
+
+func (f *File) equals(o *File) bool {
+	hasSameStatus := f.Mode == o.Mode && f.UID == o.UID && f.GID == o.GID && f.Modified.Equal(o.Modified)
+	hasSameContent := f.Target == o.Target && f.Device == o.Device && slices.Equal(f.Chunks, o.Chunks)
+	return hasSameStatus && hasSameContent && maps.EqualFunc(f.Attributes, o.Attributes, bytes.Equal)
+}
+
+// earlierChunks returns the chunks that the stage's file is known to have, by their offsets.
+func (f *File) earlierChunks() map[int64]Chunk {
+	if f.earlier == nil {
 		return nil
 	}
-	return list
+	chunks, offset := map[int64]Chunk{}, int64(0)
+	for _, c := range f.earlier.Chunks {
+		chunks[offset], offset = c, offset+c.Size
+	}
+	return chunks
 }
 
 func saveListing(stage *os.Root, version string, list []Directory) error {
-	f, err := stage.Create(listingName)
+	f, err := stage.Create(ListingName)
 	if err != nil {
 		return err
 	}

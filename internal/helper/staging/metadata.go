@@ -47,7 +47,7 @@ func (b *build) setMetadata(dir directory, name string, f *File) error {
 	if err == nil && (st.Uid != f.UID || st.Gid != f.GID) { // first, since it takes away the setuid bit and the capabilities
 		err = dir.Lchown(name, int(f.UID), int(f.GID))
 	}
-	if err == nil && (f.Mode.IsRegular() || f.Mode.IsDir()) {
+	if err == nil && (f.Mode.IsRegular() || f.Mode.IsDir() || f.Mode.Type() == fs.ModeNamedPipe) {
 		var file *os.File
 		if file, err = dir.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0); err == nil {
 			err = errors.Join(changes.SetAttributes(file, f.Attributes), file.Close())

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/requeen/requeen/internal/repository/archive"
 )
 
 // Request asks for one build.
@@ -23,11 +25,17 @@ type Request struct {
 	Copies bool
 	// IsLast reports that the swap follows, so that no later build needs the listing.
 	IsLast bool
+	// IsFile reports that the tree is a single file, which the listing has as TreeName.
+	IsFile bool
 }
+
+// Transfer counts the files that a build has written, and the bytes that they lacked.
+type Transfer struct{ Files, Bytes int64 }
 
 // Source is a tree in a backup.
 type Source interface {
-	Listing(ctx context.Context) ([]Directory, error)
+	// Listing may leave a subtree that is known by its path blank, but for its top's Path, Self and Subtree.
+	Listing(ctx context.Context, known map[string]Subtree) ([]Directory, error)
 	// Fetch calls send with each of the chunks, in any order.
 	Fetch(ctx context.Context, ids []ChunkID, send func(content []byte) error) error
 }
@@ -41,9 +49,11 @@ func (e *NoRoomError) Error() string { return e.Text }
 type message struct {
 	Progress     int64 // the bytes that were compared or fetched
 	NeedsListing bool
+	Known        map[string]Subtree
 	Lacks        []ChunkID
 
 	IsLast    bool
+	Transfer  Transfer
 	Failure   string
 	LacksRoom bool
 }
@@ -58,12 +68,12 @@ const (
 var ErrEnded = errors.New("the helper has ended")
 
 // Build has the helper at the other end of a connection carry out a request.
-func Build(ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64)) error {
+func Build(ctx context.Context, q Request, source Source, answers io.Reader, requests io.Writer, progress func(bytes int64)) (none Transfer, _ error) {
 	in := bufio.NewReader(answers)
 	for line := ""; !strings.HasSuffix(line, greeting); {
 		var err error
 		if line, err = in.ReadString('\n'); err != nil {
-			return ErrEnded
+			return none, ErrEnded
 		}
 	}
 	// The helper reports its progress while it is sent chunks, and its failure ends the connection.
@@ -86,24 +96,24 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 	to := gob.NewEncoder(out)
 	for err := to.Encode(q); ; {
 		if isConnected := out.Flush() == nil; isConnected && err != nil {
-			return err
+			return none, err
 		}
 		switch m, isOpen := <-messages; {
 		case !isOpen:
-			return ErrEnded
+			return none, ErrEnded
 		case m.LacksRoom:
-			return &NoRoomError{m.Failure}
+			return none, &NoRoomError{m.Failure}
 		case m.Failure != "":
-			return errors.New(m.Failure)
+			return none, errors.New(m.Failure)
 		case m.IsLast:
-			return nil
+			return m.Transfer, nil
 		case m.NeedsListing:
 			var list []Directory
-			if list, err = source.Listing(ctx); err == nil {
+			if list, err = source.Listing(ctx, m.Known); err == nil {
 				err = sendListing(to, list)
 			}
 		default:
-			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(content) })
+			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(archive.CompressAll(content)) })
 		}
 	}
 }
@@ -121,13 +131,6 @@ func (p *peer) send(m message) error {
 	return p.to.Encode(m)
 }
 
-func (p *peer) listing() ([]Directory, error) {
-	if err := p.send(message{NeedsListing: true}); err != nil {
-		return nil, err
-	}
-	return receiveListing(p.from)
-}
-
 // Serve is "host-helper stage": the host's side of Build. It builds the tree as "data" in the directory stage.
 func Serve(stage, place string, in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprint(out, greeting); err != nil {
@@ -139,7 +142,7 @@ func Serve(stage, place string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	err := b.run()
-	last := message{IsLast: true}
+	last := message{IsLast: true, Transfer: b.transfer}
 	if err != nil {
 		last.Failure = err.Error()
 		last.LacksRoom = errors.As(err, new(*NoRoomError)) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)

@@ -1,5 +1,5 @@
 # Runs one stage of the helper's restore into empty places. Arguments: DIR CLUSTER TOKEN MACHINE HELPER LOCKS.
-# With LOCKS 0 the caller holds the host's lock.
+# With LOCKS 0 the caller holds the host's lock, or the act needs none.
 dir=$1
 [ "$6" = 0 ] || lock_host
 guard_machine "$4"

@@ -51,6 +51,19 @@ func (n node) fields() (f nodeFields) {
 	return f
 }
 
+// linkedID is the same for all names of a file, and zero for what has one name.
+func (f nodeFields) linkedID() changes.FileID {
+	if f.Type != nodeTypes[0] || f.Links <= 1 {
+		return changes.FileID{}
+	}
+	return changes.FileID{Device: f.DeviceID, Inode: f.Inode}
+}
+
+func (f nodeFields) blobs() (ids []string) {
+	_ = json.Unmarshal(f.Content, &ids) // a directory has none
+	return ids
+}
+
 // with returns the node with one field replaced, nil for nil.
 func (n node) with(field string, value json.RawMessage) node {
 	var all map[string]json.RawMessage
@@ -99,26 +112,14 @@ func folderNode(name string) node {
 type directory map[string]node
 
 func parseDirectory(text []byte) (directory, error) {
-	nodes, err := splitTree(text)
-	if err != nil {
-		return nil, err
-	}
-	return directoryOfNodes(nodes)
-}
-
-func splitTree(text []byte) ([]json.RawMessage, error) {
 	var tree struct {
 		Nodes []json.RawMessage `json:"nodes"`
 	}
 	if err := json.Unmarshal(text, &tree); err != nil {
 		return nil, fmt.Errorf("restic has stored a tree of an unknown form: %w", err)
 	}
-	return tree.Nodes, nil
-}
-
-func directoryOfNodes(nodes []json.RawMessage) (directory, error) {
 	d := directory{}
-	for _, n := range nodes {
+	for _, n := range tree.Nodes {
 		var f nodeFields
 		err := json.Unmarshal(n, &f)
 		if err == nil {

@@ -11,6 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/helper/staging"
@@ -19,15 +20,27 @@ import (
 
 // Tree is a source's directory in a snapshot, as a staging.Source.
 type Tree struct {
-	composer
+	*snapshotIndex
 	// Below is the path of the directory that is listed, "" for the source's top.
 	Below string
+	// IsFile reports that the source is a single file, and HasStream that a stream lies beside it.
+	IsFile, HasStream bool
 
-	snapshot, folder string
-	chunks           map[staging.ChunkID]chunkPlace
+	folder   string
+	isShared bool // other trees need the packs that were read
 
-	listing []staging.Directory
-	linked  map[changes.FileID]staging.Position
+	listing    []staging.Directory
+	known      map[string]staging.Subtree
+	linked     map[changes.FileID]staging.Position
+	lastLinked int // the length of the listing at the last file with hard links
+}
+
+// snapshotIndex is shared by the trees of one snapshot.
+type snapshotIndex struct {
+	mu sync.Mutex // for reading directories
+	composer
+	snapshot string
+	chunks   map[staging.ChunkID]chunkPlace
 }
 
 // chunkPlace is a place in less memory, since a tree keeps those of all chunks.
@@ -38,8 +51,8 @@ type chunkPlace struct {
 
 // Tree reads the index for the directory in a folder of a snapshot.
 func (r Repository) Tree(ctx context.Context, snapshot, folder string) (*Tree, error) {
-	t := &Tree{composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
-		snapshot: snapshot, folder: folder, chunks: map[staging.ChunkID]chunkPlace{}}
+	t := &Tree{folder: folder, snapshotIndex: &snapshotIndex{composer: composer{trees: trees{Repository: r, places: map[string]place{}}, tops: map[string]directory{}},
+		snapshot: snapshot, chunks: map[staging.ChunkID]chunkPlace{}}}
 	if err := t.readKey(ctx); err != nil {
 		return nil, err
 	}
@@ -65,17 +78,34 @@ func (t *Tree) placeOf(id staging.ChunkID) (place, error) {
 	return place{at.pack, indexBlob{name, "data", int64(at.offset), int64(at.length), int64(at.uncompressed)}}, nil
 }
 
-// Listing returns all directories. It reads no file's content.
-func (t *Tree) Listing(ctx context.Context) ([]staging.Directory, error) {
+// Sibling returns the tree in another folder of the snapshot, without reading the index again.
+func (t *Tree) Sibling(folder string) *Tree {
+	return &Tree{snapshotIndex: t.snapshotIndex, folder: folder, isShared: true}
+}
+
+// Top returns restic's record of the source's directory or file, nil where the folder has none.
+func (t *Tree) Top(ctx context.Context) ([]byte, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	folder, err := t.directoryOf(ctx, t.snapshot, t.folder)
-	if err != nil {
-		return nil, err
+	if t.HasStream {
+		delete(folder, StreamName)
 	}
-	top := slices.Collect(maps.Values(folder))
-	if len(top) != 1 || top[0].fields().Subtree == "" {
-		return nil, fmt.Errorf("the snapshot %.8s holds something else than one directory", t.snapshot)
+	if top := slices.Collect(maps.Values(folder)); len(top) == 1 && (top[0].fields().Subtree == "") == t.IsFile {
+		return top[0], err
 	}
-	self := top[0].fields()
+	return nil, err
+}
+
+// Listing returns all directories. It reads no file's content, and no subtree that is known.
+func (t *Tree) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
+	top, err := t.Top(ctx)
+	if top == nil {
+		return nil, cmp.Or(err, fmt.Errorf("the snapshot %.8s holds something else than one directory", t.snapshot))
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	self := node(top).fields()
 	for name := range strings.FieldsFuncSeq(t.Below, func(r rune) bool { return r == '/' }) {
 		content, err := t.directory(ctx, self.Subtree)
 		if err != nil {
@@ -85,19 +115,32 @@ func (t *Tree) Listing(ctx context.Context) ([]staging.Directory, error) {
 			return nil, fmt.Errorf("the snapshot %.8s has no directory %s", t.snapshot, t.Below)
 		}
 	}
-	t.linked = map[changes.FileID]staging.Position{}
-	defer func() { t.listing, t.linked, t.packs = nil, nil, nil }()
-	err = t.list(ctx, ".", self)
+	t.known, t.linked, t.lastLinked = known, map[changes.FileID]staging.Position{}, 0
+	defer func() { t.listing, t.known, t.linked = nil, nil, nil }()
+	if t.IsFile {
+		t.listing = []staging.Directory{{Path: "."}}
+		err = t.listFile(0, staging.TreeName, self)
+	} else {
+		err = t.list(ctx, ".", self)
+	}
+	if !t.isShared {
+		t.packs = nil
+	}
 	return t.listing, err
 }
 
 func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
+	index := len(t.listing)
+	t.listing = append(t.listing, staging.Directory{Path: dir, Self: stagedFile("", self)})
+	if known := t.known[dir]; known.ID == self.Subtree && known.Directories > 0 {
+		t.listing[index].Subtree = known
+		t.listing = append(t.listing, make([]staging.Directory, known.Directories-1)...)
+		return nil
+	}
 	content, err := t.directory(ctx, self.Subtree)
 	if err != nil {
 		return err
 	}
-	index := len(t.listing)
-	t.listing = append(t.listing, staging.Directory{Path: dir, Self: stagedFile("", self)})
 	for _, name := range slices.Sorted(maps.Keys(content)) {
 		n := content[name].fields()
 		_, isStorable := tarTypes[n.Type]
@@ -114,6 +157,9 @@ func (t *Tree) list(ctx context.Context, dir string, self nodeFields) error {
 			return err
 		}
 	}
+	if t.lastLinked <= index {
+		t.listing[index].Subtree = staging.Subtree{ID: self.Subtree, Directories: len(t.listing) - index}
+	}
 	return ctx.Err()
 }
 
@@ -125,6 +171,9 @@ func (t *Tree) listFile(index int, name string, n nodeFields) error {
 			return err
 		}
 		f.Chunks = append(f.Chunks, staging.Chunk{ID: chunkID(id), Size: at.size()})
+	}
+	if n.linkedID() != (changes.FileID{}) {
+		t.lastLinked = len(t.listing)
 	}
 	if first, isKnown := t.linked[n.linkedID()]; isKnown && slices.Equal(t.listing[first.Directory].Files[first.File].Chunks, f.Chunks) {
 		f.FirstName, f.Chunks = &first, nil

@@ -1,10 +1,12 @@
 package restic
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,19 +17,19 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/helper/staging"
 	"github.com/requeen/requeen/internal/repository/store/file"
 	"github.com/requeen/requeen/internal/repository/store/storetest"
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 
-// copied is a source, its repository, and a copy that deltas keep up with it.
+// copied is a source, its repository, and a copy that builds keep up with it.
 type copied struct {
 	*testing.T
 	repo      Repository
 	dir, live string
-	holds     []byte
-	read      int64 // by the last update's restic
+	listed    int // the files in the last listing that was sent
+	*Tree
 }
 
 func newCopied(t *testing.T) *copied {
@@ -38,7 +40,29 @@ func newCopied(t *testing.T) *copied {
 	c.repo = Repository{Store: file.Open(storetest.At(t, "file://"+dir+"/repo")), Prefix: "node/", Password: NewPassword()}
 	must(t, c.repo.Create(t.Context()))
 	must(t, os.MkdirAll(c.live, 0o755))
+	must(t, os.MkdirAll("copy/data", 0o700))
 	return c
+}
+
+func (c *copied) Listing(ctx context.Context, known map[string]staging.Subtree) ([]staging.Directory, error) {
+	list, err := c.Tree.Listing(ctx, known)
+	for _, d := range list {
+		c.listed += len(d.Files)
+	}
+	return list, err
+}
+
+func (c *copied) build(snapshot string) staging.Transfer {
+	var err error
+	c.Tree, err = c.repo.Tree(c.Context(), snapshot, "volume-a")
+	must(c.T, err)
+	here, there := net.Pipe()
+	defer func() { _ = here.Close() }()
+	go func() { _ = staging.Serve(c.dir+"/copy", "", there, there) }()
+	c.listed = 0
+	transfer, err := staging.Build(c.Context(), staging.Request{Version: snapshot}, c, here, here, func(int64) {})
+	must(c.T, err)
+	return transfer
 }
 
 func (c *copied) backUp() string {
@@ -49,35 +73,26 @@ func (c *copied) backUp() string {
 
 func (c *copied) restore(from Repository, snapshot, target string) {
 	must(c.T, os.RemoveAll(target))
-	_, err := from.Run(c.Context(), Access{Snapshots: []string{snapshot}, Reads: func(n int64) { c.read = n }},
+	_, err := from.Run(c.Context(), Access{Snapshots: []string{snapshot}},
 		Command{Args: []string{"restore", "--no-lock", snapshot, "--target=" + target}})
 	must(c.T, err)
 }
 
 // update brings the copy to a new backup, and compares it with a fresh restore of that.
-func (c *copied) update() Difference {
+func (c *copied) update() staging.Transfer {
 	c.Helper()
 	snapshot := c.backUp()
 	c.restore(c.repo, snapshot, "fresh")
 	before := storetest.Keys(c.T, c.repo.Store, "node/")
-	d := Difference{Folder: "volume-a", From: c.holds}
-	delta, err := c.repo.Delta(c.Context(), snapshot, []*Difference{&d})
-	must(c.T, err)
-	if c.holds = d.To; d.Edit != nil {
-		c.restore(delta.Repository, delta.ID, "delta")
-		root, err := os.OpenRoot(c.dir)
-		must(c.T, err)
-		must(c.T, d.Edit.Apply(root, "copy", "delta/volume-a"))
-		must(c.T, root.Close())
-	}
-	got, want := describeTree(c.T, "copy"), describeTree(c.T, "fresh/volume-a/_data")
+	d := c.build(snapshot)
+	got, want := describeTree(c.T, "copy/data"), describeTree(c.T, "fresh/volume-a/_data")
 	for _, line := range slices.Concat(got, want) {
 		if isInCopy := slices.Contains(got, line); isInCopy != slices.Contains(want, line) {
 			c.Errorf("in the copy %v, in a fresh restore %v: %s", isInCopy, !isInCopy, line)
 		}
 	}
 	if storetest.Keys(c.T, c.repo.Store, "node/") != before {
-		c.Error("the delta has changed the repository")
+		c.Error("the build has changed the repository")
 	}
 	return d
 }
@@ -159,7 +174,7 @@ func changeAtRandom(r *rand.Rand, top string) {
 	}
 }
 
-func TestAnEditedCopyEqualsAFreshRestore(t *testing.T) {
+func TestAnUpdatedCopyEqualsAFreshRestore(t *testing.T) {
 	seed.Report(t)
 	c, r := newCopied(t), rand.New(rand.NewPCG(uint64(seed.Value()), 46))
 	for _, count := range []int{400, 150, 30, 150} {
@@ -175,28 +190,30 @@ func TestOnlyChangesTravel(t *testing.T) {
 	large := make([]byte, 24<<20) // a chunk has at most 8 MiB
 	_, _ = rand.NewChaCha8([32]byte{}).Read(large)
 	must(t, os.WriteFile(c.live+"/table", large, 0o600))
-	shell(t, c.live, "mkdir a b; echo linked >a/x; ln a/x b/x; echo same >same")
+	shell(t, c.live, "mkdir -p a b still/below; touch still/1 still/below/2; echo linked >a/x; ln a/x b/x; echo same >same")
 	c.update()
-	if d := c.update(); d.Edit != nil {
-		t.Errorf("nothing has changed, and the edit is %+v", d.Edit)
+	if d := c.update(); d != (staging.Transfer{}) || c.listed != 4 {
+		t.Errorf("nothing has changed, and the transfer is %+v after a listing of %d files", d, c.listed)
 	}
 
 	shell(t, c.live, "mv b c") // a/x shows no change, and has to be linked anew
-	if d := c.update(); d.Files != 2 || c.read > 100<<10 {
-		t.Errorf("after a rename: %d files, and %d bytes were read", d.Files, c.read)
+	if d := c.update(); d != (staging.Transfer{}) {
+		t.Errorf("after a rename: %+v", d)
 	}
 
 	shell(t, c.live, "printf page | dd of=table conv=notrunc; chmod 640 table")
-	if d := c.update(); d.Files != 1 || d.Bytes > 8<<20 || c.read > 9<<20 {
-		t.Errorf("after a write into a large file: %d files of %d bytes, and %d were read", d.Files, d.Bytes, c.read)
+	if d := c.update(); d.Files != 1 || d.Bytes > 8<<20 {
+		t.Errorf("after a write into a large file: %+v", d)
 	}
 
 	shell(t, c.live, "truncate -s 20000000 table")
+	shell(t, "copy/data", "printf harm | dd of=table conv=notrunc; rm still/below/2")
 	c.update()
 
-	c.holds = node(c.holds).with("subtree", quoted(digest("pruned")))
-	if d := c.update(); d.Edit.Action != changes.Replace {
-		t.Errorf("a copy whose directories were pruned gets the action %d", d.Edit.Action)
+	must(t, os.RemoveAll("copy"))
+	shell(t, c.dir, "mkdir copy; mv fresh/volume-a/_data copy/data")
+	if d := c.update(); d.Bytes != 0 {
+		t.Errorf("for a copy that restic has made: %+v", d)
 	}
 }
 
@@ -211,10 +228,12 @@ func TestFilesBesideAStreamAreCopied(t *testing.T) {
 	alone, err := c.repo.Compose(t.Context(), &Composition{Folders: []Folder{{Name: "volume-a", Snapshot: stream.Snapshots[0], Holds: StreamName}}})
 	must(t, err)
 	for snapshot, hasFiles := range map[string]bool{both.Snapshots[0]: true, alone.Snapshots[0]: false} {
-		d := Difference{Folder: "volume-a", IsStream: true}
-		_, err := c.repo.Delta(t.Context(), snapshot, []*Difference{&d})
-		if must(t, err); (d.Edit != nil && string(d.Edit.Name) == "_data") != hasFiles || (d.To != nil) != hasFiles {
-			t.Errorf("the folder has files: %v, and the edit is %+v", hasFiles, d.Edit)
+		tree, err := c.repo.Tree(t.Context(), snapshot, "volume-a")
+		must(t, err)
+		tree.HasStream = true
+		top, err := tree.Top(t.Context())
+		if must(t, err); (node(top).fields().Name == "_data") != hasFiles || (top != nil) != hasFiles {
+			t.Errorf("the folder has files: %v, and its top is %s", hasFiles, top)
 		}
 	}
 	var archive strings.Builder
