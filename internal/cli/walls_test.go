@@ -73,7 +73,7 @@ var walls = map[string]struct {
 	"apply/progress":          {[]string{"apply/journal", "apply/ports", "plan"}, "how far a run has come, by its plan and its journal: it asks and changes nothing else"},
 	"apply/restoring":         {[]string{"plan", "internal/state"}, "which applications of a recovery may start before all data are back: pure"},
 	"internal/helper/fill":    {[]string{"internal/atomicfile", "internal/helper/changes", "internal/helper/staging", "internal/words"}, "puts restored data into empty places, on their host; it knows no container"},
-	"internal/helper/staging": {[]string{"internal/helper/changes", "internal/database", "internal/repository/archive", "internal/words"}, "builds a backup's tree beside its place, on their host; it writes to no file of the place"},
+	"internal/helper/staging": {[]string{"internal/helper/changes", "internal/database", "internal/words"}, "builds a backup's tree beside its place, on their host; it writes to no file of the place"},
 	"internal/helper/putback": {[]string{"internal/helper/changes", "internal/database", "internal/helper/fill", "internal/words"}, "moves single files into data that are in use, on their host; it follows no link there, and deletes nothing"},
 	"internal/helper/changes": {nil, "sets aside the files that change while restic reads, on their host; it knows no container"},
 	"internal/source": {[]string{"internal/imagetar", "internal/helper/changes", "internal/words", "apply/ports", "internal/diag", "internal/engine", "internal/host", "internal/host/ssh", "internal/repository", "internal/repository/archive", "internal/repository/restic", "internal/repository/wait", "internal/state", "internal/database"},

@@ -16,7 +16,6 @@ import (
 
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/helper/changes"
-	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -220,13 +219,12 @@ func (b *build) fetchChunks() error {
 	if err := b.peer.send(message{Lacks: slices.Collect(maps.Keys(b.lacks))}); err != nil {
 		return err
 	}
-	for compressed := []byte{}; len(b.lacks) > 0; {
-		if err := b.peer.from.Decode(&compressed); err != nil {
+	for content := []byte{}; len(b.lacks) > 0; {
+		if err := b.peer.from.Decode(&content); err != nil {
 			return err
 		}
-		content, err := archive.DecompressAll(compressed)
 		id := IDOf(content)
-		if err != nil || b.lacks[id] == nil {
+		if b.lacks[id] == nil {
 			return errors.New("a chunk has arrived with other bytes than were asked for")
 		}
 		for _, g := range b.lacks[id] {

@@ -2,6 +2,7 @@ package staging
 
 import (
 	"bufio"
+	"compress/flate"
 	"context"
 	"encoding/gob"
 	"errors"
@@ -11,8 +12,6 @@ import (
 	"sync"
 	"syscall"
 	"time"
-
-	"github.com/requeen/requeen/internal/repository/archive"
 )
 
 // Request asks for one build.
@@ -93,9 +92,10 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 		}
 	}()
 	out := bufio.NewWriterSize(requests, bufferSize)
-	to := gob.NewEncoder(out)
+	compressor, _ := flate.NewWriter(out, flate.BestSpeed) // the level is valid
+	to := gob.NewEncoder(compressor)
 	for err := to.Encode(q); ; {
-		if isConnected := out.Flush() == nil; isConnected && err != nil {
+		if isConnected := compressor.Flush() == nil && out.Flush() == nil; isConnected && err != nil {
 			return none, err
 		}
 		switch m, isOpen := <-messages; {
@@ -113,7 +113,7 @@ func Build(ctx context.Context, q Request, source Source, answers io.Reader, req
 				err = sendListing(to, list)
 			}
 		default:
-			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(archive.CompressAll(content)) })
+			err = source.Fetch(ctx, m.Lacks, func(content []byte) error { return to.Encode(content) })
 		}
 	}
 }
@@ -136,7 +136,7 @@ func Serve(stage, place string, in io.Reader, out io.Writer) error {
 	if _, err := fmt.Fprint(out, greeting); err != nil {
 		return err
 	}
-	p := &peer{from: gob.NewDecoder(bufio.NewReaderSize(in, bufferSize)), to: gob.NewEncoder(out)}
+	p := &peer{from: gob.NewDecoder(flate.NewReader(bufio.NewReaderSize(in, bufferSize))), to: gob.NewEncoder(out)}
 	b := &build{peer: p, stagePath: stage, placePath: place, reportedAt: time.Now()}
 	if err := p.from.Decode(&b.Request); err != nil {
 		return err
