@@ -144,7 +144,7 @@ func waitStopped(ctx context.Context, t *task) (string, error) {
 		}
 		return true, nil
 	})
-	return t.step.Node + "'s engine was stopped by its own unit", err
+	return t.routine.Mark(t.step.Node + "'s engine was stopped by its own unit"), err
 }
 
 // archiveKind waits for the copy that the host's run makes while the engine is
@@ -168,9 +168,9 @@ func waitCopied(ctx context.Context, t *task) (string, error) {
 		return false, nil
 	})
 	if t.step.Live {
-		return "the copy is whole, and the engine runs on", err
+		return t.routine.Mark("the copy is whole, and the engine runs on"), err
 	}
-	return "the copy is whole and the engine was down all the while", err
+	return t.routine.Mark("the copy is whole and the engine was down all the while"), err
 }
 
 // copied tells that the copy is whole and was made of a stopped engine's files.

@@ -45,7 +45,7 @@ func probeBack(ctx context.Context, t *task) (done bool, seen string, err error)
 }
 
 func waitStarted(ctx context.Context, t *task) (string, error) {
-	seen := t.step.Node + "'s engine was started by its own unit"
+	seen := t.routine.Mark(t.step.Node + "'s engine was started by its own unit")
 	began := t.Clock.Now()
 	err := t.poll(ctx, t.step.Node+" is back", func(ctx context.Context) (bool, error) {
 		st, found, err := t.lookRun(ctx)

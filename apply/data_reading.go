@@ -18,7 +18,7 @@ import (
 
 // archiveDataKind reads the sources and stores them.
 var archiveDataKind = kind{guard: guardData, act: archiveData, wait: func(_ context.Context, t *task) (string, error) {
-	return dataSeen(t.journal.Data[t.step.ID]), nil
+	return t.routine.Mark(dataSeen(t.journal.Data[t.step.ID])), nil
 }}
 
 // archiveData reads every source that the journal does not hold yet: those of one node

@@ -45,7 +45,7 @@ func (t *task) operation(node string) Operation {
 	op := Operation{ID: r.ID, Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Node: node, Token: t.highestLock(),
 		Source: r.Node, Address: r.Address, ListenAddr: r.ListenAddr, DataPathAddr: r.DataPathAddr, Autolock: r.Autolock,
 		Repository: r.Repository, Backup: r.Backup, RaftIDs: r.RaftIDs, TermAbove: r.TermAbove,
-		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.req.ToolVersion}
+		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.req.ToolVersion, Routine: t.routine}
 	op.Serves = r.Backup != "" && t.seen.Swarm != nil
 	op.ReplacesLocked = op.Serves && t.seen.Swarm.Autolock
 	op.Withheld = t.withheld()
@@ -266,7 +266,7 @@ func prepareDirectory(ctx context.Context, t *task) error {
 		})
 	})
 	if err == nil {
-		t.note(t.step, "%s", seen)
+		t.runner.emit(Event{Type: Note, Step: t.step.ID, Kind: string(t.step.Kind), Node: t.step.Node, Text: seen, Routine: t.routine})
 	}
 	err = t.acted(ctx, "Preparing the swarm directory", err)
 	var run *RunError
@@ -326,9 +326,9 @@ func waitForced(ctx context.Context, t *task) (string, error) {
 		seen += ", has sealed its node key again"
 	}
 	if !compared {
-		return seen + "; what it holds was not compared, since the source is not at hand any more", nil
+		return t.routine.Mark(seen) + "; what it holds was not compared, since the source is not at hand any more", nil
 	}
-	return seen + ", and holds all that it was made from", nil
+	return t.routine.Mark(seen + ", and holds all that it was made from"), nil
 }
 
 // retainVolumes keeps the anonymous volumes of the containers that the plan says

@@ -179,7 +179,7 @@ func lastUp(p *plan.Plan) (last int) {
 // brings engines up.
 func waitLeader(ctx context.Context, t *task) (string, error) {
 	if t.plan.Recovery.Rung != plan.RungStart || t.step.ID != lastUp(t.plan) {
-		return t.step.Node + "'s engine is up", nil
+		return t.routine.Mark(t.step.Node + "'s engine is up"), nil
 	}
 	return t.pollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
 		for _, op := range t.operations() {

@@ -115,13 +115,13 @@ func waitRestored(_ context.Context, t *task) (string, error) {
 	case r.Kept:
 		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:
-		return "it was restored before" + aside, nil
+		return t.routine.Mark("it was restored before") + aside, nil
 	case len(t.journal.Complaints[t.step.ID]) > 0 && d.Dump == nil:
 		return "the readable files are in " + r.Place + aside, nil
 	case d.Dump != nil:
 		return d.Dump.Service + " has taken the dump" + aside, nil
 	}
-	return fmt.Sprintf("%d files are in %s%s", r.Files, r.Place, aside), nil
+	return t.routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
 }
 
 // asideWords names the data that were set aside. Files that equal the backup's may be missing there.

@@ -94,7 +94,7 @@ func (t *task) awaitWorker(ctx context.Context) error {
 // shape is what a port is told of the step.
 func (t *task) shape() Shape {
 	s := Shape{ID: t.shapeID(), Cluster: t.plan.Cluster, SwarmID: t.plan.SwarmID, Node: t.step.Node, Entry: t.entry(),
-		Token: t.highestLock(), Through: t.through(), Engines: t.engineNodes(), Service: t.step.Service,
+		Token: t.highestLock(), Through: t.through(), Engines: t.engineNodes(), Service: t.step.Service, Routine: t.routine,
 		Mark: fmt.Sprintf("%.12s-%d", digestHex(t.req.Digest), t.step.ID)}
 	s.Host = t.host(t.step.Node)
 	switch t.step.Kind {

@@ -46,7 +46,7 @@ func (t *task) autolocks() bool { return t.step.Settings.Autolock != nil && *t.s
 func (t *task) swarmHas(p Shaper, ctx context.Context, s Shape) (bool, string, error) {
 	has, err := p.SwarmHas(ctx, s)
 	if err != nil || !has || !t.autolocks() {
-		return has, "the swarm is as declared", err
+		return has, s.Routine.Mark("the swarm is as declared"), err
 	}
 	var hosts []state.Host
 	for _, h := range t.seen.Hosts {
@@ -90,7 +90,7 @@ func nodeHas(p Shaper, ctx context.Context, s Shape) (bool, string, error) {
 	case tasks > 0:
 		return false, fmt.Sprintf("tasks that have not ended there: %d", tasks), nil
 	}
-	return true, "it is as declared", nil
+	return true, s.Routine.Mark("it is as declared"), nil
 }
 
 func waitNode(ctx context.Context, t *task) (seen string, err error) {

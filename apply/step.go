@@ -121,6 +121,7 @@ type task struct {
 	*runner
 	step     plan.Step
 	sequence *progress.Sequence
+	routine  *ports.Routine
 	deadline time.Time
 	limit    time.Duration // that the deadline was set by, 0 for the step's own time
 	// watching: another run may be at work, so the task only looks.
@@ -151,7 +152,7 @@ type task struct {
 }
 
 func (r *runner) task(s plan.Step) *task {
-	return &task{runner: r, step: s, sequence: r.ByStep[s.ID], deadline: r.Clock.Now().Add(s.Timeout())}
+	return &task{runner: r, step: s, sequence: r.ByStep[s.ID], routine: new(ports.Routine), deadline: r.Clock.Now().Add(s.Timeout())}
 }
 
 // runStep runs one step, or tells that it is done already.
@@ -351,6 +352,7 @@ func (t *task) emit(e Event) {
 		e.Backup = t.sequence.ID
 	}
 	if e.Type == StepDone || e.Type == StepSkipped || e.Type == StepFailed {
+		e.Routine = t.routine
 		t.meters.reading.drop(t.step.ID)
 		t.meters.restoring.drop(t.step.ID)
 	}

@@ -162,7 +162,8 @@ func (t *task) lookRun(ctx context.Context) (state.HostRun, bool, error) {
 func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	return t.noteSeen(t.Hosts.Reachable(ctx, t.step.Node, t.step.NodeID))
+	ok, seen, err = t.Hosts.Reachable(ctx, t.step.Node, t.step.NodeID)
+	return t.noteSeen(ok, t.routine.Mark(seen), err)
 }
 
 // noteSeen passes an answer on, and keeps what it says is missing for the message of a timeout.

@@ -157,7 +157,7 @@ func (w *World) seenRestores() (list []state.RestoreRecord) {
 func (p *Process) Withheld(_ context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	w := p.w
 	err = p.through("Withheld", d.Shape, false, func() error {
-		all, seen = true, "no task is left"
+		all, seen = true, d.Routine.Mark("no task is left")
 		for _, name := range d.Services {
 			if a := w.Apps[name]; a != nil && w.up(a) {
 				all, seen = false, "tasks of "+name+" have not ended"

@@ -167,7 +167,7 @@ func (p *Process) Prepare(_ context.Context, op ports.Operation, progress func(p
 		p.prepared[op.ID] = true
 		return nil
 	})
-	return op.Node + " is the sole member", err
+	return op.Routine.Mark(op.Node + " is the sole member"), err
 }
 
 // Swap puts a prepared directory in place, in two moves between which it can be cut.

@@ -43,6 +43,7 @@ type Event struct {
 	LeftOut map[string][]LeftOut `json:"left_out,omitempty"`
 	// Overall is set in the progress of a step that backs up, restores or copies data.
 	Overall *Overall `json:"overall,omitempty"`
+	Routine *Routine `json:"-"` // of text
 }
 
 // Overall is how far a run has come with all the data that it backs up, or with all that it restores, across steps

@@ -55,6 +55,7 @@ type Operation struct {
 	Withheld     Withheld          // of what is prepared: who waits for data
 	Saves        bool              // of what is made ready: something will be stored in the repository
 	ToolVersion  string
+	Routine      *Routine // of the step
 }
 
 // Hearing is what one node hears of managers that are taken for lost.

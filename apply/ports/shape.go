@@ -12,6 +12,7 @@ import (
 // Shape is one change of a cluster's shape, as a port is told of it. It holds no
 // secret: the port resolves tokens and keys itself.
 type Shape struct {
+	Routine *Routine // of the step
 	// ID names the plan's changes where one of them leaves its name in the swarm:
 	// YYYYMMDDThhmmssZ-<6 hex>, of the plan's own time and digest.
 	ID      string

@@ -260,7 +260,7 @@ func (w *World) Joined(ctx context.Context, op ports.Operation) (joined bool, se
 		}
 		return nil
 	})
-	return joined, seen, err
+	return joined, op.Routine.Mark(seen), err
 }
 
 // NotReady goes by the source's list of nodes: no worker is asked, of which there

@@ -200,9 +200,9 @@ func membersEver(ids []string) []string {
 }
 
 func preparedText(op ports.Operation, done raftdir.Prepared) string {
-	words := []string{fmt.Sprintf("%s is the sole member, at %s, in term %d", op.Node, op.Address, done.Report.Term)}
+	words := []string{op.Routine.Mark(fmt.Sprintf("%s is the sole member, at %s, in term %d", op.Node, op.Address, done.Report.Term))}
 	if done.TailKept > 0 {
-		words = append(words, fmt.Sprintf("what the disk had not marked committed is kept, entries: %d", done.TailKept))
+		words = append(words, op.Routine.Mark(fmt.Sprintf("what the disk had not marked committed is kept, entries: %d", done.TailKept)))
 	}
 	if done.Torn {
 		words = append(words, "a record that was never wholly written is left out")
@@ -217,7 +217,7 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 		words = append(words, "a demotion of it that was under way is undone")
 	}
 	if done.OldAddress != op.Address {
-		words = append(words, "its address was "+done.OldAddress)
+		words = append(words, op.Routine.Mark("its address was "+done.OldAddress))
 	}
 	if len(done.Withheld) > 0 {
 		words = append(words, "without tasks until their data are back: "+strings.Join(done.Withheld, ", "))
@@ -229,7 +229,7 @@ func preparedText(op ports.Operation, done raftdir.Prepared) string {
 	if len(done.Removed) == 1 {
 		others = "1 other is"
 	}
-	return strings.Join(append(words, others+" on the list of removed members"), "; ")
+	return strings.Join(append(words, op.Routine.Mark(others+" on the list of removed members")), "; ")
 }
 
 // stage sends a prepared directory to the host.

@@ -224,7 +224,7 @@ func (w *World) Leads(ctx context.Context, op ports.Operation) (leads bool, seen
 		}
 		if n := state.Leader(nodes); n != nil {
 			leads = n.ID == info.NodeID
-			seen = fmt.Sprintf("%s says that %s leads at %s", op.Node, n.Hostname, n.ManagerAddr)
+			seen = op.Routine.Mark(fmt.Sprintf("%s says that %s leads at %s", op.Node, n.Hostname, n.ManagerAddr))
 		}
 		return nil
 	})

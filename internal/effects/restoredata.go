@@ -82,7 +82,7 @@ func (w *World) Withhold(ctx context.Context, d ports.DataRestore) error {
 // beside them is asked who uses them.
 func (w *World) Withheld(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
 	err = w.asks(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		all, seen = true, "no task is left"
+		all, seen = true, d.Routine.Mark("no task is left")
 		for _, name := range d.Services {
 			v, err := c.ServiceScale(ctx, name)
 			switch {
@@ -150,7 +150,7 @@ func (w *World) Released(ctx context.Context, d ports.DataRestore) (all bool, se
 		case recorded:
 			seen = "the swarm's spec still has the restore as one that is not over"
 		default:
-			all, seen = true, "no service waits for its data any more"
+			all, seen = true, d.Routine.Mark("no service waits for its data any more")
 		}
 		return err
 	})

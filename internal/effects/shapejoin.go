@@ -164,7 +164,7 @@ func (w *World) NodeReady(ctx context.Context, s ports.Shape) (ready bool, seen 
 		return false, fmt.Sprintf("the swarm does not list %s as %s yet", s.Node, info.NodeID), nil
 	case s.Role == state.RoleWorker:
 		if ready, seen = inRole(n, s, state.RoleWorker); ready {
-			ready, seen = n.Ready(), fmt.Sprintf("the swarm sees %s as %s", s.Node, n.Status)
+			ready, seen = n.Ready(), s.Routine.Mark(fmt.Sprintf("the swarm sees %s as %s", s.Node, n.Status))
 		}
 		return ready, seen, nil
 	}

@@ -83,7 +83,7 @@ func hasRole(s ports.Shape, account func() (state.Engine, error), list func() ([
 func inRole(n *state.SwarmNode, s ports.Shape, role string) (bool, string) {
 	switch {
 	case role == state.RoleManager && n.Role == role && n.Manages():
-		return true, "the swarm sees " + called(s) + " as a reachable manager"
+		return true, s.Routine.Mark("the swarm sees " + called(s) + " as a reachable manager")
 	case role == state.RoleManager && n.Votes():
 		return false, fmt.Sprintf("the swarm sees %s as %s, its manager as %s", called(s), n.Status, n.Reachability)
 	case role == state.RoleWorker && n.Role == role && !n.Votes():

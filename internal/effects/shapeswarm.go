@@ -81,7 +81,7 @@ func (w *World) Sealed(ctx context.Context, s ports.Shape, hosts []state.Host) (
 			sealed++
 		}
 	}
-	return true, fmt.Sprintf("the swarm is as declared; node keys sealed with its unlock key: %d", sealed), nil
+	return true, s.Routine.Mark("the swarm is as declared") + fmt.Sprintf("; node keys sealed with its unlock key: %d", sealed), nil
 }
 
 // ForceService updates a service with force, once for a mark.

@@ -186,7 +186,7 @@ func (w *World) Resealed(ctx context.Context, ops []ports.Operation) (all bool, 
 			sealed++
 		}
 	}
-	return true, fmt.Sprintf("node keys sealed with the new key: %d", sealed), nil
+	return true, ops[0].Routine.Mark(fmt.Sprintf("node keys sealed with the new key: %d", sealed)), nil
 }
 
 // sealedWith tells whether a host is an active manager, and its node key sealed with

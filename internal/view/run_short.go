@@ -44,7 +44,7 @@ func (r *ShortRun) Event(e ports.Event) {
 	case e.Type == ports.StepDone || e.Type == ports.StepSkipped || e.Type == ports.StepFailed:
 		r.end(*step, e)
 	case e.Type == ports.Note && step.Kind == plan.Prepare:
-		r.write("    ", withoutRoutine(e.Text))
+		r.write("    ", withoutRoutine(e))
 	case e.Type == ports.Note && r.activity != "":
 		r.write("    ", e.Text)
 	default:
@@ -81,11 +81,11 @@ func (r *ShortRun) end(step plan.Step, e ports.Event) {
 	source := ""
 	if isSourceStep(step) {
 		source = sourceID(step) + ": "
-		r.isRestored[step.ID] = e.Type != ports.StepFailed && !e.Omitted && beginsWithRoutine(e.Text)
+		r.isRestored[step.ID] = e.Type != ports.StepFailed && !e.Omitted && beginsWithRoutine(e)
 		defer r.application(step)
 	}
 	r.run.erase()
-	switch text := withoutRoutine(e.Text); {
+	switch text := withoutRoutine(e); {
 	case e.Type == ports.StepFailed:
 		r.run.finish(e, source+r.run.Screen.paint(red, "failed"), 0)
 	case e.Omitted:

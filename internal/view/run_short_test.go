@@ -28,8 +28,12 @@ func runText(s view.Screen, p *plan.Plan, events ...ports.Event) string {
 
 func stepStarted(id int) ports.Event { return ports.Event{Type: ports.StepStarted, Step: id} }
 
-func stepDone(id int, text string) ports.Event {
-	return ports.Event{Type: ports.StepDone, Step: id, Text: text}
+func stepDone(id int, text string, routine ...string) ports.Event {
+	e := ports.Event{Type: ports.StepDone, Step: id, Text: text, Routine: new(ports.Routine)}
+	for _, clause := range routine {
+		e.Routine.Mark(clause)
+	}
+	return e
 }
 
 // volumesOfShop returns a plan that restores volumes of one application.
@@ -50,10 +54,11 @@ func TestShortRunOfAServerRecovery(t *testing.T) {
 	for _, step := range p.Steps {
 		events = append(events, stepStarted(step.ID))
 		if step.Kind == plan.Prepare {
-			events = append(events, ports.Event{Type: ports.Note, Step: step.ID, Text: "m1 is the sole member, at 10.0.0.1:2377, in term 1002; " +
-				"jobs that use the data, and run again before they are back: import; 0 others are on the list of removed members"})
+			r := new(ports.Routine)
+			events = append(events, ports.Event{Type: ports.Note, Step: step.ID, Routine: r, Text: r.Mark("m1 is the sole member") +
+				"; jobs that use the data, and run again before they are back: import; " + r.Mark("0 others are removed")})
 		}
-		events = append(events, stepDone(step.ID, outcomes[step.Kind]))
+		events = append(events, stepDone(step.ID, outcomes[step.Kind], outcomes[step.Kind]))
 	}
 	events = append(events, ports.Event{Type: ports.RunDone, Text: "all steps are done"})
 	text := runText(view.Screen{Width: 80}, p, events...)
@@ -76,7 +81,7 @@ func TestShortRunHidesNoTrouble(t *testing.T) {
 		"volume.b: not done: left out" + partly:                                           {Type: ports.StepSkipped, Step: 2, Omitted: true, Text: "left out"},
 		"volume.b: kept as it is; to replace it: x" + partly:                              stepDone(2, "kept as it is; to replace it: x"),
 		"volume.b: the readable files are in /b" + partly:                                 stepDone(2, "the readable files are in /b"),
-		"volume.b: the former files are in /c\n    shop: restored 2 volumes\n":            stepDone(2, "2 files are in /b; the former files are in /c"),
+		"volume.b: the former files are in /c\n    shop: restored 2 volumes\n":            stepDone(2, "2 files are in /b; the former files are in /c", "2 files are in /b"),
 		"    3 files are lost\n":                                                          {Type: ports.Note, Step: 2, Text: "3 files are lost"},
 	} {
 		text := runText(view.Screen{}, volumesOfShop("a", "b"), stepStarted(1), stepDone(1, ""), stepStarted(2), end)

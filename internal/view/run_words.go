@@ -2,10 +2,10 @@ package view
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -58,15 +58,8 @@ func activityOf(step plan.Step, node string) string {
 	return strings.Replace(cmp.Or(activities[step.Kind], step.Kind.Word()+" @"), "@", cmp.Or(words.Few(subjects, mostNames), node), 1)
 }
 
-// routine matches the clauses of outcomes that only confirm an activity, or describe the raft log. A clause that
-// is not listed is shown, so a new warning can't get lost.
-var routine = regexp.MustCompile(`^(|\d+ files are in .*|it was restored before|\d+ of \d+ read and stored: .*|the copy is whole.*` +
-	`|\S+ engine (is up|was \w+ by its own unit)|no task is left|no service waits for its data any more|(it|the swarm) is as declared` +
-	`|\S+ says that \S+ leads at .*|.* sees \S+ as (ready|a reachable manager)|node keys sealed with the new key: \d+` +
-	`|\S+ is the sole member.*|its address was \S+|what the disk had not marked committed is kept.*|.* on the list of removed members)$`)
-
-func withoutRoutine(text string) string {
-	return strings.Join(slices.DeleteFunc(strings.Split(text, "; "), routine.MatchString), "; ")
+func withoutRoutine(e ports.Event) string {
+	return strings.Join(slices.DeleteFunc(strings.Split(e.Text, "; "), e.Routine.Has), "; ")
 }
 
-func beginsWithRoutine(text string) bool { return routine.MatchString(strings.Split(text, "; ")[0]) }
+func beginsWithRoutine(e ports.Event) bool { return e.Routine.Has(strings.Split(e.Text, "; ")[0]) }
