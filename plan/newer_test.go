@@ -62,7 +62,7 @@ func TestARecoveryTakesEachApplicationFromItsNewestGoodBackup(t *testing.T) {
 		"a time between": {restore: "2h", want: nightly},
 		"by its ID":      {restore: heldData(5 * time.Hour).ID, want: nightly},
 		"no room":        {want: mixed, edit: func(b *twoBackups) { b.hourly.Data[0].Bytes = 1 << 50 }},
-		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Reason: state.UndoReason("x")} }},
+		"undo":           {want: nightly, edit: func(b *twoBackups) { b.hourly.Pinned = &state.Pin{Undoes: "x"} }},
 		"incomplete":     {want: nightly, passedOver: "no good copy of volume.shop", edit: func(b *twoBackups) { b.hourly.Data[0].Missing = true }},
 		"damaged":        {want: nightly, passedOver: "can't be opened", edit: func(b *twoBackups) { b.parts.Problem = &state.Problem{Text: "damaged"} }},
 		"unverified":     {want: nightly, passedOver: "never verified", edit: func(b *twoBackups) { b.hourly.Verified = "" }},
@@ -150,7 +150,7 @@ func TestARecoveryWarnsOfABackupFromBeforeARollback(t *testing.T) {
 	for age, want := range map[time.Duration]bool{time.Minute: true, 2 * time.Hour: false} {
 		cfg, st := emptyManagers()
 		b, undo := newTwoBackups(st), ofShop(withFound(st, age, "volume.shop m1"), state.KindQuick)
-		undo.Pinned, st.Parts = &state.Pin{Reason: state.UndoReason("x")}, []state.Parts{b.parts}
+		undo.Pinned, st.Parts = &state.Pin{Undoes: "x"}, []state.Parts{b.parts}
 		keep(st, undo, b.hourly, b.night)
 		if p := restoring(t, cfg, st, "", ""); warns(p, diag.OlderHoldsData, "A rollback of shop") != want {
 			t.Errorf("a rollback %s ago:\n%s", age, allWords(p))

@@ -126,7 +126,7 @@ func TestRollback(t *testing.T) {
 			r.Backups, in.State.Parts, in.Restore = append(r.Backups, newer), append(in.State.Parts, parts), "latest"
 		}
 	}
-	undo := withNewer(func(b *state.Backup) { b.Pinned = &state.Pin{Reason: state.UndoReason("r1")} })
+	undo := withNewer(func(b *state.Backup) { b.Pinned = &state.Pin{Undoes: "r1"} })
 	for name, c := range map[string]struct {
 		only, exclude string
 		edit          func(*plan.Input)

@@ -16,6 +16,8 @@ var (
 	ErrGuard = errors.New("guard refused")
 	// ErrUnpack is the ErrGuard of data that tar or restic could not unpack. The backup may be damaged.
 	ErrUnpack = fmt.Errorf("%w: the data can't be unpacked", ErrGuard)
+	// ErrNoSchedule is the ErrGuard of a command for a schedule that is not installed.
+	ErrNoSchedule = fmt.Errorf("%w", ErrGuard)
 	// ErrToken: the host has seen a higher run token.
 	ErrToken = errors.New("run token refused")
 	// ErrRunInFlight: another run of the cluster is under way on the host.
@@ -94,6 +96,7 @@ var refusals = map[int]struct {
 	remedy string
 }{
 	101: {ErrGuard, diag.PlanStale, ""},
+	120: {ErrNoSchedule, diag.PlanStale, ""},
 	102: {ErrToken, diag.RunTokenRefused, ""},
 	103: {ErrRunInFlight, diag.UnfinishedRun, "Wait until it is done; requeen plan shows how far it is."},
 	104: {ErrNoRoom, diag.NoRoom, ""},

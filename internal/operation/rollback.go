@@ -56,7 +56,7 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 		return noUndo(fmt.Errorf("backup %s lacks %s", made.ID, words.Few(lacking, 8)))
 	}
 	now := s.Now().UTC().Truncate(time.Second)
-	made.Pinned = &state.Pin{At: now, Until: now.Add(undoKept), Reason: state.UndoReason(p.Rollback.ID)}
+	made.Pinned = &state.Pin{At: now, Until: now.Add(undoKept), Undoes: p.Rollback.ID, Reason: "undoes the rollback " + p.Rollback.ID}
 	if err := s.pinWherever(ctx, made); err != nil {
 		return noUndo(err)
 	}
@@ -134,7 +134,7 @@ func (s *Session) undoBackup(r *plan.Rollback) *state.Backup {
 		return nil
 	}
 	for _, repo := range s.seen.Repositories {
-		if b := lists.Pointer(repo.Backups, func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.Reason == state.UndoReason(r.ID) }); b != nil {
+		if b := lists.Pointer(repo.Backups, func(b *state.Backup) bool { return b.IsUndo() && b.Pinned.UndoneRollback() == r.ID }); b != nil {
 			return b
 		}
 	}

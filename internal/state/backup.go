@@ -234,12 +234,6 @@ type Drill struct {
 // Whole reports whether the backup booted and held everything.
 func (d *Drill) Whole() bool { return d.Problem == "" && d.Untried == "" }
 
-// What each Doubt begins with, also in manifests.
-const (
-	drillDoubt = "in a drill on "
-	checkDoubt = "in a check on "
-)
-
 // Doubt is why a backup with this drill is suspect; it is for one with a Problem.
 func (d *Drill) Doubt() string {
 	if d.Damaged {
@@ -253,6 +247,7 @@ type Pin struct {
 	At     time.Time `json:"at"`               // when it was pinned, UTC
 	Reason string    `json:"reason,omitempty"` // why, in a few words
 	Until  time.Time `json:"until,omitzero"`   // when it ends by itself, UTC; absent for never
+	Undoes string    `json:"undoes,omitempty"` // the ID of the rollback that the backup undoes
 }
 
 // Signature is a manifest's.

@@ -18,9 +18,11 @@ type Proof struct {
 	Result      string    `json:"result"`
 	Reason      string    `json:"reason,omitempty"` // holds nothing of the application's data
 	// Certain marks a failure that the isolation can't have caused: a part is missing, or a database does not start.
-	Certain bool          `json:"certain,omitempty"`
-	Took    time.Duration `json:"took,omitempty"`  // until the application was back
-	Bytes   int64         `json:"bytes,omitempty"` // that were restored
+	Certain    bool          `json:"certain,omitempty"`
+	Took       time.Duration `json:"took,omitempty"`       // until the application was back
+	Bytes      int64         `json:"bytes,omitempty"`      // that were restored
+	Postponed  bool          `json:"postponed,omitempty"`  // see IsPostponed
+	Incomplete bool          `json:"incomplete,omitempty"` // see IsIncomplete
 	// Spent is the time that is charged to a schedule's budget. It is 0 for a drill by hand.
 	Spent time.Duration `json:"spent,omitempty"`
 	// Log holds the last lines of what failed. It is never stored.

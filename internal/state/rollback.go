@@ -1,7 +1,5 @@
 package state
 
-import "strings"
-
 // StoppedConstraint keeps a global service from every node after a rollback has stopped it. It stays until somebody
 // removes it.
 const StoppedConstraint = "node.id==io.requeen.stopped"
@@ -12,10 +10,7 @@ type RollbackRecord struct {
 	Parts []string `json:"parts"` // the -only and -exclude flags that ask for it
 }
 
-// UndoReason returns the reason of the pin on the backup that undoes a rollback.
-func UndoReason(rollback string) string { return "undoes the rollback " + rollback }
-
 // IsUndo reports whether a backup is pinned because it holds what a rollback has replaced.
 func (b *Backup) IsUndo() bool {
-	return b.Pinned != nil && strings.HasPrefix(b.Pinned.Reason, UndoReason(""))
+	return b.Pinned != nil && b.Pinned.UndoneRollback() != ""
 }

@@ -12,9 +12,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// Postponed is the reason of a drill for which others had left too little time. The application keeps its turn.
-const Postponed = "the day's time for drills was over"
-
 // shortestDrill is the time with less of which no drill begins.
 const shortestDrill = 15 * time.Second
 
@@ -25,6 +22,7 @@ type Turn struct {
 	Limit       time.Duration
 	Refusal     string // why it can't be judged within any day's budget; then nothing is started
 	Timeout     string // the reason to record if Limit ends it
+	Postpones   bool   // the application keeps its turn if Limit ends it
 }
 
 // NextTurn returns the application that a block's schedule drills now, within the budget of now's calendar day and
@@ -49,12 +47,12 @@ func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time) (
 	a := slices.MinFunc(waiting, func(a, b Application) int {
 		return cmp.Or(recordOf(all, a.Name).waitsSince().Compare(recordOf(all, b.Name).waitsSince()), cmp.Compare(a.Bytes, b.Bytes))
 	})
-	t := Turn{Application: a.Name, Bytes: a.Bytes, Limit: limit, Timeout: Postponed}
+	t := Turn{Application: a.Name, Bytes: a.Bytes, Limit: limit, Timeout: "the day's time for drills was over", Postpones: true}
 	switch {
 	case a.Bytes > budget.Gigabytes*1e9:
 		t.Refusal = fmt.Sprintf("its %s are more than gigabytes_per_day", words.DecimalSize(a.Bytes))
 	case timeLeft == budget.Time:
-		t.Timeout = "it needs more than the " + words.Span(limit) + " that time_per_day and the next backup leave"
+		t.Postpones, t.Timeout = false, "it needs more than the "+words.Span(limit)+" that time_per_day and the next backup leave"
 	case a.Bytes > bytesLeft || recordOf(all, a.Name).last.Spent > limit:
 		return Turn{}, false // it is the first tomorrow
 	}

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -71,11 +70,11 @@ const Lacks = "the backup lacks "
 
 func recordOf(all []state.Proof, application string) (r drillRecord) {
 	for _, p := range slices.Backward(all) {
-		if p.Application != application || p.Reason == Postponed {
+		if p.Application != application || p.IsPostponed() {
 			continue
 		}
 		r.failures = slices.DeleteFunc(r.failures, func(f state.Proof) bool {
-			return strings.HasPrefix(f.Reason, Lacks) && f.Backup != p.Backup && !p.Certain
+			return f.IsIncomplete() && f.Backup != p.Backup && !p.Certain
 		})
 		switch r.last = p; p.Result {
 		case state.Proved:

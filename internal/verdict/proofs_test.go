@@ -45,7 +45,7 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 
 func TestALackOfOneBackupIsNoLastingAlarm(t *testing.T) {
 	s, _, _ := shopAndBlog(t)
-	lack := state.Proof{Application: "shop", Backup: "a", At: s.now.Add(-time.Hour), Result: state.ProofFailed, Certain: true, Reason: verdict.Lacks + "volume.db"}
+	lack := state.Proof{Application: "shop", Backup: "a", At: s.now.Add(-time.Hour), Result: state.ProofFailed, Certain: true, Incomplete: true, Reason: "volume.db is missing"}
 	for backup, want := range map[string]int{"a": 1, "b": 0} {
 		r, _ := s.withProofs([]state.Proof{lack, {Application: "shop", Backup: backup, At: s.now, Result: state.NotJudged}})
 		if got := r.Alarms(s.cfg.Backups[0].Name); len(got) != want {
@@ -101,7 +101,7 @@ func playDrill(turn verdict.Turn, now time.Time) state.Proof {
 	case turn.Refusal != "":
 		p.Result, p.Spent, p.Bytes = state.NotJudged, 0, 0
 	case p.Application == "slow" || p.Spent > turn.Limit:
-		p.Result, p.Reason, p.Spent = state.NotJudged, turn.Timeout, turn.Limit
+		p.Result, p.Reason, p.Spent, p.Postponed = state.NotJudged, turn.Timeout, turn.Limit, turn.Postpones
 	case p.Application == "privileged":
 		p.Result = state.NotJudged
 	case p.Application == "broken":

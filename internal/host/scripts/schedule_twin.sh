@@ -6,7 +6,7 @@ dir=$1 name=$2 seconds=$3
 shift 3
 need systemctl mktemp
 base=$dir/schedules/$name
-[ -f "$base/files/command" ] || refuse 101 "the schedule is not installed here, or was installed by an older requeen"
+[ -f "$base/files/command" ] || refuse 120 "the schedule is not installed here, or was installed by an older requeen"
 text=$(systemctl cat "requeen-schedule-$name.service" 2>&1) || refuse 101 "systemd does not show the schedule's service: $text"
 work=$(mktemp -d "$base/twin.XXXXXXXX") || refuse 104 "nothing can be written in $base"
 twin=requeen-twin-${work##*.}.service # systemd reads a unit with a new name without a reload

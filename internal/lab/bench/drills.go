@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lab"
@@ -86,7 +85,7 @@ func (s *server) scheduledDrills(ctx context.Context) (spent []float64, err erro
 		return nil, err
 	}
 	for i, p := range proofs {
-		if wasPostponed := i == 0 && len(proofs) > 1 && strings.Contains(p.Reason, "time for drills"); wasPostponed {
+		if wasPostponed := i == 0 && len(proofs) > 1 && p.IsPostponed(); wasPostponed {
 			continue
 		}
 		if p.Result != state.Proved {
