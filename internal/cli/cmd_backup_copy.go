@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupCopyCommand(a *app) *cobra.Command {
-	var opts operation.CopyOptions
+	var opts backups.CopyOptions
 	cmd := &cobra.Command{
 		Use:   "copy -to REPOSITORY ID|latest",
 		Short: "Copy a backup to another repository",
@@ -27,7 +26,9 @@ copies backups there by itself.`,
 		Example:           "  requeen backup copy -to nas latest\n  requeen backup copy -from offsite -to-url file:///media/stick/backups 20260301T031000Z-0a1b2c",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.CopyBackup(cmd.Context(), opts, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.backups.CopyBackup(cmd.Context(), opts, args[0])
+		},
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)

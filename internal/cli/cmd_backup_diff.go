@@ -28,9 +28,9 @@ cluster.unlock_key.`,
 		ValidArgsFunction: completeCompared,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if source != "" {
-				return a.DiffFiles(cmd.Context(), args, source)
+				return a.backups.DiffFiles(cmd.Context(), args, source)
 			}
-			return a.DiffBackups(cmd.Context(), args)
+			return a.backups.DiffBackups(cmd.Context(), args)
 		},
 	}
 	cmd.Flags().StringVar(&source, "in", "", "compare the files of the volume or directory `SOURCE`")

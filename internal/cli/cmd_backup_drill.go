@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/drill"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupDrillCommand(a *app) *cobra.Command {
-	var opts operation.DrillOptions
+	opts := drill.Options{Report: a.notifier.ReportDrill}
 	cmd := &cobra.Command{
 		Use:   "drill [ID|latest]",
 		Short: "Test a backup by restoring it in isolation",
@@ -39,7 +38,7 @@ Exit status: 0 if everything was proved or there; 1 if not, or if the test could
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.DrillBackup(cmd.Context(), append(args, "latest")[0], opts)
+			return a.drill.DrillBackup(cmd.Context(), append(args, "latest")[0], opts)
 		},
 	}
 	a.repositoryFlags(cmd)

@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupDumpCommand(a *app) *cobra.Command {
-	var opts operation.DumpOptions
+	var opts backups.DumpOptions
 	cmd := &cobra.Command{
 		Use:   "dump ID|latest [DATABASE]",
 		Short: "Write a database of a backup to a file",
@@ -31,7 +30,7 @@ Exit status: 0 if the dump is complete; 1 if not.`,
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.DumpDatabase(cmd.Context(), opts, args[0], append(args, "")[1])
+			return a.backups.DumpDatabase(cmd.Context(), opts, args[0], append(args, "")[1])
 		},
 	}
 	a.repositoryFlags(cmd)

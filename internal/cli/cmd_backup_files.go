@@ -36,7 +36,7 @@ left out.`,
 		Args:              cobra.MinimumNArgs(2),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.GetFiles(cmd.Context(), args[0], args[1], args[2:], out)
+			return a.backups.GetFiles(cmd.Context(), args[0], args[1], args[2:], out)
 		},
 	}
 	a.repositoryFlags(cmd)

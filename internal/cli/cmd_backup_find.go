@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupFindCommand(a *app) *cobra.Command {
-	var opts operation.FindOptions
+	var opts backups.FindOptions
 	cmd := &cobra.Command{
 		Use:   "find NAME",
 		Short: "Find a file in all backups",
@@ -28,7 +27,7 @@ Exit status: 0 if something was found; 1 if nothing was, or if a backup could no
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Text = args[0]
-			return a.FindFiles(cmd.Context(), opts)
+			return a.backups.FindFiles(cmd.Context(), opts)
 		},
 	}
 	a.repositoryFlags(cmd)

@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/schema"
 )
 
 func newBackupGetCommand(a *app) *cobra.Command {
-	var opts operation.GetOptions
+	var opts backups.GetOptions
 	var config bool
 	var hosts []string
 	cmd := &cobra.Command{
@@ -53,7 +53,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 			if opts.Hosts, err = newHosts(hosts); err != nil {
 				return err
 			}
-			return a.GetConfig(cmd.Context(), opts, append(args, "latest")[0])
+			return a.backups.GetConfig(cmd.Context(), opts, append(args, "latest")[0])
 		},
 	}
 	a.repositoryFlags(cmd)
@@ -68,7 +68,7 @@ To restore the swarm itself: requeen plan -restore=latest`,
 	return cmd
 }
 
-func (a *app) checkGet(opts operation.GetOptions, config bool) error {
+func (a *app) checkGet(opts backups.GetOptions, config bool) error {
 	refuse := func(summary, detail, remedy string) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: summary, Detail: detail, Remedy: remedy}
 	}

@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupImportCommand(a *app) *cobra.Command {
-	var opts operation.ImportOptions
+	var opts backups.ImportOptions
 	cmd := &cobra.Command{
 		Use:   "import FILE|DIR|-",
 		Short: "Import a backup that was not made by requeen",
@@ -31,7 +30,9 @@ key, and writes it to imported.rq.hcl.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return nil, cobra.ShellCompDirectiveDefault
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return a.ImportBackup(cmd.Context(), opts, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.backups.ImportBackup(cmd.Context(), opts, args[0])
+		},
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)

@@ -13,7 +13,7 @@ volumes and directories in a backup, and its images. If a repository can't be re
 others are still listed, and the exit status is 1.`,
 		Example: "  requeen backup list\n  requeen backup list -repository offsite -json",
 		Args:    cobra.NoArgs,
-		RunE:    func(cmd *cobra.Command, _ []string) error { return a.ListBackups(cmd.Context(), verbose) },
+		RunE:    func(cmd *cobra.Command, _ []string) error { return a.backups.ListBackups(cmd.Context(), verbose) },
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)

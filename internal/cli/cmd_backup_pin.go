@@ -34,7 +34,7 @@ repository can't be reached.`,
 			if len(reason) > longestReason || strings.ContainsAny(reason, "\n\r") {
 				return diag.Diagnostic{Severity: diag.Error, Summary: "The reason is too long", Detail: fmt.Sprintf("It is one line of at most %d bytes.", longestReason), Remedy: "shorten -reason"}
 			}
-			return a.Pin(cmd.Context(), args[0], reason)
+			return a.backups.Pin(cmd.Context(), args[0], reason)
 		},
 	}
 	a.repositoryFlags(cmd)

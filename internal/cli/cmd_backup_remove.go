@@ -29,7 +29,7 @@ answer, or if a repository can't be reached.`,
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, id := range args {
-				if err := a.RemoveBackup(cmd.Context(), id, force); err != nil {
+				if err := a.backups.RemoveBackup(cmd.Context(), id, force); err != nil {
 					return err
 				}
 			}

@@ -3,13 +3,12 @@ package cli
 import (
 	"strings"
 
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupRowsCommand(a *app) *cobra.Command {
-	var opts operation.FindOptions
+	var opts backups.FindOptions
 	cmd := &cobra.Command{
 		Use:   "rows [TABLE]",
 		Short: "Show when a table lost its rows",
@@ -28,7 +27,7 @@ Exit status: 0 if the counts were read; 1 if no backup has the table, or a backu
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Text = strings.Join(args, "")
-			return a.ShowRows(cmd.Context(), opts)
+			return a.backups.ShowRows(cmd.Context(), opts)
 		},
 	}
 	a.repositoryFlags(cmd)

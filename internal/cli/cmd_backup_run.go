@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/schedule"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupRunCommand(a *app) *cobra.Command {
-	var opts operation.BackupRunOptions
+	var opts schedule.BackupRunOptions
 	cmd := &cobra.Command{
 		Use:     "run NAME",
 		Aliases: []string{"create"},
@@ -37,7 +36,7 @@ is suspect, or if copying it or deleting old ones failed.`,
 			if !cmd.Flags().Changed("wait") {
 				opts.Wait = -1
 			}
-			return a.RunBackup(cmd.Context(), opts)
+			return a.schedule.RunBackup(cmd.Context(), opts)
 		},
 	}
 	a.varFlags(cmd)

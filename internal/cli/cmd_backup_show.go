@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newBackupShowCommand(a *app) *cobra.Command {
-	var opts operation.ShowOptions
+	var opts backups.ShowOptions
 	cmd := &cobra.Command{
 		Use:   "show ID|latest",
 		Short: "Show what a backup contains",
@@ -23,7 +22,9 @@ Secret values are shown only with -reveal. Join tokens and keys are never shown.
 		Example:           "  requeen backup show latest\n  requeen backup show -reveal=db_password latest",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.ShowBackup(cmd.Context(), opts, args[0]) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.backups.ShowBackup(cmd.Context(), opts, args[0])
+		},
 	}
 	a.repositoryFlags(cmd)
 	a.jsonFlag(cmd)

@@ -14,7 +14,7 @@ can't be reached.`,
 		Example:           "  requeen backup unpin 20250310T030001Z-5f0c9a",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.Unpin(cmd.Context(), args[0]) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return a.backups.Unpin(cmd.Context(), args[0]) },
 	}
 	a.repositoryFlags(cmd)
 	return cmd

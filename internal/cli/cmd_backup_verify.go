@@ -39,7 +39,7 @@ A backup of an auto-locked swarm needs its unlock key: the one stored with it
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeLatest,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.VerifyBackup(cmd.Context(), args[0], level, on, readAll)
+			return a.backups.VerifyBackup(cmd.Context(), args[0], level, on, readAll)
 		},
 	}
 	a.repositoryFlags(cmd)

@@ -27,7 +27,9 @@ Exit status: 0, even if something stays; 1 after an error.`,
 		Example: `  requeen host cleanup
   requeen host cleanup m1 -auto-approve -json`,
 		ValidArgsFunction: cobra.NoFileCompletions,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.CleanHosts(cmd.Context(), args, withoutCopy) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.cleanup.CleanHosts(cmd.Context(), args, withoutCopy)
+		},
 	}
 	a.varFlags(cmd)
 	a.lockTimeoutFlag(cmd)

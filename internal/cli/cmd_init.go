@@ -153,10 +153,10 @@ func (a *app) adoptWithRepository(ctx context.Context, in adopt.Input, hasNewKey
 		return made
 	}
 	// A recovery looks for backups, which a new directory would not have.
-	if !in.ForRecovery && a.MakeRepository(ctx, made.Config, made.Config.Repositories[0]) {
+	if !in.ForRecovery && a.backups.MakeRepository(ctx, made.Config, made.Config.Repositories[0]) {
 		_, _ = fmt.Fprintln(a.Err, "The repository's directory was missing, so requeen has made it. If you expected backups there, check the URL, and that its disk is mounted.")
 	}
-	for _, r := range a.CheckRepositories(ctx, made.Config) {
+	for _, r := range a.backups.CheckRepositories(ctx, made.Config) {
 		mayBeUnmounted := r.FirstUse != nil && r.FirstUse.Root
 		in.IsUnused = r.Backups == 0 && (in.IsUnused || r.Usable && !mayBeUnmounted)
 		made = adopt.Config(in)
@@ -306,7 +306,7 @@ func (a *app) saidInit(ctx context.Context, made adopt.Adopted, in adopt.Input, 
 		terminal.WideScreen(a.Out).FirstSources(used)
 		notes := append([]string{retentionSummary(made.Config.Backups[0].Keep)}, lastingAdvice(made.Config, managers)...)
 		name := made.Config.Backups[0].Repository
-		notes = append(notes, safetyFromHere(name, a.ProbeSafety(ctx, made.Config, name)))
+		notes = append(notes, safetyFromHere(name, a.schedule.ProbeSafety(ctx, made.Config, name)))
 		_, _ = fmt.Fprintf(a.Out, "%s\n\n", strings.Join(notes, "\n"))
 	}
 	chdir := ""

@@ -11,7 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/adopt"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/schedule"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
@@ -62,14 +62,14 @@ func (a *app) addNodes(ctx context.Context, names []string, address string) erro
 		_, _ = fmt.Fprintln(a.Out, "There is no node to add.")
 		return nil
 	}
-	return a.AddNodes(ctx, files)
+	return a.schedule.AddNodes(ctx, files)
 }
 
 // nodeFiles observes the nodes that are to be added, and returns their blocks. target may be empty.
-func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Target) (files []operation.NodeFile, err error) {
+func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Target) (files []schedule.NodeFile, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	declared, undeclared, err := a.UndeclaredNodes(ctx)
+	declared, undeclared, err := a.schedule.UndeclaredNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (a *app) nodeFiles(ctx context.Context, names []string, target schema.Targe
 			return nil, err
 		}
 		cfg.Nodes = append(cfg.Nodes, node)
-		files = append(files, operation.NodeFile{Name: "node-" + node.Name + ".rq.hcl", Text: text})
+		files = append(files, schedule.NodeFile{Name: "node-" + node.Name + ".rq.hcl", Text: text})
 	}
 	return files, nil
 }

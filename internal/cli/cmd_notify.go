@@ -1,9 +1,8 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/schedule"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newNotifyCommand(a *app) *cobra.Command {
@@ -18,7 +17,7 @@ here try that out.`,
 }
 
 func newNotifyTestCommand(a *app) *cobra.Command {
-	var opts operation.BackupRunOptions
+	var opts schedule.BackupRunOptions
 	cmd := &cobra.Command{
 		Use:   "test [BACKUP]",
 		Short: "Send a test message to each URL of a notify block",
@@ -38,7 +37,7 @@ Exit status: 0 if every service accepted its message; 1 otherwise.`,
 			if len(args) > 0 {
 				opts.Name = args[0]
 			}
-			return a.TestNotify(cmd.Context(), opts)
+			return a.schedule.TestNotify(cmd.Context(), opts)
 		},
 	}
 	a.varFlags(cmd)

@@ -5,12 +5,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/monitor"
 	"github.com/requeen/requeen/internal/status"
 )
 
 func newStatusCommand(a *app) *cobra.Command {
-	opts := operation.StatusOptions{Thresholds: status.Defaults()}
+	opts := monitor.StatusOptions{Thresholds: status.Defaults()}
 	var diskFree int64 // MiB
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -27,7 +27,7 @@ not be checked, 2 problems.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			opts.Thresholds.DiskFree = diskFree << 20
-			return a.Status(cmd.Context(), opts)
+			return a.monitor.Status(cmd.Context(), opts)
 		},
 	}
 	a.varFlags(cmd)

@@ -1,13 +1,12 @@
 package cli
 
 import (
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/spf13/cobra"
-
-	"github.com/requeen/requeen/internal/operation"
 )
 
 func newUICommand(a *app) *cobra.Command {
-	var opts operation.UIOptions
+	var opts backups.UIOptions
 	cmd := &cobra.Command{
 		Use:   "ui",
 		Short: "Open a page with the applications, their backups and their files",
@@ -25,7 +24,7 @@ Exit status: 0 after Ctrl-C; 1 if the page can't be served.`,
 		Example: `  requeen ui
   requeen ui -listen 127.0.0.1:8642 -browser=false`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.ServeUI(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.backups.ServeUI(cmd.Context(), opts) },
 	}
 	a.varFlags(cmd)
 	a.journalFlag(cmd)

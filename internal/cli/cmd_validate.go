@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/notify"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
@@ -36,16 +38,16 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cfg, ds := schema.Load(".", schema.Options{Inputs: a.Inputs, Environ: os.Environ(), WarnMissing: true})
 			if cfg != nil {
-				ds = append(ds, operation.CheckNotify(cfg, diag.Error)...)
+				ds = append(ds, notify.CheckNotify(cfg, diag.Error)...)
 			}
-			var found []operation.RepositoryCheck
+			var found []backups.RepositoryCheck
 			if look && !ds.HasErrors() {
 				ctx, stop := terminal.Interruptible(cmd.Context())
 				defer stop()
-				found = a.CheckRepositories(ctx, cfg)
+				found = a.backups.CheckRepositories(ctx, cfg)
 				for i, r := range found {
 					if r.Usable {
-						safety := a.ProbeSafety(ctx, cfg, r.Name)
+						safety := a.schedule.ProbeSafety(ctx, cfg, r.Name)
 						found[i].Safety = &safety
 					}
 				}
@@ -74,7 +76,7 @@ Exit status: 0 if everything is valid (warnings are allowed); 1 otherwise.`,
 
 // sayRepositories tells what was found of each repository; the error is that some can't be
 // used.
-func (a *app) sayRepositories(found []operation.RepositoryCheck) error {
+func (a *app) sayRepositories(found []backups.RepositoryCheck) error {
 	var broken diag.Diagnostics
 	for _, r := range found {
 		ds := r.Diagnostics()
@@ -105,7 +107,7 @@ func safetyFromHere(name string, s state.Safety) string {
 	return status.SafetyLine(name, s, ", if the server has this machine's key")
 }
 
-func (a *app) validateJSON(ds diag.Diagnostics, found []operation.RepositoryCheck) error {
+func (a *app) validateJSON(ds diag.Diagnostics, found []backups.RepositoryCheck) error {
 	out := struct {
 		FormatVersion int              `json:"format_version"`
 		Valid         bool             `json:"valid"`
@@ -113,7 +115,7 @@ func (a *app) validateJSON(ds diag.Diagnostics, found []operation.RepositoryChec
 		Warnings      int              `json:"warning_count"`
 		Diagnostics   diag.Diagnostics `json:"diagnostics"`
 		// Repositories are there with -repository.
-		Repositories []operation.RepositoryCheck `json:"repositories,omitempty"`
+		Repositories []backups.RepositoryCheck `json:"repositories,omitempty"`
 	}{FormatVersion: 1, Valid: !ds.HasErrors(), Diagnostics: diag.Diagnostics{}, Repositories: found}
 	for _, d := range ds {
 		if d.Severity == diag.Error {
@@ -129,7 +131,7 @@ func (a *app) validateJSON(ds diag.Diagnostics, found []operation.RepositoryChec
 	if err := enc.Encode(out); err != nil {
 		return err
 	}
-	if !out.Valid || slices.ContainsFunc(found, func(r operation.RepositoryCheck) bool { return !r.Usable }) {
+	if !out.Valid || slices.ContainsFunc(found, func(r backups.RepositoryCheck) bool { return !r.Usable }) {
 		return terminal.ExitStatus(diag.ExitError)
 	}
 	return nil

@@ -6,18 +6,18 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/internal/adopt"
-	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/backups"
 	"github.com/requeen/requeen/internal/state"
 )
 
 func TestClusterName(t *testing.T) {
-	backupsOf := func(id string) []operation.StoredCluster {
-		return []operation.StoredCluster{{Name: "swarm", Newest: state.Backup{ID: "b", SwarmID: id}}}
+	backupsOf := func(id string) []backups.StoredCluster {
+		return []backups.StoredCluster{{Name: "swarm", Newest: state.Backup{ID: "b", SwarmID: id}}}
 	}
 	scheduled := state.Host{Hostname: "vps", Schedules: []state.HostSchedule{{Cluster: "swarm"}}}
 	for title, c := range map[string]struct {
 		host               state.Host
-		stored             []operation.StoredCluster
+		stored             []backups.StoredCluster
 		forRecovery, isNew bool
 		want               string
 	}{

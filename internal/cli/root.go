@@ -14,12 +14,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/backups"
+	"github.com/requeen/requeen/internal/cleanup"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/drill"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/monitor"
+	"github.com/requeen/requeen/internal/move"
+	"github.com/requeen/requeen/internal/notify"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/runlog"
+	"github.com/requeen/requeen/internal/schedule"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/view"
 )
@@ -42,12 +49,33 @@ func Main(linkedVersion string) {
 }
 
 // app is the command line of one process. Flags that several commands share set the options of its session.
-type app struct{ operation.Session }
+type app struct {
+	operation.Session
+
+	backups  *backups.Commands
+	cleanup  *cleanup.Cleaner
+	drill    *drill.Driller
+	monitor  *monitor.Monitor
+	notifier *notify.Notifier
+	schedule *schedule.Runner
+}
 
 func newApp(in io.Reader, out, errOut io.Writer) *app {
 	a := new(app)
-	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Now: time.Now, Version: version}
+	a.Options = operation.Options{Terminal: terminal.Terminal{In: in, Out: out, Err: errOut}, Now: time.Now, Version: version, Extend: a.extend}
+	s := &a.Session
+	a.backups, a.cleanup, a.drill, a.monitor, a.notifier = backups.New(s), cleanup.New(s), drill.New(s), monitor.New(s), notify.New(s)
+	a.schedule = schedule.New(s, a.notifier)
 	return a
+}
+
+// extend joins a session with the packages above it. The side of a move reports its own runs.
+func (a *app) extend(s *operation.Session) operation.Extensions {
+	notifier := a.notifier
+	if s != &a.Session {
+		notifier = notify.New(s)
+	}
+	return operation.Extensions{Moves: move.New(s), Schedules: schedule.New(s, notifier), Listener: notifier}
 }
 
 // run executes one command line and gives its exit status.

@@ -1,5 +1,3 @@
-// Package notify sends messages to the URLs of shoutrrr, and requests heartbeats. The URLs
-// are secrets: no error of this package contains a part of one, except a known scheme.
 package notify
 
 import (

@@ -19,7 +19,7 @@ import (
 
 // unwanted is what can be given up, and why the rest can't.
 type unwanted struct {
-	runs  []cutRun
+	runs  []InterruptedRun
 	left  []cluster.LeftRecovery // that have no journal here
 	stays []string
 }
@@ -27,30 +27,30 @@ type unwanted struct {
 // Abandon gives up the interrupted runs that have replaced nothing, after a question. With undoesMove it also
 // gives up a move that has ended, or whose new nodes don't answer.
 func (s *Session) Abandon(ctx context.Context, undoesMove bool) error {
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return err
 	}
-	if isMove, err := s.abandonMove(ctx, undoesMove); isMove || err != nil {
+	if isMove, err := s.extensions().Moves.AbandonMove(ctx, undoesMove); isMove || err != nil {
 		return err
 	}
-	runs, err := s.cutRuns()
+	runs, err := s.InterruptedRuns()
 	if err != nil {
 		return err
 	}
 	observing, stop := terminal.Interruptible(ctx)
-	st, err := s.observeHolders(observing)
+	st, err := s.ObserveHolders(observing)
 	stop()
 	if err != nil {
 		return err
 	}
 	for i, c := range runs {
-		runs[i].stands = c.replaced() && c.plan.Stands(st)
+		runs[i].stands = c.replaced() && c.Plan.Stands(st)
 	}
 	u, err := unwantedOf(runs, cluster.LeftRecoveries(s.cfg, st))
 	if err != nil {
 		return err
 	}
-	unseen := s.tellUnseen(st, nil)
+	unseen := s.ReportUnseen(st, nil)
 	waiting := plan.Waiting(s.cfg, st)
 	u.show(s.Out, len(waiting) > 0, unseen)
 	if len(u.runs)+len(u.left) > 0 {
@@ -59,7 +59,7 @@ func (s *Session) Abandon(ctx context.Context, undoesMove bool) error {
 				return err
 			}
 		}
-		if err := s.turn().wait(ctx, func() error { return s.giveUpAll(ctx, u) }); err != nil {
+		if err := s.InTurn(ctx, func() error { return s.giveUpAll(ctx, u) }); err != nil {
 			return err
 		}
 		fmt.Fprintln(s.Out, "Done. To see what to do next: requeen plan")
@@ -80,21 +80,21 @@ func (s *Session) Abandon(ctx context.Context, undoesMove bool) error {
 }
 
 // unwantedOf judges the runs of this machine, and the recoveries that hosts show.
-func unwantedOf(runs []cutRun, left []cluster.LeftRecovery) (unwanted, error) {
+func unwantedOf(runs []InterruptedRun, left []cluster.LeftRecovery) (unwanted, error) {
 	var u unwanted
 	known := map[string]bool{}
 	for _, c := range runs {
 		if c.Running {
 			return u, &apply.BusyError{Journal: c.Dir}
 		}
-		if c.broken != nil {
-			return u, c.broken
+		if c.Broken != nil {
+			return u, c.Broken
 		}
 		stuck := ""
-		if c.plan.Recovery != nil {
-			known[c.plan.Recovery.ID] = true
+		if c.Plan.Recovery != nil {
+			known[c.Plan.Recovery.ID] = true
 			for _, l := range left {
-				if l.ID == c.plan.Recovery.ID {
+				if l.ID == c.Plan.Recovery.ID {
 					stuck = l.Stuck
 				}
 			}
@@ -103,7 +103,7 @@ func unwantedOf(runs []cutRun, left []cluster.LeftRecovery) (unwanted, error) {
 			stuck = "It has already started to replace something"
 		}
 		if stuck != "" && !c.stands {
-			u.stays = append(u.stays, fmt.Sprintf("The run that started at %s (%s): %s.", words.Time(c.BeganAt), c.plan.Summary, stuck))
+			u.stays = append(u.stays, fmt.Sprintf("The run that started at %s (%s): %s.", words.Time(c.BeganAt), c.Plan.Summary, stuck))
 			continue
 		}
 		u.runs = append(u.runs, c)
@@ -133,7 +133,7 @@ func (u unwanted) show(out io.Writer, waits, unseen bool) {
 		fmt.Fprintln(out, "requeen found no interrupted run, so there is nothing to give up.")
 	}
 	for _, c := range u.runs {
-		fmt.Fprintf(out, "The run that started at %s: %s\n", words.Time(c.BeganAt), c.plan.Summary)
+		fmt.Fprintf(out, "The run that started at %s: %s\n", words.Time(c.BeganAt), c.Plan.Summary)
 		if c.stands {
 			fmt.Fprintln(out, "  The swarm that it should replace is running, and stays. The next plan starts the managers again that the run has stopped.")
 		}
@@ -153,7 +153,7 @@ func (s *Session) giveUpAll(ctx context.Context, u unwanted) error {
 	for _, c := range u.runs {
 		give := s.giveUp
 		if c.stands {
-			give = s.giveUpOrClose
+			give = s.GiveUpOrClose
 		}
 		if err := give(ctx, ApplyOptions{}, c); err != nil {
 			return err
@@ -173,18 +173,18 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 	if err != nil {
 		return err
 	}
-	world := effects.New(s.effects())
+	world := effects.New(s.Effects())
 	var repositories []string
 	for _, r := range s.cfg.Repositories {
 		repositories = append(repositories, r.Name)
 	}
-	token, release, err := s.lockAll(ctx, world, st, "abandon", repositories, func(name string, err error) bool {
+	token, release, err := s.LockAll(ctx, world, st, "abandon", repositories, func(name string, err error) bool {
 		fmt.Fprintf(s.Err, "Continuing without the lock of repository %q: %v\n", name, err)
 		return true
 	})
 	defer release()
 	if err != nil {
-		return keptOut(err, "It may be the run that you want to give up, so nothing was changed", "press Ctrl-C where it runs, or wait until it ends")
+		return KeptOut(err, "It may be the run that you want to give up, so nothing was changed", "press Ctrl-C where it runs, or wait until it ends")
 	}
 	if st, err = s.Observe(ctx); err != nil {
 		return err
@@ -194,7 +194,7 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 		if !slices.ContainsFunc(now, func(o cluster.LeftRecovery) bool { return o.ID == l.ID && o.Ends() }) {
 			return &apply.NotGivenUpError{Reason: "The recovery " + l.ID + " has changed in the meantime"}
 		}
-		on := apply.LeftOnHosts{Cluster: s.cfg.Cluster.Name, Recovery: l.ID, Hosts: declared(st, l.Nodes), Token: token}
+		on := apply.LeftOnHosts{Cluster: s.cfg.Cluster.Name, Recovery: l.ID, Hosts: HostsNamed(st, l.Nodes), Token: token}
 		if err := on.GiveUp(ctx, s.ports(&plan.Plan{})); err != nil {
 			return err
 		}
@@ -202,7 +202,44 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 	return nil
 }
 
-// declared are the hosts with these names.
-func declared(st *state.State, names []string) []state.Host {
+// HostsNamed are the hosts with these names.
+func HostsNamed(st *state.State, names []string) []state.Host {
 	return slices.DeleteFunc(slices.Clone(st.Hosts), func(h state.Host) bool { return !slices.Contains(names, h.Name) })
+}
+
+// NoUnfinished refuses while a run on this machine is unfinished: what it set
+// aside is its own yet.
+func (s *Session) NoUnfinished() error {
+	unfinished, err := s.InterruptedRuns()
+	if err != nil || len(unfinished) == 0 {
+		return err
+	}
+	code, _ := diag.Lookup(diag.UnfinishedRun)
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.UnfinishedRun, Summary: code.Title,
+		Detail: "What it set aside may still be needed, so nothing was deleted. Its journal is in " + unfinished[0].Dir + ".", Remedy: finishOrGiveUp}
+}
+
+// ReportUnseen names the hosts of which it is not known what lies there, and tells whether there are any.
+func (s *Session) ReportUnseen(st *state.State, nodes []string) bool {
+	var unseen []words.OfNode
+	for _, h := range st.Hosts {
+		if h.Target == "none" || len(nodes) > 0 && !slices.Contains(nodes, h.Name) {
+			continue
+		}
+		if h.Looked == state.Present {
+			if h.VolumeHoldersLooked != state.Present {
+				fmt.Fprintf(s.Err, "%s: Docker does not list its containers, so requeen can't tell if one protects volumes there.\n", h.Name)
+			}
+			continue
+		}
+		text := "nobody has looked"
+		if h.Problem != nil {
+			text = h.Problem.Text
+		}
+		unseen = append(unseen, words.OfNode{Node: h.Name, Text: h.Name + " could not be checked: " + text})
+	}
+	for _, text := range words.Once(unseen) {
+		fmt.Fprintln(s.Err, words.Sentence(text))
+	}
+	return len(unseen) > 0
 }

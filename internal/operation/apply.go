@@ -29,7 +29,7 @@ type ApplyOptions struct {
 // ApplyFile runs a plan file as it is.
 func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string) (err error) {
 	defer func() { err = s.conclude(err) }()
-	defer s.notify()
+	defer s.SendMessages()
 	if opts.IsSet() || s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-backup, -restore, -target and -auto-approve can't be used with a plan file",
 			Detail: "apply runs a plan file exactly as it was reviewed, without asking.", Remedy: "remove those flags, or the file"}
@@ -42,7 +42,7 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	if err != nil {
 		return err
 	}
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return err
 	}
 	if err := s.fits(p); err != nil {
@@ -61,22 +61,22 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 		}
 		return err
 	}
-	return s.turn().wait(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
+	return s.InTurn(ctx, func() error { return s.applied(ctx, opts, p, digest, raw, false) })
 }
 
 // applied runs a plan, and tells the hooks also of what it does not reach.
 func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
 	if p.Move.IsCutOver() {
-		return s.runCutOver(ctx, opts, p, digest, typed)
+		return s.extensions().Moves.RunCutOver(ctx, opts, p, digest, typed)
 	}
 	if err := s.backUpBeforeRollback(ctx, opts, p, digest, typed); err != nil {
 		return err
 	}
 	began := s.Now()
 	err := s.runPlan(ctx, opts, p, digest, raw, typed)
-	s.unmadeHooks(p, began, err)
-	if p.Move != nil && (err == nil || len(s.made) > 0 && !isInterruption(err)) { // a source that is lacking keeps no other from being copied
-		err = errors.Join(err, s.copyAhead(ctx, p))
+	s.extensions().Listener.AfterPlan(p, began, err)
+	if p.Move != nil && (err == nil || len(s.made) > 0 && !IsInterruption(err)) { // a source that is lacking keeps no other from being copied
+		err = errors.Join(err, s.extensions().Moves.CopyAhead(ctx, p))
 	}
 	return err
 }
@@ -98,12 +98,12 @@ func (s *Session) fits(p *plan.Plan) error {
 // Apply finishes what was cut, plans, asks and runs.
 func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
 	defer func() { err = s.conclude(err) }()
-	defer s.notify()
+	defer s.SendMessages()
 	if s.JSON && !s.AutoApprove {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -auto-approve or a plan file",
 			Detail: "apply would have to ask a question in the middle of the JSON lines.", Remedy: "add -auto-approve, or use a plan file: requeen plan -out FILE, then requeen apply FILE"}
 	}
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return err
 	}
 	if err := opts.fits(s.cfg); err != nil {
@@ -126,7 +126,7 @@ func (s *Session) Apply(ctx context.Context, opts ApplyOptions) (err error) {
 
 // planAndRun makes a plan once no other run is at work, shows it, asks and runs it.
 func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) error {
-	p, err := s.toRun(ctx, opts.Request, s.JSON)
+	p, err := s.PlanToRun(ctx, opts.Request, s.JSON)
 	for err == nil && atWork(p) != "" {
 		again, stopped := t.again(ctx, atWork(p))
 		if stopped != nil {
@@ -135,7 +135,7 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 		if !again {
 			break
 		}
-		p, err = s.toRun(ctx, opts.Request, s.JSON)
+		p, err = s.PlanToRun(ctx, opts.Request, s.JSON)
 	}
 	if err != nil {
 		return err
@@ -144,11 +144,11 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	if err != nil {
 		return err
 	}
-	if err := s.printPlan(p, digest); err != nil {
+	if err := s.PrintPlan(p, digest); err != nil {
 		return err
 	}
 	if len(p.Steps) == 0 {
-		s.unmadeHooks(p, s.Now(), nil)
+		s.extensions().Listener.AfterPlan(p, s.Now(), nil)
 		if len(p.Unmet) == 0 {
 			s.endWithoutSteps(ctx, p)
 		}
@@ -168,12 +168,12 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 	if err := apply.Check(p, digest, apply.Approval{Digest: opts.Digest, Codes: opts.Approve}); err != nil {
 		return err
 	}
-	defer s.unmadeHooks(p, s.Now(), nil)
+	defer s.extensions().Listener.AfterPlan(p, s.Now(), nil)
 	if !s.JSON {
 		s.Screen(s.Out).Nothing(p)
 		return planStatus(p, false)
 	}
-	sink, now := s.sink(p), s.Now().UTC()
+	sink, now := s.Sink(p), s.Now().UTC()
 	sink.Event(apply.Event{Type: apply.RunStarted, At: now, Digest: digest, Text: p.Summary})
 	for _, u := range p.Unmet {
 		sink.Event(apply.Event{Type: apply.Note, At: now, Node: u.Node, Text: "not reached by this plan: " + u.Code + " " + u.Goal + ". " + u.Reason, Remedy: u.Remedy})
@@ -186,14 +186,14 @@ func (s *Session) applyNothing(opts ApplyOptions, p *plan.Plan, digest string) e
 	return planStatus(p, false)
 }
 
-// firstBackups makes the backups with which a recovery or the replacement of a host ends. They are planned only now: the data that they
+// FirstBackups makes the backups with which a recovery or the replacement of a host ends. They are planned only now: the data that they
 // take are found in the running swarm. Like a schedule's, such a plan needs no review.
-func (s *Session) firstBackups(ctx context.Context, opts ApplyOptions, recovery *plan.Plan) error {
+func (s *Session) FirstBackups(ctx context.Context, opts ApplyOptions, recovery *plan.Plan) error {
 	w := Request{first: true, Backup: true}
 	for _, name := range recovery.FirstBackups {
 		w.Targets = append(w.Targets, plan.TargetBackup+name)
 	}
-	p, err := s.toRun(ctx, w, s.JSON)
+	p, err := s.PlanToRun(ctx, w, s.JSON)
 	if err != nil {
 		return err
 	}
@@ -201,18 +201,18 @@ func (s *Session) firstBackups(ctx context.Context, opts ApplyOptions, recovery 
 	if err != nil {
 		return err
 	}
-	if err := backupOnly(p); err != nil {
+	if err := BackupOnly(p); err != nil {
 		return err
 	}
 	if len(p.Steps) > 0 {
-		s.tell("\nThe applications are back. Their backup follows.\n")
+		s.Printf("\nThe applications are back. Their backup follows.\n")
 		opts.Digest, opts.Approve = "", nil // they were for the recovery
 		if err := s.runPlan(ctx, opts, p, digest, raw, false); err != nil {
 			return err
 		}
 	}
 	for _, name := range recovery.FirstBackups {
-		if err := notMade(p, name, false); err != nil {
+		if err := NotMade(p, name, false); err != nil {
 			return err
 		}
 	}
@@ -226,13 +226,13 @@ func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 		return diag.Diagnostic{Severity: diag.Error, Summary: "-json needs -dry-run or -auto-approve",
 			Detail: "prune would have to ask a question in the middle of the JSON lines.", Remedy: "add one of them"}
 	}
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return err
 	}
 	if err := s.warnUnfinished(); err != nil {
 		return err
 	}
-	p, err := s.toRun(ctx, opts.Request, s.JSON)
+	p, err := s.PlanToRun(ctx, opts.Request, s.JSON)
 	if err != nil {
 		return err
 	}
@@ -243,7 +243,7 @@ func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 	if len(s.Inputs) == 0 { // else it would judge by other values
 		s.Reasons = view.Typed(s.Chdir, "backup prune -dry-run -json")
 	}
-	if err := s.printPlan(p, digest); err != nil {
+	if err := s.PrintPlan(p, digest); err != nil {
 		return err
 	}
 	hasRules := slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool { return b.Keep != nil })
@@ -257,5 +257,5 @@ func (s *Session) Prune(ctx context.Context, dryRun bool) error {
 	if err != nil {
 		return err
 	}
-	return s.turn().wait(ctx, func() error { return s.runPlan(ctx, opts, p, digest, raw, typed) })
+	return s.InTurn(ctx, func() error { return s.runPlan(ctx, opts, p, digest, raw, typed) })
 }

@@ -27,11 +27,11 @@ func (s *Session) ask(opts ApplyOptions, p *plan.Plan) (typed bool, err error) {
 }
 
 // lapsed is the refusal to go on with a run whose approval was for its time.
-func (s *Session) lapsed(c cutRun, missing error) diag.Diagnostic {
+func (s *Session) lapsed(c InterruptedRun, missing error) diag.Diagnostic {
 	row, _ := diag.Lookup(diag.ApprovalLapsed)
-	need := apply.NeedsApproval(c.plan)
+	need := apply.NeedsApproval(c.Plan)
 	detail := fmt.Sprintf("It started at %s: %s. It has not replaced or destroyed anything yet. The next steps need your approval (%s). Nothing was changed.",
-		words.Time(c.BeganAt), c.plan.Summary, strings.Join(need, ", "))
+		words.Time(c.BeganAt), c.Plan.Summary, strings.Join(need, ", "))
 	var other *apply.NotApprovedError
 	if errors.As(missing, &other) && other.Digest != "" {
 		detail += " Its plan has the digest " + other.Digest + ", but you gave another one."

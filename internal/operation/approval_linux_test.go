@@ -52,7 +52,7 @@ func TestAnInterruptedRestoreIsApprovedAgain(t *testing.T) {
 			Steps: []plan.Step{{ID: 1, Kind: plan.Hold, Node: "m1", Risk: plan.Interrupts, Recovery: id},
 				{ID: 2, Kind: plan.Restore, Node: "m1", Risk: plan.Destructive, Recovery: id}},
 		}, `"type":"begin"`, `"type":"intent","step":1`)
-		runs, err := s.cutRuns()
+		runs, err := s.InterruptedRuns()
 		if err != nil || len(runs) != 1 {
 			t.Fatalf("%+v, %v", runs, err)
 		}

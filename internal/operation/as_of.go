@@ -44,8 +44,8 @@ func pastOf(r schema.Repository, value string) string {
 	return repository.LeftOut
 }
 
-// resolveAsOf checks the option AsOf, makes its time absolute, and applies it to repositories.
-func (s *Session) resolveAsOf(repositories []schema.Repository) error {
+// ResolveAsOf checks the option AsOf, makes its time absolute, and applies it to repositories.
+func (s *Session) ResolveAsOf(repositories []schema.Repository) error {
 	if s.AsOf == "" {
 		return nil
 	}
@@ -76,12 +76,12 @@ func (s *Session) resolveAsOf(repositories []schema.Repository) error {
 	case len(read) > 1 && path.IsAbs(past):
 		return asOfError("The snapshot may belong to "+strings.Join(read, " or "), "name its repository: -as-of "+words.Argument(read[0]+"="+past))
 	}
-	_, _ = fmt.Fprintf(s.Err, "Reading the backups as of %s.%s Other commands that read them need%s too.\n", past, leftOut, asOfFlag(s.AsOf))
+	_, _ = fmt.Fprintf(s.Err, "Reading the backups as of %s.%s Other commands that read them need%s too.\n", past, leftOut, AsOfFlag(s.AsOf))
 	return nil
 }
 
-// asOfFlag returns the flag for a suggested command, with a space before it, or "".
-func asOfFlag(value string) string {
+// AsOfFlag returns the flag for a suggested command, with a space before it, or "".
+func AsOfFlag(value string) string {
 	if value == "" {
 		return ""
 	}
@@ -136,48 +136,46 @@ func (s *Session) leavePast(ctx context.Context, p *plan.Plan, isBack bool) erro
 // adviseNewSecrets ends a recovery with -as-of.
 func (s *Session) adviseNewSecrets(p *plan.Plan) {
 	if p.Recovery.MakesCluster() && s.drilled == nil {
-		s.tell("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
+		s.Printf("\nThe old passwords and keys are back too. After a break-in, replace them: requeen explain break-in\n")
 	}
 }
 
 // markRepositories calls mark for each repository, and warns of a failure.
 func (s *Session) markRepositories(ctx context.Context, mark func(*repository.Repository, context.Context) error) error {
-	open, err := s.openRepositories(ctx, "", "")
-	for _, repo := range open.repositories {
+	open, err := s.OpenRepositories(ctx, "", "")
+	for _, repo := range open.Repositories {
 		err = errors.Join(err, mark(repo, ctx), repo.Close())
 	}
 	if err == nil {
 		return nil
 	}
 	const risk = "New backups may build on files that an intruder has changed"
-	s.warnOf(risk, err)
+	s.Warn(risk, err)
 	return diag.Diagnostic{Severity: diag.Error, Summary: risk, Detail: "The recovery is complete, but a repository's old data could not be marked.",
 		Remedy: "check the new backup: requeen backup verify -read-all latest"}
 }
 
-// suggestAsOf warns of a repository that has lost backups, with the command that reads them. at may be "".
-func (s *Session) suggestAsOf(name, at string) {
+// SuggestAsOf warns of a repository that has lost backups, with the command that reads them. at may be "".
+func (s *Session) SuggestAsOf(name, at string) {
 	if at != "" {
-		s.asOfCommand = "requeen " + strings.Join(lists.Map(s.Arguments, words.Argument), " ") + asOfFlag(at)
+		s.asOfCommand = "requeen " + strings.Join(lists.Map(s.Arguments, words.Argument), " ") + AsOfFlag(at)
 		s.Screen(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.OldVersions, Summary: "Repository " + name + " has lost backups, but its bucket has their old versions",
 			Detail: "The last backup before the loss was stored at " + at + ". After a break-in, see: requeen explain break-in", Remedy: "to read the bucket as it was then:\n  " + s.asOfCommand}})
 	}
 }
 
-// suggestAsOfOnce looks for lost backups in the declared repositories, if the command takes -as-of.
-func (s *Session) suggestAsOfOnce(ctx context.Context) {
+// SuggestAsOfOnce looks for lost backups in the declared repositories, if the command takes -as-of.
+func (s *Session) SuggestAsOfOnce(ctx context.Context) {
 	if len(s.Arguments) == 0 || s.isSide {
 		return
 	}
-	open, _ := s.openRepositories(ctx, s.Repository, "") // the command reports that failure
-	for name, repo := range open.repositories {
-		s.suggestAsOf(name, repo.TimeBeforeLoss(ctx))
+	open, _ := s.OpenRepositories(ctx, s.Repository, "") // the command reports that failure
+	for name, repo := range open.Repositories {
+		s.SuggestAsOf(name, repo.TimeBeforeLoss(ctx))
 		_ = repo.Close()
 	}
 	s.Arguments = nil
 }
 
-// looksEmptied reports whether a repository that could be listed has no backup, or a damaged one.
-func looksEmptied(r state.Repository) bool {
-	return r.Problem == nil && (len(r.Backups) == 0 || slices.ContainsFunc(r.Backups, func(b state.Backup) bool { return b.Problem != nil }))
-}
+// AsOfCommand returns the command that SuggestAsOf has printed, or "".
+func (s *Session) AsOfCommand() string { return s.asOfCommand }

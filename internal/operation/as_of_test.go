@@ -25,7 +25,7 @@ func TestAsOfChoosesRepositories(t *testing.T) {
 		s := &Session{Options: Options{AsOf: typed, Now: func() time.Time { return time.Date(2026, 3, 10, 12, 0, 0, 0, time.UTC) }}}
 		s.Err = io.Discard
 		all := []schema.Repository{{Name: "aws", URL: "s3://b"}, {Name: "nas", URL: "sftp://nas/b"}, {Name: "disk", URL: "file:///b"}, {Name: "google", URL: "gs://b"}}
-		err := s.resolveAsOf(all)
+		err := s.ResolveAsOf(all)
 		have := strings.Join(lists.Map(all, func(r schema.Repository) string { return r.AsOf }), " ")
 		if err != nil {
 			have = err.Error()
@@ -52,18 +52,6 @@ func TestAsOfFollowsThePlan(t *testing.T) {
 		during := s.cfg.Repositories[0].AsOf
 		if back(); during != test.want || s.cfg.Repositories[0].AsOf != test.typed {
 			t.Errorf("with %q the steps read %q, want %q; afterwards %q", test.typed, during, test.want, s.cfg.Repositories[0].AsOf)
-		}
-	}
-}
-
-func TestGetEndsWithTheCommandForThePast(t *testing.T) {
-	for typed, want := range map[string]string{"-out prod/": "-out prod-before-loss", "--out=prod/": "-out=prod-before-loss"} {
-		s, out := &Session{}, &strings.Builder{}
-		s.Out, s.Err, s.Arguments = out, io.Discard, withOtherOut(strings.Fields("backup get -cluster prod "+typed), "prod/")
-		s.suggestAsOf("far", "2026-03-10T03:00:41Z")
-		s.showNextAfterGet(GetOptions{Out: "prod/"})
-		if !strings.HasSuffix(out.String(), "\nNext: requeen backup get -cluster prod "+want+" -as-of=2026-03-10T03:00:41Z\n") {
-			t.Error(out)
 		}
 	}
 }

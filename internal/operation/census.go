@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/census"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
@@ -21,7 +22,7 @@ import (
 	"github.com/requeen/requeen/plan/keeping"
 )
 
-// censuses holds what a command has seen in its repositories, until recordCensus saves it.
+// censuses holds what a command has seen in its repositories, until RecordCensus saves it.
 type censuses struct {
 	mu       sync.Mutex
 	pending  map[string]pendingCensus // by the repository's name
@@ -99,8 +100,8 @@ func (s *Session) countStored(name string, b *state.Backup) {
 	}
 }
 
-// recordCensus saves the censuses on this machine, and notes the losses in the repositories for other machines.
-func (s *Session) recordCensus(ctx context.Context, acceptsLoss bool) {
+// RecordCensus saves the censuses on this machine, and notes the losses in the repositories for other machines.
+func (s *Session) RecordCensus(ctx context.Context, acceptsLoss bool) {
 	s.censuses.mu.Lock()
 	defer s.censuses.mu.Unlock()
 	for name, p := range s.censuses.pending {
@@ -108,14 +109,14 @@ func (s *Session) recordCensus(ctx context.Context, acceptsLoss bool) {
 			continue
 		}
 		if err := errors.Join(s.noteLosses(ctx, p, acceptsLoss), s.writeCensus(name, p.history)); err != nil {
-			s.warnOf("The list of the backups in repository "+name+" could not be recorded", err)
+			s.Warn("The list of the backups in repository "+name+" could not be recorded", err)
 		}
 	}
 	s.censuses.pending = nil
 }
 
-// beginCensus records the backups that a schedule's first run should find. If that fails, the run begins the census.
-func (s *Session) beginCensus(ctx context.Context, repo *repository.Repository) {
+// BeginCensus records the backups that a schedule's first run should find. If that fails, the run begins the census.
+func (s *Session) BeginCensus(ctx context.Context, repo *repository.Repository) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	earlier := s.readCensus()[repo.Name()]
@@ -138,7 +139,7 @@ func (s *Session) markNewLosses(ctx context.Context) {
 	defer s.censuses.mu.Unlock()
 	for name, p := range s.censuses.pending {
 		if err := s.markNewLoss(ctx, p); err != nil {
-			s.warnOf("New backups in repository "+name+" may build on overwritten files", err)
+			s.Warn("New backups in repository "+name+" may build on overwritten files", err)
 		}
 	}
 }
@@ -154,7 +155,7 @@ func (s *Session) markNewLoss(ctx context.Context, p pendingCensus) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTime)
 	defer cancel()
-	options := repositoryOptions(s.cfg, *declared, s.journal)
+	options := catalog.RepositoryOptions(s.cfg, *declared, s.journal)
 	options.Upkeep = s.upkeep
 	repo, err := repository.Open(ctx, options)
 	if err != nil {
@@ -175,7 +176,7 @@ func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bo
 	}
 	ctx, cancel := context.WithTimeout(ctx, censusTime)
 	defer cancel()
-	repo, err := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
+	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
 	if err != nil {
 		return err
 	}
@@ -189,7 +190,7 @@ func (s *Session) noteLosses(ctx context.Context, p pendingCensus, isAccepted bo
 	if err := repo.UpdateAbsences(ctx, &p.seen, lost); err != nil {
 		return err
 	}
-	s.tell("Accepted (%s): repository %q has lost at least %s.\n", diag.BackupsVanished, name, words.Count(len(lost), "backup", "backups"))
+	s.Printf("Accepted (%s): repository %q has lost at least %s.\n", diag.BackupsVanished, name, words.Count(len(lost), "backup", "backups"))
 	s.inventoried = nil // the verdict needs a new observation
 	return nil
 }

@@ -179,3 +179,8 @@ func (s *Session) findContainerChanges(ctx context.Context, b *state.Backup, onl
 		}
 	}
 }
+
+// Differences returns a task for each part that is not as in its backup.
+func (s *Session) Differences(ctx context.Context, list []document.Comparison) []plan.Hazard {
+	return s.compare(ctx, s.runWorld(), list, nil)
+}

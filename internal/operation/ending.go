@@ -14,10 +14,10 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// addTasks keeps the tasks among some hazards for the command's last lines. Their restores get the run's -as-of.
-func (s *Session) addTasks(hazards ...plan.Hazard) {
+// AddTasks keeps the tasks among some hazards for the command's last lines. Their restores get the run's -as-of.
+func (s *Session) AddTasks(hazards ...plan.Hazard) {
 	const restore = "requeen apply -restore="
-	samePast := strings.NewReplacer(restore, "requeen apply"+asOfFlag(s.AsOf)+" -restore=")
+	samePast := strings.NewReplacer(restore, "requeen apply"+AsOfFlag(s.AsOf)+" -restore=")
 	for _, h := range lists.Filter(hazards, func(h plan.Hazard) bool { return h.Task.Kind != "" }) {
 		h.Task.Commands, h.Remedy = samePast.Replace(h.Task.Commands), samePast.Replace(h.Remedy)
 		s.tasks = lists.AppendNew(s.tasks, h)
@@ -37,9 +37,9 @@ func hasRestored(p *plan.Plan, err error) bool {
 func (s *Session) endWithoutSteps(ctx context.Context, p *plan.Plan) {
 	defer s.readFor(p)()
 	if len(p.Comparisons) > 0 {
-		s.addTasks(s.compare(ctx, s.runWorld(), p.Comparisons, nil)...)
+		s.AddTasks(s.Differences(ctx, p.Comparisons)...)
 	}
-	s.addTasks(p.Hazards...)
+	s.AddTasks(p.Hazards...)
 }
 
 // conclude returns the result of an apply: a part that is not back fails it.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/archive"
@@ -81,7 +82,7 @@ func (s *Session) choosesFiles(ctx context.Context, p *plan.Plan, st *state.Stat
 }
 
 func (s *Session) countChosen(ctx context.Context, step plan.Step, choice *archive.Choice) error {
-	repo, err := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(step.Repository), s.journal))
+	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(step.Repository), s.journal))
 	if err != nil {
 		return err
 	}
@@ -91,7 +92,7 @@ func (s *Session) countChosen(ctx context.Context, step plan.Step, choice *archi
 	if err != nil {
 		return err
 	}
-	held, err := sourceIn(&b, r.Kind+"."+r.Name)
+	held, err := catalog.SourceIn(&b, r.Kind+"."+r.Name)
 	if err != nil {
 		return err
 	}

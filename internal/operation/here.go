@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/atomicfile"
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
@@ -32,7 +33,7 @@ func (s *Session) here(st *state.State) plan.Here {
 	h.LoginLacks, h.CannotStore = s.loginLacks, s.cannotStore
 	node := nodeHere(s.cfg, st)
 	for _, r := range s.cfg.Repositories {
-		if why := cannotDecrypt(r); why != "" {
+		if why := CannotDecrypt(r); why != "" {
 			h.CannotDecrypt[r.Name] = why
 		}
 		if why := cannotSign(s.cfg, r); why != "" {
@@ -51,8 +52,8 @@ func (s *Session) here(st *state.State) plan.Here {
 	return h
 }
 
-// cannotDecrypt says why a repository's identity file can't be used, "" where it can or none is declared.
-func cannotDecrypt(r schema.Repository) string {
+// CannotDecrypt says why a repository's identity file can't be used, "" where it can or none is declared.
+func CannotDecrypt(r schema.Repository) string {
 	if r.Identity == "" {
 		return ""
 	}
@@ -93,7 +94,7 @@ func opensNone(r schema.Repository) []string {
 
 // cannotSign says why the private key of a repository does not serve here.
 func cannotSign(cfg *schema.Config, r schema.Repository) string {
-	err := repository.CanSign(repositoryOptions(cfg, r, ""))
+	err := repository.CanSign(catalog.RepositoryOptions(cfg, r, ""))
 	if err != nil && r.SignKey.Set() && !r.SignKey.Known() {
 		return "the value of its sign_key is not known here"
 	}
@@ -112,15 +113,6 @@ func causeOf(err error) string {
 		return told.What + ": " + told.Cause.Error()
 	}
 	return told.What
-}
-
-// signKey is where a repository's private key is.
-func signKey(r schema.Repository) encryption.SignKey {
-	k := encryption.SignKey{File: r.SignKeyFile}
-	if r.SignKey.Known() {
-		k.Text = r.SignKey.Reveal
-	}
-	return k
 }
 
 func bootHere() string {
@@ -201,9 +193,9 @@ func restoredBy(p *plan.Plan) (ids []string) {
 	return ids
 }
 
-// restores are the backups that saved plans of this machine, and runs that were cut,
+// Restores are the backups that saved plans of this machine, and runs that were cut,
 // restore. What can't be read tells nothing, and stops no plan.
-func (s *Session) restores(now time.Time) (ids []string) {
+func (s *Session) Restores(now time.Time) (ids []string) {
 	entries, _ := os.ReadDir(s.restoresDir())
 	for _, e := range entries {
 		var r restoring
@@ -215,13 +207,13 @@ func (s *Session) restores(now time.Time) (ids []string) {
 			ids = append(ids, r.Backup)
 		}
 	}
-	runs, _ := s.cutRuns()
+	runs, _ := s.InterruptedRuns()
 	for _, c := range runs { // one that replaced nothing and is too old is given up
-		if c.broken != nil {
+		if c.Broken != nil {
 			continue
 		}
-		if until := c.plan.BegunUntil(); c.replaced() || until.IsZero() || now.Before(until) {
-			ids = append(ids, restoredBy(c.plan)...)
+		if until := c.Plan.BegunUntil(); c.replaced() || until.IsZero() || now.Before(until) {
+			ids = append(ids, restoredBy(c.Plan)...)
 		}
 	}
 	return ids
@@ -232,7 +224,7 @@ func (s *Session) restores(now time.Time) (ids []string) {
 func (s *Session) hereAnd(st *state.State, now time.Time) plan.Here {
 	h := s.here(st)
 	if s.pool != nil && s.journal != "" { // a plan from a file is the same anywhere
-		h.Restoring, h.Refusing = s.restores(now), apply.Refusing(s.journal, s.cfg.Cluster.Name, now)
+		h.Restoring, h.Refusing = s.Restores(now), apply.Refusing(s.journal, s.cfg.Cluster.Name, now)
 	}
 	return h
 }

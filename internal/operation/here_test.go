@@ -8,6 +8,7 @@ import (
 
 	"filippo.io/age"
 
+	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -21,7 +22,7 @@ func TestWhoseTheIdentityIs(t *testing.T) {
 	}
 	const example = "age10eyh46jjryc85nrdsqfwru3fdssfhr4rhw3jugfffpvgp9nh04ls26cyl6" // of the README
 	file := filepath.Join(t.TempDir(), "identity.txt")
-	put(t, file, own.String()+"\n")
+	fixture.Put(t, file, own.String()+"\n")
 	for name, c := range map[string]struct {
 		r    schema.Repository
 		want []string
@@ -47,22 +48,22 @@ func TestRestoresAreNoted(t *testing.T) {
 	if err := s.noteRestore(p); err != nil {
 		t.Fatal(err)
 	}
-	if have := s.restores(now.Add(59 * time.Minute)); !slices.Equal(have, []string{"20250309T220000Z-0a1b2c"}) {
+	if have := s.Restores(now.Add(59 * time.Minute)); !slices.Equal(have, []string{"20250309T220000Z-0a1b2c"}) {
 		t.Errorf("it restores %v", have)
 	}
-	if have := s.restores(now.Add(time.Hour)); len(have) > 0 {
+	if have := s.Restores(now.Add(time.Hour)); len(have) > 0 {
 		t.Errorf("it restores %v, and has expired", have)
 	}
 	data := &plan.Plan{Expires: now.Add(time.Hour), Steps: []plan.Step{{Kind: plan.RestoreVolume, DataRestore: &plan.DataRestore{Backup: "20250308T220000Z-0a1b2c"}}}}
 	if err := s.noteRestore(data); err != nil {
 		t.Fatal(err)
 	}
-	if have := s.restores(now); !slices.Equal(have, []string{"20250308T220000Z-0a1b2c", "20250309T220000Z-0a1b2c"}) {
+	if have := s.Restores(now); !slices.Equal(have, []string{"20250308T220000Z-0a1b2c", "20250309T220000Z-0a1b2c"}) {
 		t.Errorf("it restores %v", have)
 	}
 	p.Recovery.Rung = plan.RungForce
 	p.Recovery.Backup = "20250309T230000Z-0a1b2c"
-	if err := s.noteRestore(p); err != nil || len(s.restores(now)) != 2 {
-		t.Errorf("%v, %v", err, s.restores(now))
+	if err := s.noteRestore(p); err != nil || len(s.Restores(now)) != 2 {
+		t.Errorf("%v, %v", err, s.Restores(now))
 	}
 }

@@ -24,5 +24,5 @@ func (s *Session) noteHostname(name, hostname string) {
 	}
 	s.hostnameLock.Lock()
 	defer s.hostnameLock.Unlock()
-	s.addTasks(task)
+	s.AddTasks(task)
 }

@@ -23,10 +23,10 @@ type turn struct {
 	waited bool // since the last look
 }
 
-// longestLockPause is the longest time between two tries to get a lock.
-const longestLockPause = 15 * time.Second
+// The pause between two tries to get a lock doubles from the first to the longest.
+const firstLockPause, longestLockPause = 5 * time.Second, 15 * time.Second
 
-func (s *Session) turn() *turn { return &turn{s: s, pause: runAgain} }
+func (s *Session) turn() *turn { return &turn{s: s, pause: firstLockPause} }
 
 // wait calls try until no other run is in its way, or the time is over. The error is then that of
 // the last try, which names who holds the lock.
@@ -48,7 +48,7 @@ func (t *turn) wait(ctx context.Context, try func() error) error {
 
 // again waits for a while, and tells whether there is time for another try. why names the other run.
 func (t *turn) again(ctx context.Context, why string) (bool, error) {
-	if err := t.s.mayBegin(); err != nil {
+	if err := t.s.MayBegin(); err != nil {
 		return false, err
 	}
 	now := t.s.Now()
@@ -63,7 +63,7 @@ func (t *turn) again(ctx context.Context, why string) (bool, error) {
 		t.told = why
 		fmt.Fprintf(t.s.Err, "Waiting for another run, at most %s: %s\n", schema.FormatDuration(max(left.Round(time.Second), time.Second)), why)
 	}
-	if err := t.s.rest(ctx, min(t.pause, left)); err != nil {
+	if err := t.s.Pause(ctx, min(t.pause, left)); err != nil {
 		return false, err
 	}
 	t.pause, t.waited = min(2*t.pause, longestLockPause), true
@@ -114,3 +114,6 @@ func (t *turn) outdated(err error) bool {
 	fmt.Fprintln(t.s.Err, "The other run has changed what this plan rests on. Planning again.")
 	return true
 }
+
+// InTurn calls try until no other run is in its way, or the option LockTimeout is over.
+func (s *Session) InTurn(ctx context.Context, try func() error) error { return s.turn().wait(ctx, try) }

@@ -9,9 +9,6 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/repository"
-	"github.com/requeen/requeen/internal/repository/lock"
-	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -22,12 +19,12 @@ func (s *Session) lockCluster(ctx context.Context, world apply.Locker, st *state
 	if st.Swarm == nil {
 		return nil, nil
 	}
-	return world.LockCluster(ctx, apply.LockRequest{Cluster: s.cfg.Cluster.Name, SwarmID: st.Swarm.ID, Run: run, Owner: owner(),
-		Above: highestToken(st), Through: apply.Through(st)})
+	return world.LockCluster(ctx, apply.LockRequest{Cluster: s.cfg.Cluster.Name, SwarmID: st.Swarm.ID, Run: run, Owner: Owner(),
+		Above: HighestToken(st), Through: apply.Through(st)})
 }
 
-// highestToken is the highest run token that any host has seen.
-func highestToken(st *state.State) uint64 {
+// HighestToken is the highest run token that any host has seen.
+func HighestToken(st *state.State) uint64 {
 	token := uint64(0)
 	for _, h := range st.Hosts {
 		token = max(token, h.RunToken)
@@ -35,23 +32,23 @@ func highestToken(st *state.State) uint64 {
 	return token
 }
 
-// locker takes the cluster's lock and those of repositories.
-type locker interface {
+// Locker takes the cluster's lock and those of repositories.
+type Locker interface {
 	apply.Locker
 	Lock(ctx context.Context, repository, run string, above uint64) (apply.Lock, error)
 }
 
-// lockAll takes the cluster's lock, where the swarm answers, and those of repositories, for
+// LockAll takes the cluster's lock, where the swarm answers, and those of repositories, for
 // a command that runs no plan. goesOn says whether it does without one that can't be had.
 // token is what hosts are told; release gives everything back.
-func (s *Session) lockAll(ctx context.Context, world locker, st *state.State, run string, repositories []string, goesOn func(repository string, err error) bool) (token uint64, release func(), err error) {
+func (s *Session) LockAll(ctx context.Context, world Locker, st *state.State, run string, repositories []string, goesOn func(repository string, err error) bool) (token uint64, release func(), err error) {
 	var locks []apply.Lock
 	release = func() {
 		for _, l := range locks {
 			_ = l.Release(context.WithoutCancel(ctx)) // it becomes stale by itself
 		}
 	}
-	token = highestToken(st)
+	token = HighestToken(st)
 	cluster, err := s.lockCluster(ctx, world, st, run)
 	if err != nil {
 		return 0, release, err
@@ -76,9 +73,9 @@ func (s *Session) lockAll(ctx context.Context, world locker, st *state.State, ru
 	return token, release, err
 }
 
-// keptOut says that another run has the lock which a command needs, why nothing was done then, and
+// KeptOut says that another run has the lock which a command needs, why nothing was done then, and
 // how to wait for that run. Every other error stays as it is.
-func keptOut(err error, why, wait string) error {
+func KeptOut(err error, why, wait string) error {
 	var held *apply.HeldError
 	if !errors.As(err, &held) {
 		return err
@@ -91,85 +88,26 @@ func keptOut(err error, why, wait string) error {
 		Remedy: fmt.Sprintf("%s. If its machine is gone for good: requeen force-unlock %d", wait, held.Lock.Number)}
 }
 
-// clusterLocker takes the cluster's lock, and returns nil if no manager answers.
-type clusterLocker func() (apply.ClusterLock, error)
+// ClusterLocker takes the cluster's lock, and returns nil if no manager answers.
+type ClusterLocker func() (apply.ClusterLock, error)
 
-func (s *Session) clusterLocker(ctx context.Context, run string) clusterLocker {
+func (s *Session) ClusterLocker(ctx context.Context, run string) ClusterLocker {
 	return func() (apply.ClusterLock, error) {
-		if err := s.open(); err != nil {
+		if err := s.Open(); err != nil {
 			return nil, err
 		}
 		st, err := s.Observe(ctx)
 		if err != nil {
 			return nil, err
 		}
-		return s.lockCluster(ctx, effects.New(s.effects()), st, run)
+		return s.lockCluster(ctx, effects.New(s.Effects()), st, run)
 	}
-}
-
-// copyLock takes the lock of the repository that is written to; where its storage can't
-// hold one, the cluster's, which keeps every other run of this cluster away.
-func copyLock(ctx context.Context, to *repository.Repository, run string, cluster clusterLocker) (apply.Lock, error) {
-	own, refused := to.Lock().Acquire(ctx, lock.Options{Run: run, FindDead: true})
-	if !errors.Is(refused, repoerr.ErrNoConditionalWrites) {
-		return own, refused
-	}
-	return lockInstead(fmt.Sprintf("The storage of %s does not support locks", to.URL()), cluster)
-}
-
-// lockInstead takes the cluster's lock for a repository that can't hold one, for the reason why.
-func lockInstead(why string, cluster clusterLocker) (lock apply.Lock, err error) {
-	held, err := cluster()
-	var other *apply.HeldError
-	switch {
-	case held != nil:
-		return held, nil
-	case errors.As(err, &other):
-		return nil, keptOut(err, why+", so nothing was copied", "wait until it ends")
-	case err != nil && !errors.Is(err, apply.ErrNoManager):
-		return nil, err
-	}
-	return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.NoClusterLock, Summary: "requeen can't get a lock for the copy",
-		Detail: why + ", and no manager answers to provide one. Nothing was copied.",
-		Remedy: "make sure that a manager answers (requeen status), then copy again. Or copy into a directory, which needs no manager: -to-url file:///PATH"}
-}
-
-// underLock stores something in a repository while no other run can: what it calls ends where the lock
-// is lost.
-func (s *Session) underLock(ctx context.Context, to *repository.Repository, run string, store func(context.Context) error) error {
-	return s.under(ctx, func() (apply.Lock, error) { return copyLock(ctx, to, run, s.clusterLocker(ctx, run)) }, store)
-}
-
-// under does something while the lock is held that take gives.
-func (s *Session) under(ctx context.Context, take func() (apply.Lock, error), do func(context.Context) error) (err error) {
-	var lock apply.Lock
-	err = s.turn().wait(ctx, func() (err error) {
-		lock, err = take()
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
-	call, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() {
-		select {
-		case <-lock.Lost():
-			cancel()
-		case <-call.Done():
-		}
-	}()
-	if err := do(call); err != nil {
-		return errors.Join(err, lock.Check(ctx))
-	}
-	return nil
 }
 
 // ForceUnlock removes every lock of the number. One place that can't be looked at keeps
 // no other locked.
 func (s *Session) ForceUnlock(ctx context.Context, number uint64) error {
-	open, err := s.openRepositories(ctx, s.Repository, "")
+	open, err := s.OpenRepositories(ctx, s.Repository, "")
 	if err != nil {
 		return err
 	}
@@ -184,13 +122,13 @@ func (s *Session) ForceUnlock(ctx context.Context, number uint64) error {
 		}
 	}
 	if s.Repository == "" {
-		if err := s.open(); err != nil {
+		if err := s.Open(); err != nil {
 			return err
 		}
-		lock, err := effects.New(s.effects()).ForceUnlock(ctx, number)
+		lock, err := effects.New(s.Effects()).ForceUnlock(ctx, number)
 		tell(lock, "the swarm", err)
 	}
-	for _, repo := range open.all() {
+	for _, repo := range open.All() {
 		lock, err := repo.Lock().ReadLock(ctx)
 		if lock != nil && lock.Number != number {
 			lock = nil

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
@@ -42,8 +44,8 @@ func sftpPlaces(cfg *schema.Config, b *schema.Backup) []string {
 	})
 }
 
-// authorizedPlaces returns those of sftpPlaces that are to accept the key of the backup's schedule.
-func authorizedPlaces(cfg *schema.Config, b *schema.Backup) []string {
+// AuthorizedPlaces returns those of sftpPlaces that are to accept the key of the backup's schedule.
+func AuthorizedPlaces(cfg *schema.Config, b *schema.Backup) []string {
 	if b.Schedule == nil || !b.Schedule.Authorize {
 		return nil
 	}
@@ -57,7 +59,7 @@ func (s *Session) withServer(ctx context.Context, st *state.State, label string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, loginTime)
 	defer cancel()
-	options := repositoryOptions(s.cfg, *s.cfg.Repository(label), "")
+	options := catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(label), "")
 	options.AsOf = "" // schedules log in to the present
 	r, err := repository.Open(ctx, options)
 	if err != nil {
@@ -72,7 +74,7 @@ func (s *Session) withServer(ctx context.Context, st *state.State, label string,
 // compareLogins marks a schedule as stale if installing it again would renew its login at an SFTP server.
 func (s *Session) compareLogins(ctx context.Context, st *state.State) {
 	for _, b := range s.cfg.Backups {
-		for _, label := range authorizedPlaces(s.cfg, &b) {
+		for _, label := range AuthorizedPlaces(s.cfg, &b) {
 			on := st.Host(b.Schedule.On)
 			if on == nil || s.scheduledOn != "" || on.Schedule(s.cfg.Cluster.Name, b.Name) == nil {
 				continue
@@ -123,7 +125,7 @@ func (s *Session) tryNewHosts(ctx context.Context, st *state.State) {
 			s.withServer(ctx, st, label, func(ctx context.Context, server repository.Server) {
 				lacks := make([]plan.LoginLack, len(needed))
 				names := lists.Map(needed, func(n schema.Node) string { return n.Name })
-				tryEach(names, func(node string) error {
+				TryEach(names, func(node string) error {
 					lacks[slices.Index(names, node)] = s.loginLack(ctx, &b, label, server, node)
 					return nil
 				})
@@ -156,7 +158,7 @@ func (s *Session) tryStores(ctx context.Context, st *state.State) map[string]str
 		if seen := st.Repository(declared.Name); onlyReads || seen == nil || len(seen.Backups) == 0 {
 			continue
 		}
-		r, err := repository.Open(ctx, repositoryOptions(s.cfg, declared, ""))
+		r, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, declared, ""))
 		if err == nil {
 			err = errors.Join(r.TryStore(ctx), r.Close())
 		}
@@ -207,4 +209,22 @@ func (s *Session) loginLack(ctx context.Context, b *schema.Backup, label string,
 		lack.Reason, lack.Remedy = resolved.Failure, "Let that host reach port "+strconv.Itoa(login.Port)+" of "+login.Host+"."
 	}
 	return lack
+}
+
+// loginsAtOnce is how many nodes a rehearsal tries side by side.
+const loginsAtOnce = 32
+
+// TryEach calls try for all names side by side, and returns the errors in their order.
+func TryEach(names []string, try func(name string) error) []error {
+	failures, slots := make([]error, len(names)), make(chan struct{}, loginsAtOnce)
+	var wg sync.WaitGroup
+	for i, name := range names {
+		slots <- struct{}{}
+		wg.Go(func() {
+			failures[i] = try(name)
+			<-slots
+		})
+	}
+	wg.Wait()
+	return failures
 }

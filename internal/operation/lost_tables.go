@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -23,7 +24,7 @@ func (s *Session) nameLostTables(ctx context.Context, p *plan.Plan, st *state.St
 		if before == nil {
 			continue
 		}
-		if repo, err := repository.Open(ctx, repositoryOptions(s.cfg, *cfg, s.journal)); err == nil {
+		if repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *cfg, s.journal)); err == nil {
 			*before, err = effects.WithTableNames(ctx, repo, *before)
 			hasChanged = hasChanged || err == nil
 			_ = repo.Close()

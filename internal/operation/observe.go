@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
@@ -19,23 +20,23 @@ import (
 
 // Observe looks at the hosts, the swarm and the repositories.
 func (s *Session) Observe(ctx context.Context) (*state.State, error) {
-	return s.look(ctx, observe.Options{})
+	return s.ObserveWith(ctx, observe.Options{})
 }
 
-// observeHolders is Observe, and asks the engines for the containers with which
+// ObserveHolders is Observe, and asks the engines for the containers with which
 // recoveries hold volumes.
-func (s *Session) observeHolders(ctx context.Context) (*state.State, error) {
-	return s.look(ctx, observe.Options{VolumeHolders: true})
+func (s *Session) ObserveHolders(ctx context.Context) (*state.State, error) {
+	return s.ObserveWith(ctx, observe.Options{VolumeHolders: true})
 }
 
-// look is Observe with options that say what else is looked at.
-func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, error) {
-	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, seenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
+// ObserveWith is Observe with options that say what else is looked at.
+func (s *Session) ObserveWith(ctx context.Context, o observe.Options) (*state.State, error) {
+	o.Now, o.SeenRepositories, o.DataRoots, o.Slow, o.Deaf = s.Now, catalog.SeenRepositories(s.journal), maps.Clone(s.roots), s.waitsFor, &s.deaf
 	o.Manifests, o.Upkeep = &s.manifests, s.upkeep
 	o.Drilled = s.drilled
 	earlier := s.readCensus()
 	st, err := observe.Read(ctx, s.cfg, s.pool, o)
-	if err == nil && s.followMove(ctx, st) {
+	if err == nil && s.FollowMove(ctx, st) {
 		st, err = observe.Read(ctx, s.cfg, s.pool, o)
 	}
 	switch {
@@ -60,14 +61,12 @@ func (s *Session) look(ctx context.Context, o observe.Options) (*state.State, er
 			}
 		}
 		isLost := st.Swarm == nil && slices.ContainsFunc(st.Hosts, func(h state.Host) bool { return h.Looked == state.Present && h.Fresh() })
-		if isLost || slices.ContainsFunc(st.Repositories, looksEmptied) {
-			s.suggestAsOfOnce(ctx)
+		if isLost || slices.ContainsFunc(st.Repositories, catalog.LooksEmptied) {
+			s.SuggestAsOfOnce(ctx)
 		}
 		s.takeCensus(earlier, st.Repositories)
-		s.compareValues(st)
-		s.locateOldSchedules(ctx, st)
+		s.extensions().Schedules.Inspect(ctx, st)
 		s.compareLogins(ctx, st)
-		renewRehearsals(st)
 	}
 	return st, err
 }
@@ -87,7 +86,7 @@ var lookedBefore time.Duration
 func (s *Session) SaveObservation(ctx context.Context, out string) error {
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return err
 	}
 	if err := s.checkOut(out); err != nil {
@@ -161,4 +160,9 @@ func (s *Session) planOfFile(w Request) (*plan.Plan, error) {
 		}
 	}
 	return p, nil
+}
+
+// ObserveRepositories contacts no host.
+func (s *Session) ObserveRepositories(ctx context.Context) []state.Repository {
+	return observe.Repositories(ctx, s.cfg, observe.Options{Now: s.Now, SeenRepositories: catalog.SeenRepositories(s.journal), Manifests: &s.manifests})
 }

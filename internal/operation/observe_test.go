@@ -12,7 +12,6 @@ import (
 
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state/statefile"
-	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 )
@@ -39,7 +38,7 @@ func TestPlanOfFileIsThatOfTheLook(t *testing.T) {
 			t.Chdir(c.dir)
 			s := newSession(io.Discard, io.Discard)
 			s.State = file
-			if err := s.open(); err != nil {
+			if err := s.Open(); err != nil {
 				t.Fatal(err)
 			}
 			if s.pool != nil {
@@ -51,7 +50,7 @@ func TestPlanOfFileIsThatOfTheLook(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				recorded, err := s.decided(t.Context(), w, true)
+				recorded, err := s.Decide(t.Context(), w, true)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -85,7 +84,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		"kept from before":  {before: held, refused: `The plan needs the label "smtp_password" of w1, which the observation hides`},
 	} {
 		s := newSession(io.Discard, io.Discard)
-		if err := s.load(); err != nil {
+		if err := s.Load(); err != nil {
 			t.Fatal(err)
 		}
 		s.cfg.Node("w1").Labels = c.declared
@@ -106,7 +105,7 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := s.decided(t.Context(), Request{}, true)
+		p, err := s.Decide(t.Context(), Request{}, true)
 		if c.refused != "" {
 			if err == nil || !strings.Contains(err.Error(), c.refused) {
 				t.Errorf("%s: %v", what, err)
@@ -126,19 +125,5 @@ func TestAHiddenLabelIsPlannedRight(t *testing.T) {
 		if d := cmp.Diff(changes(live), changes(p)); d != "" {
 			t.Errorf("%s: %s", what, d)
 		}
-	}
-}
-
-// TestStatusTellsNoPassword: its JSON has the labels of nodes, too.
-func TestStatusTellsNoPassword(t *testing.T) {
-	var out bytes.Buffer
-	s := newSession(&out, io.Discard)
-	s.JSON = true
-	r := &status.Report{Nodes: []status.Node{{Labels: map[string]string{"zone": "a", "smtp_password": "hunter2"}}}}
-	if err := s.showStatus(r, StatusOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if text := out.String(); strings.Contains(text, "hunter2") || !strings.Contains(text, `"zone": "a"`) {
-		t.Error(text)
 	}
 }

@@ -1,16 +1,20 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/specdiff"
@@ -59,7 +63,7 @@ func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quie
 	}
 	at := backupAt{p.Recovery.Repository, p.Recovery.Backup}
 	b, cfg := backupIn(st, at), s.cfg.Repository(at.repository)
-	if b == nil || b.Opening != nil || cfg == nil || !s.atHand(*cfg, b) {
+	if b == nil || b.Opening != nil || cfg == nil || !s.CanOpen(*cfg, b) {
 		return false
 	}
 	if !quiet {
@@ -85,9 +89,9 @@ func (s *Session) opens(ctx context.Context, p *plan.Plan, st *state.State, quie
 	return true
 }
 
-// atHand tells whether a backup can be opened here: identity file and, for an
+// CanOpen tells whether a backup can be opened here: identity file and, for an
 // auto-locked swarm's, unlock key, where that does not lie beside it.
-func (s *Session) atHand(r schema.Repository, b *state.Backup) bool {
+func (s *Session) CanOpen(r schema.Repository, b *state.Backup) bool {
 	if b.Autolocked && !s.cfg.Cluster.UnlockKey.Known() && !b.KeyEscrowed() {
 		return false
 	}
@@ -102,14 +106,14 @@ func (s *Session) atHand(r schema.Repository, b *state.Backup) bool {
 }
 
 func (s *Session) openBackup(ctx context.Context, r schema.Repository, b state.Backup) (*state.Opening, []state.Spec) {
-	repo, err := repository.Open(ctx, repositoryOptions(s.cfg, r, s.journal))
+	repo, err := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, r, s.journal))
 	if err != nil {
 		return &state.Opening{Problem: &state.Problem{Text: err.Error()}}, nil
 	}
 	defer repo.Close()
 	var key []byte
 	if b.Autolocked {
-		key = unlockKey(s.cfg)
+		key = UnlockKey(s.cfg)
 	}
 	return effects.OpenContents(ctx, repo.WithSalvage(s.newSalvage(&schema.Config{})), b, key)
 }
@@ -123,7 +127,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 	at := backupAt{p.Opens.Repository, p.Opens.ID}
 	parts := state.Parts{Repository: at.repository, Backup: at.id}
 	b, cfg := backupIn(st, at), s.cfg.Repository(at.repository)
-	if b == nil || cfg == nil || !s.atHand(*cfg, b) {
+	if b == nil || cfg == nil || !s.CanOpen(*cfg, b) {
 		parts.Problem = &state.Problem{Text: "this machine has no key (identity) for its repository, or not the unlock key of that time", Remedy: "Set identity in the repository block, and cluster.unlock_key if the swarm was auto-locked."}
 		st.Parts = append(st.Parts, parts)
 		return true
@@ -132,7 +136,7 @@ func (s *Session) comparesParts(ctx context.Context, p *plan.Plan, st *state.Sta
 		fmt.Fprintf(s.Err, "Decrypting backup %s from repository %s …\n", at.id, at.repository)
 	}
 	if s.world == nil {
-		s.world = effects.New(s.effects())
+		s.world = effects.New(s.Effects())
 	}
 	var err error
 	if r := p.Recovery; r != nil && r.Rung == plan.RungRestore {
@@ -197,9 +201,66 @@ func (s *Session) restoreDiff(p *plan.Plan) *view.RestoreDiff {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), restoreDiffTime)
 	defer cancel()
-	now, _, err := effects.New(s.effects()).LiveSpecs(ctx, p.Fingerprint.SwarmID)
+	now, _, err := effects.New(s.Effects()).LiveSpecs(ctx, p.Fingerprint.SwarmID)
 	if err != nil {
 		return nil
 	}
 	return &view.RestoreDiff{Backup: p.Recovery.Backup, Objects: specdiff.Compare(now, held)}
+}
+
+// PlanRestoreOf looks at the hosts and tells onto which node the restore of a backup,
+// which was opened just now, can be planned; else why it can't.
+func (s *Session) PlanRestoreOf(ctx context.Context, repository, id string) (onto, why string, err error) {
+	at := backupAt{repository, id}
+	if err := s.Open(); err != nil {
+		return "", "", err
+	}
+	s.openings = map[backupAt]*state.Opening{at: {}}
+	st, err := s.ObserveWith(ctx, observe.Options{})
+	if err != nil {
+		return "", "", err
+	}
+	onlyAt(st, at)
+	s.openedInto(st)
+	p, err := s.planned(st, s.Now(), Request{Restore: at.id})
+	if err != nil {
+		return "", "", err
+	}
+	onto, why = restoresAt(p, at)
+	return onto, why, nil
+}
+
+// onlyAt takes the copies of a backup out of all repositories but its own: that a restore
+// can be planned from another place proves nothing of this one.
+func onlyAt(st *state.State, at backupAt) {
+	for i := range st.Repositories {
+		r := &st.Repositories[i]
+		if r.Name != at.repository {
+			r.Backups = slices.DeleteFunc(slices.Clone(r.Backups), func(b state.Backup) bool { return b.ID == at.id })
+		}
+	}
+}
+
+// restoresAt tells onto which node a plan restores the backup, else why it does not.
+func restoresAt(p *plan.Plan, at backupAt) (onto, why string) {
+	if r := p.Recovery; r != nil && r.Rung == plan.RungRestore && r.Backup == at.id && r.Repository == at.repository {
+		return r.Node, ""
+	}
+	for _, u := range p.Unmet {
+		if why == "" || u.OfRestore() {
+			why = u.Reason
+		}
+	}
+	if why == "" {
+		why = "the plan does not restore it: " + p.Summary
+	}
+	return "", why
+}
+
+// Reader returns effects that share the backups which the session has decrypted.
+func (s *Session) Reader() *effects.World {
+	world := effects.New(s.Effects())
+	world.Knows(s.world)
+	s.world = cmp.Or(s.world, world)
+	return world
 }

@@ -2,9 +2,12 @@ package operation
 
 import (
 	"context"
+	"strings"
 
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -15,15 +18,20 @@ func (s *Session) findsOwnedPaths(ctx context.Context, p *plan.Plan, st *state.S
 		return false
 	}
 	if s.world == nil {
-		s.world = effects.New(s.effects())
+		s.world = effects.New(s.Effects())
 	}
 	for _, q := range p.OwnedQueries {
 		paths, err := s.world.OwnedPaths(ctx, q, st.Host(q.Node).Storage)
 		answer := state.OwnedAnswer{OwnedQuery: q, Paths: paths}
 		if err != nil {
-			answer.Problem = &state.Problem{Text: describe(err)}
+			answer.Problem = &state.Problem{Text: Describe(err)}
 		}
 		st.Owned = append(st.Owned, answer)
 	}
 	return true
+}
+
+func Describe(err error) string {
+	d := terminal.Explain(err)[0]
+	return words.Clause(strings.TrimSpace(words.Sentence(d.Summary) + " " + d.Detail))
 }

@@ -32,7 +32,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 			Detail: "So it can't be combined with -out, -backup, -restore, -onto, -only, -exclude, -target or -lock=false.",
 			Remedy: "remove those flags, or remove -refresh-only"}
 	}
-	if err := s.open(); err != nil { // not yet interruptible: a pipe is read that may never end
+	if err := s.Open(); err != nil { // not yet interruptible: a pipe is read that may never end
 		return err
 	}
 	ctx, stop := terminal.Interruptible(ctx)
@@ -49,7 +49,7 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if err := s.warnUnfinished(); err != nil {
 		return err
 	}
-	p, err := s.decided(ctx, opts.Request, s.JSON)
+	p, err := s.Decide(ctx, opts.Request, s.JSON)
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	case opts.Out != "":
 		s.Reasons = s.Review(p, digest, opts.Out).Reasons()
 	case !opts.IsSet() && !s.NoLock && s.State == "" && len(s.Inputs) == 0: // else it would plan something else
-		s.Reasons = view.Typed(s.Chdir, "plan -json"+asOfFlag(s.AsOf))
+		s.Reasons = view.Typed(s.Chdir, "plan -json"+AsOfFlag(s.AsOf))
 	}
-	if err := s.printPlan(p, digest); err != nil {
+	if err := s.PrintPlan(p, digest); err != nil {
 		return err
 	}
 	if opts.Out != "" && !s.JSON {
@@ -89,7 +89,7 @@ func (s *Session) saved(p *plan.Plan, digest, file string) {
 	fmt.Fprintln(s.Err, text)
 }
 
-func (s *Session) printPlan(p *plan.Plan, digest string) error {
+func (s *Session) PrintPlan(p *plan.Plan, digest string) error {
 	changes := s.restoreDiff(p)
 	if s.JSON {
 		given := s.recordedLines()
@@ -105,7 +105,7 @@ func (s *Session) printPlan(p *plan.Plan, digest string) error {
 	screen := s.Screen(s.Out)
 	screen.IsBackupRun = s.only != ""
 	if p.Recovery != nil && s.pool != nil && s.seen != nil {
-		screen.Traffic = trafficNote(s.cfg, s.seen, p, s.effects().Direct)
+		screen.Traffic = trafficNote(s.cfg, s.seen, p, s.Effects().Direct)
 	}
 	screen.Plan(p, digest)
 	return nil
@@ -127,7 +127,7 @@ func (s *Session) BuildPlan(ctx context.Context, w Request) (*plan.Plan, error) 
 	if err := w.Check(s.NoLock); err != nil {
 		return nil, err
 	}
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		return nil, err
 	}
 	ctx, stop := terminal.Interruptible(ctx)
@@ -135,7 +135,7 @@ func (s *Session) BuildPlan(ctx context.Context, w Request) (*plan.Plan, error) 
 	if err := w.fits(s.cfg); err != nil {
 		return nil, err
 	}
-	return s.decided(ctx, w, false)
+	return s.Decide(ctx, w, false)
 }
 
 // showDrift shows what differs, of what is there or of what a file says was there.
@@ -175,8 +175,8 @@ const lookAgain = 5 * time.Second
 // planSizeTime is how long hosts may take to measure new sources for a plan.
 const planSizeTime = 100 * time.Millisecond
 
-// decided is the plan of what is there, or of what a file says was there.
-func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
+// Decide is the plan of what is there, or of what a file says was there.
+func (s *Session) Decide(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
 	if isNoRestore := w.Backup || w.CutOver || len(w.Targets) > 0; s.AsOf != "" && (isNoRestore || s.recorded != nil) {
 		return nil, asOfError("-as-of can't be used with -backup, -cut-over, -target or -state", "leave out -as-of")
 	}
@@ -184,10 +184,10 @@ func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Pla
 		return s.planOfFile(w)
 	}
 	if w.CutOver && !s.isSide {
-		return s.planCutOver(ctx, quiet)
+		return s.extensions().Moves.PlanCutOver(ctx, quiet)
 	}
 	if w.CutOver {
-		w.move.Arriving = s.observeArriving(ctx).Hosts
+		w.Move.Arriving = s.ObserveArriving(ctx).Hosts
 	}
 	p, _, err := s.settled(ctx, w, observe.Options{Containers: w.Restore != "", Storage: len(s.cfg.Backups) > 0 || w.Restore != "", SizeTime: planSizeTime, Paths: w.newPaths()}, quiet)
 	if err == nil && s.AsOf != "" && s.restoresNothing(w, p) {
@@ -195,20 +195,20 @@ func (s *Session) decided(ctx context.Context, w Request, quiet bool) (*plan.Pla
 			return nil, asOfError("The swarm runs, and nothing is to be restored", "to restore all the same, add -restore=latest. For new backups and the schedule, leave out -as-of")
 		}
 		s.readAsOf("")
-		return s.decided(ctx, w, quiet)
+		return s.Decide(ctx, w, quiet)
 	}
 	return p, err
 }
 
-// toRun is the plan that a command is about to run. Whoever interrupts the look, the wait for an
+// PlanToRun is the plan that a command is about to run. Whoever interrupts the look, the wait for an
 // election or the opening of a backup gets none: nothing is begun after that.
-func (s *Session) toRun(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
-	if err := s.mayBegin(); err != nil {
+func (s *Session) PlanToRun(ctx context.Context, w Request, quiet bool) (*plan.Plan, error) {
+	if err := s.MayBegin(); err != nil {
 		return nil, err
 	}
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	p, err := s.decided(ctx, w, quiet)
+	p, err := s.Decide(ctx, w, quiet)
 	if err == nil {
 		err = ctx.Err()
 	}
@@ -247,7 +247,7 @@ func (s *Session) settled(ctx context.Context, w Request, o observe.Options, qui
 // opened first, and the plan is made again with what came of that.
 func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet bool) (*plan.Plan, *state.State, error) {
 	o.TryLocks = !s.NoLock
-	st, err := s.look(ctx, o)
+	st, err := s.ObserveWith(ctx, o)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -271,10 +271,10 @@ func (s *Session) build(ctx context.Context, w Request, o observe.Options, quiet
 // whether the state was just looked at or comes from a file.
 func (s *Session) planned(st *state.State, now time.Time, w Request) (*plan.Plan, error) {
 	helpers, lacks := helpersFor(st)
-	w.move.Ahead, w.move.CutOver = true, w.CutOver
+	w.Move.Ahead, w.Move.CutOver = true, w.CutOver
 	return plan.Build(plan.Input{
-		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
-		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.schedules, Here: s.hereAnd(st, now),
-		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.move, AsOf: s.AsOf,
+		Config: s.cfg, State: st, Now: now.UTC(), Zone: time.Local, ToolVersion: s.Version, Backup: w.Backup, Made: w.made, Quick: w.Quick, Restore: w.Restore, Onto: w.Onto, Only: w.Only, Exclude: w.Exclude,
+		Targets: w.Targets, HelperSystems: helpers, HelperLacks: lacks, NoLock: s.NoLock, Prune: w.prune, First: w.first, Schedules: w.Schedules, Here: s.hereAnd(st, now),
+		SkipBackup: w.SkipBackup, Files: w.paths(), Move: w.Move, AsOf: s.AsOf,
 	})
 }

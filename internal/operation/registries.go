@@ -31,7 +31,7 @@ func (s *Session) asksRegistries(ctx context.Context, p *plan.Plan, st *state.St
 		}
 	}
 	if s.world == nil {
-		s.world = effects.New(s.effects())
+		s.world = effects.New(s.Effects())
 	}
 	for i, answer := range s.world.AskRegistries(ctx, questions) {
 		st.Registries[questions[i].Reference] = answer

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/apply/asked"
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -31,13 +32,13 @@ type Request struct {
 	Files []string
 	// CutOver asks for the cut-over of the declared move, and nothing else.
 	CutOver bool
-	move    plan.MoveRequest
+	Move    plan.MoveRequest
 	// made are the backup blocks whose backup an interrupted run of the same request has just made.
 	made  []string
-	quick []string // the applications of a quick backup
+	Quick []string // the applications of a quick backup
 	first bool     // the first backups after a recovery
-	// schedules are those that follow a recovery: nothing else is planned.
-	schedules []plan.LaterSchedule
+	// Schedules are those that follow a recovery: nothing else is planned.
+	Schedules []plan.LaterSchedule
 	prune     bool // the removal of backups that no rule keeps, and nothing else
 }
 
@@ -48,7 +49,7 @@ func (w Request) IsSet() bool {
 
 // Check refuses parts of a request that do not go together, or not with a run without locks.
 func (w Request) Check(noLock bool) error {
-	if err := checkLatest(w.Restore, "-restore="); err != nil {
+	if err := catalog.CheckLatest(w.Restore, "-restore="); err != nil {
 		return err
 	}
 	if err := cmp.Or(w.checkFiles(), w.checkRenamed(), w.checkParts()); err != nil {

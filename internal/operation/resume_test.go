@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
@@ -48,14 +50,14 @@ func TestACodeApprovesNoOtherRestore(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runs, err := s.cutRuns()
+	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 || runs[0].replaced() {
 		t.Fatalf("%+v, %v", runs, err)
 	}
 	s.AutoApprove = true
 	opts := ApplyOptions{Request: Request{Restore: right, Only: []string{"volume.pgdata"}}, Approve: []string{"RQ135"}}
 	if goes, err := s.stillGood(t.Context(), opts, runs[0]); goes {
-		t.Errorf("apply -restore=%s begins with %q (%v)", right, runs[0].plan.Summary, err)
+		t.Errorf("apply -restore=%s begins with %q (%v)", right, runs[0].Plan.Summary, err)
 	}
 }
 
@@ -94,7 +96,7 @@ func TestTheSameRestoreIsGoneOnWith(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runs, err := s.cutRuns()
+	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("%+v, %v", runs, err)
 	}
@@ -127,14 +129,14 @@ func TestTheSameRestoreWithoutAVolumeIsAnotherOne(t *testing.T) {
 			volume(4, "pgdata"), volume(5, "uploads"),
 			{ID: 6, Kind: plan.Resume, Node: "m1", Risk: plan.Safe, DataRestore: &data, Recovery: id}},
 	}, `"type":"begin"`, `"type":"intent","step":1`)
-	runs, err := s.cutRuns()
-	if err != nil || len(runs) != 1 || runs[0].broken != nil || runs[0].replaced() {
+	runs, err := s.InterruptedRuns()
+	if err != nil || len(runs) != 1 || runs[0].Broken != nil || runs[0].replaced() {
 		t.Fatalf("%+v, %v", runs, err)
 	}
 	s.AutoApprove = true
 	opts := ApplyOptions{Request: Request{Restore: newestBackup, Exclude: []string{"volume.pgdata"}}, Approve: []string{"RQ131", "RQ135"}}
 	if goes, err := s.stillGood(t.Context(), opts, runs[0]); goes {
-		t.Errorf("apply -restore=%s -exclude=volume.pgdata begins with %q (%v)", newestBackup, runs[0].plan.Summary, err)
+		t.Errorf("apply -restore=%s -exclude=volume.pgdata begins with %q (%v)", newestBackup, runs[0].Plan.Summary, err)
 	}
 }
 
@@ -144,7 +146,7 @@ const newestBackup = "20260301T030000Z-bbbbbb"
 // withCutRun is a session without hosts whose journals have a run that was cut.
 func withCutRun(t *testing.T, said io.Writer, p *plan.Plan, records ...string) *Session {
 	t.Helper()
-	_, dir := holding(t, "nas", newestBackup)
+	_, dir := fixture.Holding(t, "nas", newestBackup)
 	cfg := &schema.Config{Cluster: schema.Cluster{Name: "prod"}, Repositories: []schema.Repository{{Name: "nas", URL: "file://" + dir, Plaintext: true}}}
 	s := openSession(t, said, cfg)
 	p.FormatVersion, p.Cluster = plan.FormatVersion, "prod"
@@ -208,7 +210,7 @@ func TestNoBackupIsFinishedBeforeARestore(t *testing.T) {
 			{ID: 4, Kind: plan.Stop, Node: "m2", Backup: "state", Repository: "nas", Risk: plan.Interrupts},
 			{ID: 5, Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "nas", Risk: plan.Safe}},
 	}, `"type":"begin"`, `"type":"intent","step":1`)
-	runs, err := s.cutRuns()
+	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("%+v, %v", runs, err)
 	}
@@ -244,12 +246,34 @@ func TestWhatIsLeftOutIsNotTriedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runs, err := s.cutRuns()
+	runs, err := s.InterruptedRuns()
 	if err != nil || len(runs) != 1 {
 		t.Fatalf("%d runs, %v", len(runs), err)
 	}
-	left := ApplyOptions{Request: Request{Exclude: []string{"volume.pgdata"}}}.meant().Unwanted(runs[0].plan)
+	left := ApplyOptions{Request: Request{Exclude: []string{"volume.pgdata"}}}.meant().Unwanted(runs[0].Plan)
 	if !slices.Equal(left, []string{"volume.pgdata"}) || slices.Contains(runs[0].Intended, 2) { // else it would be finished
 		t.Error("volume.pgdata is restored though it was left out")
+	}
+}
+
+func TestNamesakesShareNoRun(t *testing.T) {
+	s := openSession(t, io.Discard, &schema.Config{Cluster: schema.Cluster{Name: "swarm"}})
+	raw, digest, err := planfile.Encode(&plan.Plan{FormatVersion: plan.FormatVersion, Cluster: "swarm", SwarmID: "own", Fingerprint: plan.Fingerprint{SwarmID: "replaced"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, err := journal.Open(s.journal, "swarm", digest, raw, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	if err := j.Append(journal.Record{Type: journal.Begin}); err != nil {
+		t.Fatal(err)
+	}
+	for id, want := range map[string]int{"own": 1, "replaced": 1, "": 1, "other": 0} {
+		s.cfg.Cluster.ID = id
+		if runs, err := s.InterruptedRuns(); err != nil || len(runs) != want {
+			t.Errorf("the swarm %q has %d runs: %v", id, len(runs), err)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository"
@@ -32,22 +33,22 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 		return err
 	}
 	defer s.readAsOf("")()
-	runs, err := s.cutRuns()
-	hasBegun := slices.ContainsFunc(runs, func(c cutRun) bool { return c.digest == digest })
+	runs, err := s.InterruptedRuns()
+	hasBegun := slices.ContainsFunc(runs, func(c InterruptedRun) bool { return c.Digest == digest })
 	if err != nil || hasBegun || s.Now().After(p.BegunUntil()) && !p.BegunUntil().IsZero() {
 		return err
 	}
-	backup, err := s.toRun(ctx, Request{first: true, quick: p.Rollback.BackupOnly, Backup: true, Targets: []string{plan.TargetBackup + p.Rollback.BackupBlock}}, s.JSON)
+	backup, err := s.PlanToRun(ctx, Request{first: true, Quick: p.Rollback.BackupOnly, Backup: true, Targets: []string{plan.TargetBackup + p.Rollback.BackupBlock}}, s.JSON)
 	if err != nil || s.undoBackup(p.Rollback) != nil {
 		return err
 	}
-	s.tell("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(p.Rollback.Applications))
+	s.Printf("\nFirst a backup of %s, so that the rollback can be undone.\n", words.Some(p.Rollback.Applications))
 	if s.markNewLosses(ctx); p.AsOf != "" {
 		_ = s.markRepositories(ctx, (*repository.Repository).Suspect) // it has warned
 	}
 	made, err := s.runUndoBackup(ctx, backup, p.Rollback.BackupBlock)
 	switch {
-	case errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) || made == nil && waiting(err):
+	case errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) || made == nil && IsWait(err):
 		return err
 	case made == nil:
 		return noUndo(err)
@@ -60,21 +61,21 @@ func (s *Session) backUpBeforeRollback(ctx context.Context, opts ApplyOptions, p
 	if err := s.pinWherever(ctx, made); err != nil {
 		return noUndo(err)
 	}
-	s.tell("\nBackup %s is kept for %s. The rollback follows.\n", made.ID, words.Span(undoKept))
-	return s.mayBegin()
+	s.Printf("\nBackup %s is kept for %s. The rollback follows.\n", made.ID, words.Span(undoKept))
+	return s.MayBegin()
 }
 
 // runUndoBackup runs a plan of backups without hooks, messages and verdict: the application is known to be broken.
 // It returns the backup also where the run has failed for something else.
 func (s *Session) runUndoBackup(ctx context.Context, p *plan.Plan, block string) (*state.Backup, error) {
 	raw, digest, err := planfile.Encode(p)
-	if err = errors.Join(err, backupOnly(p)); err != nil {
+	if err = errors.Join(err, BackupOnly(p)); err != nil {
 		return nil, err
 	}
-	if !makes(p, block) {
-		return nil, notMade(p, block, true)
+	if !Makes(p, block) {
+		return nil, NotMade(p, block, true)
 	}
-	interrupt, stop := s.interrupts(p)
+	interrupt, stop := s.Interrupts(p)
 	defer stop()
 	result, err := apply.Start(ctx, s.ports(p), s.request(ApplyOptions{}, p, digest, raw, false, interrupt))
 	made := lists.Pointer(result.Backups, func(b *state.Backup) bool { return b.Backup == block && b.Kind != state.KindSafety })
@@ -88,7 +89,7 @@ func (s *Session) runUndoBackup(ctx context.Context, p *plan.Plan, block string)
 func (s *Session) pinWherever(ctx context.Context, b *state.Backup) (err error) {
 	isPinned := false
 	for _, name := range s.cfg.Backup(b.Backup).Places() {
-		repo, failure := repository.Open(ctx, repositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
+		repo, failure := repository.Open(ctx, catalog.RepositoryOptions(s.cfg, *s.cfg.Repository(name), s.journal))
 		if failure == nil {
 			failure = repo.Pin(ctx, b.ID, *b.Pinned)
 			_ = repo.Close()
@@ -163,7 +164,7 @@ func (s *Session) showUndo() {
 		_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command}})
 		return
 	}
-	s.tell("\nBackup %s %s.\nTo undo the rollback:\n  %s\n", b.ID, limit, command)
+	s.Printf("\nBackup %s %s.\nTo undo the rollback:\n  %s\n", b.ID, limit, command)
 }
 
 // firstRead returns when a backup began to read.

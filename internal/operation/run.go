@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
@@ -35,30 +36,30 @@ func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	unmarked := s.leavePast(ctx, p, isBack(p, err))
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
 	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
-		err = cmp.Or(s.firstBackups(ctx, opts, p), unmarked)
+		err = cmp.Or(s.FirstBackups(ctx, opts, p), unmarked)
 	}
 	if !schedulesFollow || errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return s.laterSchedules(ctx, p, s.schedulesDue(p, result), err)
+	return s.LaterSchedules(ctx, p, s.schedulesDue(p, result), err)
 }
 
 func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (apply.Result, error) {
 	if slices.ContainsFunc(p.Steps, plan.Step.Writes) {
 		s.markNewLosses(ctx)
 	}
-	interrupt, stop := s.interrupts(p)
+	interrupt, stop := s.Interrupts(p)
 	defer stop()
 	began := s.Now()
 	request := s.request(opts, p, digest, raw, typed, interrupt)
 	request.Unprotected = func(result apply.Result) []string { return s.unplanned(ctx, p, result) }
-	if backupOnly(p) != nil {
+	if BackupOnly(p) != nil {
 		s.inventoried = nil
 	}
 	world := s.runWorld()
 	result, err := apply.Start(ctx, s.portsOf(world, p), request)
 	if len(result.Backups) > 0 {
-		s.recordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
+		s.RecordCensus(ctx, slices.Contains(opts.Approve, diag.BackupsVanished))
 	}
 	if result.IsRolledBack {
 		s.rollback = p.Rollback
@@ -67,49 +68,50 @@ func (s *Session) runSteps(ctx context.Context, opts ApplyOptions, p *plan.Plan,
 		s.showVerdict(ctx, p, result)
 	}
 	if hasRestored(p, err) && !result.LacksData { // else the error names the parts, and how to continue
-		s.addTasks(s.compare(ctx, world, p.Comparisons, opts.Exclude)...)
+		s.AddTasks(s.compare(ctx, world, p.Comparisons, opts.Exclude)...)
 	}
 	if hasRestored(p, err) || result.IsRolledBack || result.LacksData { // the plan that continues lacks these tasks
-		s.addTasks(p.Hazards...)
+		s.AddTasks(p.Hazards...)
 	}
 	s.reportExcludedAsides(ctx, world)
-	s.hooks(p, result, began, err)
+	s.made, s.leftOut = result.Backups, result.LeftOut
+	s.extensions().Listener.AfterRun(p, result, began, err)
 	return result, err
 }
 
-// abandon closes a run that can't be finished any more.
-func (s *Session) abandon(ctx context.Context, opts ApplyOptions, c cutRun) error {
-	defer s.readFor(c.plan)()
-	interrupt, stop := s.interrupts(c.plan)
+// CloseRun closes a run that can't be finished any more.
+func (s *Session) CloseRun(ctx context.Context, opts ApplyOptions, c InterruptedRun) error {
+	defer s.readFor(c.Plan)()
+	interrupt, stop := s.Interrupts(c.Plan)
 	defer stop()
-	return apply.Abandon(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
+	return apply.Abandon(ctx, s.ports(c.Plan), s.request(opts, c.Plan, c.Digest, c.PlanBytes, true, interrupt))
 }
 
 // giveUp undoes what a run has done that has replaced nothing, and closes it. The error
 // of one that has gone further is a *apply.NotGivenUpError.
-func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c cutRun) error {
-	defer s.readFor(c.plan)()
-	if c.plan.Recovery != nil {
+func (s *Session) giveUp(ctx context.Context, opts ApplyOptions, c InterruptedRun) error {
+	defer s.readFor(c.Plan)()
+	if c.Plan.Recovery != nil {
 		st, err := s.Observe(ctx)
 		if err != nil {
 			return err
 		}
 		for _, l := range cluster.LeftRecoveries(s.cfg, st) {
-			if l.ID == c.plan.Recovery.ID && l.Stuck != "" {
+			if l.ID == c.Plan.Recovery.ID && l.Stuck != "" {
 				return &apply.NotGivenUpError{Reason: l.Stuck}
 			}
 		}
 	}
-	interrupt, stop := s.interrupts(c.plan)
+	interrupt, stop := s.Interrupts(c.Plan)
 	defer stop()
-	return apply.GiveUp(ctx, s.ports(c.plan), s.request(opts, c.plan, c.digest, c.PlanBytes, true, interrupt))
+	return apply.GiveUp(ctx, s.ports(c.Plan), s.request(opts, c.Plan, c.Digest, c.PlanBytes, true, interrupt))
 }
 
 func (s *Session) ports(p *plan.Plan) apply.Ports { return s.portsOf(s.runWorld(), p) }
 
 // runWorld returns the effects of one run.
 func (s *Session) runWorld() *effects.World {
-	o := s.effects()
+	o := s.Effects()
 	s.watchStorages(o.Repositories)
 	world := effects.New(o)
 	world.Knows(s.world)
@@ -117,7 +119,7 @@ func (s *Session) runWorld() *effects.World {
 }
 
 func (s *Session) portsOf(world *effects.World, p *plan.Plan) apply.Ports {
-	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.sink(p))}
+	return apply.Ports{Observer: s, Hosts: world, Archive: world, Locker: world, Recoverer: world, Shaper: world, Scheduler: world, Objects: world, Data: world, ImageHolders: world, Applications: world, Containers: world, Clock: realClock{}, Sink: watched(s, p, s.Sink(p))}
 }
 
 // watched is the sink as it is. The program of the end-to-end tests looks at the
@@ -130,15 +132,15 @@ func (s *Session) request(opts ApplyOptions, p *plan.Plan, digest string, raw []
 
 		Plan: p, Digest: digest, PlanBytes: raw, JournalRoot: s.journal,
 		Approval:  apply.Approval{Digest: opts.Digest, Codes: opts.Approve, Typed: typed, AtWork: opts.atWork},
-		Interrupt: interrupt, ToolVersion: s.Version, Owner: owner(), ConfigSHA256: s.cfg.SHA256, NoLock: s.NoLock, Only: s.only,
+		Interrupt: interrupt, ToolVersion: s.Version, Owner: Owner(), ConfigSHA256: s.cfg.SHA256, NoLock: s.NoLock, Only: s.only,
 		LeaveOut: opts.meant().Unwanted(p), Wanted: opts.meant().Wanted(p),
 		NewID: func(now time.Time) string { return layout.NewID(now, rand.Reader) },
 	}
 }
 
-// interrupts is the function of this name, and remembers that an interrupt came.
-func (s *Session) interrupts(p *plan.Plan) (<-chan struct{}, func()) {
-	first, stop := interrupts(p)
+// Interrupts is the function of this name, and remembers that an interrupt came.
+func (s *Session) Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
+	first, stop := Interrupts(p)
 	s.storages.interrupt = first
 	return first, func() {
 		stop()
@@ -150,20 +152,20 @@ func (s *Session) interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 	}
 }
 
-// mayBegin is an error once somebody has interrupted a run that came to its end all the same, as in
+// MayBegin is an error once somebody has interrupted a run that came to its end all the same, as in
 // its last step, or that met another: nothing is begun after it, and nobody waited for.
-func (s *Session) mayBegin() error {
+func (s *Session) MayBegin() error {
 	if !s.interrupted {
 		return nil
 	}
 	return &apply.InterruptedError{Done: "the current step has finished, and no other step was started", Next: "to continue with the rest: requeen apply"}
 }
 
-// interrupts gives a channel that is closed at the first interrupt; the second
+// Interrupts gives a channel that is closed at the first interrupt; the second
 // ends the program, and the hosts go on by themselves. Whoever reads what the run says may go away:
 // the terminal with its line, a pager, or tee, which the first Ctrl-C ends too. That is no
 // interrupt, and ends no step in its middle.
-func interrupts(p *plan.Plan) (<-chan struct{}, func()) {
+func Interrupts(p *plan.Plan) (<-chan struct{}, func()) {
 	signals, unread := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	signal.Notify(unread, syscall.SIGHUP, syscall.SIGPIPE)
@@ -218,7 +220,7 @@ func endedText(p *plan.Plan) string {
 	return "\nStopped at once. A stopped manager is restarted by its own host. To continue: requeen apply"
 }
 
-func owner() string {
+func Owner() string {
 	name := "unknown"
 	if u, err := user.Current(); err == nil {
 		name = u.Username
@@ -227,8 +229,8 @@ func owner() string {
 	return fmt.Sprintf("%s@%s pid %d", name, machine, os.Getpid())
 }
 
-// effects says what the real world is made of for this configuration.
-func (s *Session) effects() effects.Options {
+// Effects says what the real world is made of for this configuration.
+func (s *Session) Effects() effects.Options {
 	o := effects.Options{
 		Pool: s.pool, Nodes: map[string]effects.Node{}, Repositories: map[string]repository.Options{},
 		Manifests: &s.manifests, Salvage: s.newSalvage(s.cfg), Now: s.Now, ListenAddr: s.cfg.Cluster.ListenAddr, DataPathAddr: s.cfg.Cluster.DataPathAddr,
@@ -246,9 +248,9 @@ func (s *Session) effects() effects.Options {
 		}
 	}
 	o.OnHostname = s.noteHostname
-	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.scheduleOf, s.scheduledOn
+	o.Escrow, o.Schedule, o.ScheduledOn = escrow(s.cfg), s.extensions().Schedules.Content, s.scheduledOn
 	for _, r := range s.cfg.Repositories {
-		options := repositoryOptions(s.cfg, r, s.journal)
+		options := catalog.RepositoryOptions(s.cfg, r, s.journal)
 		options.Upkeep = s.upkeep
 		o.Repositories[r.Name] = options
 	}
@@ -271,23 +273,23 @@ func (s *Session) effects() effects.Options {
 // showsEachStep is set only by the lab's build.
 var showsEachStep bool
 
-// sink shows events as lines of JSON or for people.
-func (s *Session) sink(p *plan.Plan) apply.Sink {
+// Sink shows events as lines of JSON or for people.
+func (s *Session) Sink(p *plan.Plan) apply.Sink {
 	if s.JSON {
 		_ = terminal.WriteLines(s.Out, view.NewVersionLine("apply", s.Version, s.Now()))
-		return sinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
+		return SinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
 	}
 	if !s.Verbose && !showsEachStep {
-		return sinkFunc(view.NewShortRun(terminal.ScreenOf(s.Out), p).Event)
+		return SinkFunc(view.NewShortRun(terminal.ScreenOf(s.Out), p).Event)
 	}
 	run := &view.Run{Screen: terminal.ScreenOf(s.Out), Steps: len(p.Steps)}
 	run.Kinds, run.Nodes = view.StepWidths(p)
-	return sinkFunc(run.Event)
+	return SinkFunc(run.Event)
 }
 
-type sinkFunc func(apply.Event)
+type SinkFunc func(apply.Event)
 
-func (f sinkFunc) Event(e apply.Event) { f(e) }
+func (f SinkFunc) Event(e apply.Event) { f(e) }
 
 // realClock is time as it passes.
 type realClock struct{}
@@ -308,4 +310,8 @@ func (realClock) After(d time.Duration) <-chan time.Time { return time.After(d) 
 type EventLine struct {
 	FormatVersion int `json:"format_version"`
 	apply.Event
+}
+
+func IsInterruption(err error) bool {
+	return errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled)
 }

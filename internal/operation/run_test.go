@@ -18,10 +18,10 @@ func TestNoKeyInLines(t *testing.T) {
 	s := newSession(&out, io.Discard)
 	s.JSON = true
 	p := &plan.Plan{Steps: []plan.Step{{ID: 1, Command: "check " + key, Change: &plan.NodeChange{Labels: map[string]string{"join": key}}}}}
-	if err := s.printPlan(p, "sha256:00"); err != nil {
+	if err := s.PrintPlan(p, "sha256:00"); err != nil {
 		t.Fatal(err)
 	}
-	s.sink(p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})
+	s.Sink(p).Event(apply.Event{Type: apply.Note, Text: "the command said " + key})
 	if text := out.String(); strings.Contains(text, "SWMTKN") || strings.Count(text, "(sensitive)") != 3 {
 		t.Error(text)
 	}

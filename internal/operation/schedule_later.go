@@ -43,12 +43,12 @@ func (s *Session) schedulesDue(p *plan.Plan, result apply.Result) []plan.LaterSc
 	return list
 }
 
-// laterSchedules installs the schedules with which a recovery or the replacement of a host ends. earlier is what
+// LaterSchedules installs the schedules with which a recovery or the replacement of a host ends. earlier is what
 // has failed since the swarm was back. It is returned, followed by what is said of a schedule that is missing.
-func (s *Session) laterSchedules(ctx context.Context, recovery *plan.Plan, due []plan.LaterSchedule, earlier error) error {
+func (s *Session) LaterSchedules(ctx context.Context, recovery *plan.Plan, due []plan.LaterSchedule, earlier error) error {
 	made := s.made
 	defer func() { s.made = made }()
-	missing, err := s.putSchedules(ctx, due)
+	missing, err := s.PutSchedules(ctx, due)
 	switch {
 	case err == nil:
 		return earlier
@@ -59,11 +59,11 @@ func (s *Session) laterSchedules(ctx context.Context, recovery *plan.Plan, due [
 	return errors.Join(append(terminal.Explain(earlier), said), earlier)
 }
 
-// putSchedules makes a plan of only these schedules and runs it. With an error it returns the blocks that have none.
-func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (missing []string, err error) {
-	p, err := s.toRun(ctx, Request{schedules: due}, s.JSON)
+// PutSchedules makes a plan of only these schedules and runs it. With an error it returns the blocks that have none.
+func (s *Session) PutSchedules(ctx context.Context, due []plan.LaterSchedule) (missing []string, err error) {
+	p, err := s.PlanToRun(ctx, Request{Schedules: due}, s.JSON)
 	if err == nil && len(p.Steps) > 0 {
-		err = s.runSchedules(ctx, p)
+		err = s.RunSchedules(ctx, p)
 		if !errors.Is(err, apply.ErrInterrupted) {
 			_, _ = s.Observe(ctx) // a step that has failed may have started its timer. Else the last observation serves
 		}
@@ -76,14 +76,14 @@ func (s *Session) putSchedules(ctx context.Context, due []plan.LaterSchedule) (m
 	if err != nil {
 		return missing, err
 	}
-	return missing, s.scheduleObstacles(p, due)
+	return missing, s.ScheduleObstacles(p, due)
 }
 
-// scheduleObstacles returns the goals that a plan of schedules does not reach. A node that is away is only a warning.
-func (s *Session) scheduleObstacles(p *plan.Plan, due []plan.LaterSchedule) error {
+// ScheduleObstacles returns the goals that a plan of schedules does not reach. A node that is away is only a warning.
+func (s *Session) ScheduleObstacles(p *plan.Plan, due []plan.LaterSchedule) error {
 	var causes diag.Diagnostics
 	for _, u := range p.Unmet {
-		cause := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: notReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
+		cause := diag.Diagnostic{Severity: diag.Error, Code: u.Code, Node: u.Node, Summary: NotReached + u.Goal, Detail: u.Reason, Remedy: u.Remedy}
 		isOfAbsentNode := u.Code == diag.ScheduleUnplaced && !slices.ContainsFunc(due, func(l plan.LaterSchedule) bool { return l.Node == u.Node })
 		if isOfAbsentNode {
 			cause.Severity, cause.Summary = diag.Warning, "The schedule has no login on "+u.Node+" yet"
@@ -104,8 +104,8 @@ func (s *Session) isScheduled(l plan.LaterSchedule) bool {
 	return have != nil && have.Sound() && have.Rehearsal != state.RehearsalElsewhere
 }
 
-// runSchedules runs a plan without a review: a recovery's plan has announced it, or node add asks for it.
-func (s *Session) runSchedules(ctx context.Context, p *plan.Plan) error {
+// RunSchedules runs a plan without a review: a recovery's plan has announced it, or node add asks for it.
+func (s *Session) RunSchedules(ctx context.Context, p *plan.Plan) error {
 	for _, step := range p.Steps {
 		if !step.Schedules() {
 			return fmt.Errorf("the step %s %s needs a review", step.Kind, step.Where())
@@ -115,8 +115,8 @@ func (s *Session) runSchedules(ctx context.Context, p *plan.Plan) error {
 	if err != nil {
 		return err
 	}
-	s.tell("\nThe schedule follows.\n")
-	return s.turn().wait(ctx, func() error {
+	s.Printf("\nThe schedule follows.\n")
+	return s.InTurn(ctx, func() error {
 		_, err := s.runSteps(ctx, ApplyOptions{}, p, digest, raw, false)
 		return err
 	})

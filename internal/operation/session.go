@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -39,6 +40,9 @@ type Options struct {
 	NoLock      bool
 	AutoApprove bool // nobody is asked; it approves no destructive step
 	JSON        bool
+
+	// Extend returns the extensions of a session, or of one of its sides.
+	Extend func(*Session) Extensions
 }
 
 // Session is the work of one command on the cluster in the working directory. Each operation reads the
@@ -47,22 +51,23 @@ type Options struct {
 type Session struct {
 	Options
 
+	extended   Extensions
+	extendOnce sync.Once
+
 	cfg     *schema.Config
 	pool    *host.Pool // nil where recorded stands for every look
 	journal string
 	// recorded is what a file says was there; no host, engine or repository is
 	// reached then, and no command run.
 	recorded *state.State
-	finished []string        // see Request.made
-	restored bool            // an interrupted run was the restore that is asked for, and is finished
-	hooked   map[string]bool // backups whose on_failure was run
-	only     string          // the backup block that this command makes a backup of, "" for none
+	finished []string // see Request.made
+	restored bool     // an interrupted run was the restore that is asked for, and is finished
+	only     string   // the backup block that this command makes a backup of, "" for none
 	// scheduledOn is the node whose schedule this run is, "" where it is none.
 	scheduledOn string
 	upkeep      repository.Upkeep // see limitUpkeep
 
-	asOfCommand    string          // the command that suggestAsOf has printed
-	safetyWarnings []state.Problem // see probeDaily
+	asOfCommand string // the command that SuggestAsOf has printed
 
 	firstLook time.Time // when no leader was seen for the first time
 	openings  map[backupAt]*state.Opening
@@ -75,15 +80,10 @@ type Session struct {
 	// step has stopped says nothing.
 	roots map[string]string
 
-	events map[string]hookEvent // the last one of each backup block, until it is notified
-	// plannedHealthy is set if the last plan that was run found all managers up: one that is down since was stopped by it.
-	plannedHealthy bool
-
-	made  []state.Backup // by the last plan that was run
-	fresh state.Backup   // for which a run made no other
-	seen  *state.State   // by the last look
-	slow  sync.Map       // the names of the hosts that are said to be slow
-	deaf  sync.Map       // and of those whose engines were waited for in vain
+	made []state.Backup // by the last plan that was run
+	seen *state.State   // by the last look
+	slow sync.Map       // the names of the hosts that are said to be slow
+	deaf sync.Map       // and of those whose engines were waited for in vain
 
 	leftOut map[string][]apply.LeftOut // of made
 	// inventoried is the last observation with the applications' data. It is nil once a run has changed more than backups.
@@ -110,11 +110,11 @@ type Session struct {
 	drilled *state.Backup
 
 	hasContinued bool // an interrupted run was finished
-	interrupted  bool // while a plan was run, see mayBegin
+	interrupted  bool // while a plan was run, see MayBegin
 }
 
-// load reads the configuration, unless that is done, and shows its warnings. environ adds to the environment.
-func (s *Session) load(environ ...string) error {
+// Load reads the configuration, unless that is done, and shows its warnings. environ adds to the environment.
+func (s *Session) Load(environ ...string) error {
 	if s.cfg != nil {
 		return nil
 	}
@@ -125,18 +125,18 @@ func (s *Session) load(environ ...string) error {
 	if err := s.patient(cfg); err != nil {
 		return err
 	}
-	if err := s.resolveAsOf(cfg.Repositories); err != nil {
+	if err := s.ResolveAsOf(cfg.Repositories); err != nil {
 		return err
 	}
-	s.Screen(s.Err).Diagnostics(append(ds, CheckNotify(cfg, diag.Warning)...))
-	s.cfg, s.journal = cfg, s.journalRoot()
+	s.Screen(s.Err).Diagnostics(append(ds, s.extensions().Listener.ConfigWarnings(cfg)...))
+	s.cfg, s.journal = cfg, s.JournalRoot()
 	return nil
 }
 
-// open loads the configuration and prepares the connections to its hosts, unless that is done. With the option
+// Open loads the configuration and prepares the connections to its hosts, unless that is done. With the option
 // State it reads that file and makes no pool, so that no host can be reached and no command run.
-func (s *Session) open() (err error) {
-	if err := s.load(); err != nil || s.pool != nil {
+func (s *Session) Open() (err error) {
+	if err := s.Load(); err != nil || s.pool != nil {
 		return err
 	}
 	if s.State != "" {
@@ -173,10 +173,10 @@ func (s *Session) patient(cfg *schema.Config) error {
 	return nil
 }
 
-// journalRoot is where journals are kept.
-func (s *Session) journalRoot() string {
-	if s.Journal != "" {
-		return s.Journal
+// JournalRoot is where journals are kept.
+func (s *Session) JournalRoot() string {
+	if dir := cmp.Or(s.journal, s.Journal); dir != "" {
+		return dir
 	}
 	if dir := os.Getenv("XDG_STATE_HOME"); dir != "" {
 		return filepath.Join(dir, "requeen")
@@ -188,10 +188,38 @@ func (s *Session) journalRoot() string {
 	return filepath.Join(home, ".local", "state", "requeen")
 }
 
-// unlockKey returns the configured unlock key, or nil if it is not known here.
-func unlockKey(cfg *schema.Config) []byte {
+// UnlockKey returns the configured unlock key, or nil if it is not known here.
+func UnlockKey(cfg *schema.Config) []byte {
 	if !cfg.Cluster.UnlockKey.Known() {
 		return nil
 	}
 	return []byte(cfg.Cluster.UnlockKey.Reveal())
 }
+
+// Warn shows a warning that changes nothing of what was done.
+func (s *Options) Warn(summary string, err error) {
+	terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Summary: summary, Detail: err.Error() + ". The backup itself is fine.",
+		Remedy: "Fix what the message names."}})
+}
+
+// Printf writes for people.
+func (s *Options) Printf(format string, args ...any) {
+	if !s.JSON {
+		fmt.Fprintf(s.Out, format, args...)
+	}
+}
+
+// Unload has the next operation read the configuration and connect again.
+func (s *Session) Unload() {
+	s.Close()
+	s.cfg, s.pool = nil, nil
+}
+
+// Config returns the configuration, or nil before Load.
+func (s *Session) Config() *schema.Config { return s.cfg }
+
+// Host returns the connection to a node, after Open.
+func (s *Session) Host(node string) (*host.Host, bool) { return s.pool.Host(node) }
+
+// Seen returns the last observation, or nil.
+func (s *Session) Seen() *state.State { return s.seen }

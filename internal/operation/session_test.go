@@ -21,6 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
+	"github.com/requeen/requeen/internal/testing/fixture"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -32,7 +33,8 @@ func TestMain(m *testing.M) {
 
 // newSession returns a session that has read no configuration yet, and at which nobody types.
 func newSession(out, errOut io.Writer) *Session {
-	return &Session{Options: Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut}, Now: time.Now, Version: "0.1.0"}}
+	return &Session{Options: Options{Terminal: terminal.Terminal{In: strings.NewReader(""), Out: out, Err: errOut}, Now: time.Now, Version: "0.1.0",
+		Extend: func(*Session) Extensions { return Extensions{Schedules: fixture.Silent{}, Listener: fixture.Silent{}} }}}
 }
 
 // openSession returns a session of a configuration, with an empty directory of journals.
@@ -40,7 +42,7 @@ func openSession(t *testing.T, out io.Writer, cfg *schema.Config) *Session {
 	t.Helper()
 	s := newSession(out, io.Discard)
 	s.cfg, s.journal = cfg, t.TempDir()
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(s.Close)
@@ -75,7 +77,7 @@ func goldenCases(t *testing.T) (list []goldenCase) {
 // no plan follows, and no other run is waited for.
 func TestAnInterruptInTheLastStepCounts(t *testing.T) {
 	s := newSession(io.Discard, io.Discard)
-	first, stop := s.interrupts(&plan.Plan{})
+	first, stop := s.Interrupts(&plan.Plan{})
 	if err := syscall.Kill(os.Getpid(), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -85,10 +87,10 @@ func TestAnInterruptInTheLastStepCounts(t *testing.T) {
 		t.Fatal("nobody hears of the interrupt")
 	}
 	stop()
-	if p, err := s.toRun(t.Context(), Request{}, true); p != nil || !errors.Is(err, apply.ErrInterrupted) {
+	if p, err := s.PlanToRun(t.Context(), Request{}, true); p != nil || !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("the plan %v is run (%v)", p, err)
 	}
-	if err := s.rest(t.Context(), time.Minute); !errors.Is(err, apply.ErrInterrupted) {
+	if err := s.Pause(t.Context(), time.Minute); !errors.Is(err, apply.ErrInterrupted) {
 		t.Errorf("another run is waited for (%v)", err)
 	}
 }
@@ -105,7 +107,7 @@ func TestTheSecondInterruptNamesWhatStaysDown(t *testing.T) {
 
 // unread is a run that says something once nobody reads it any more, and loses its terminal.
 func unread() {
-	first, stop := interrupts(&plan.Plan{})
+	first, stop := Interrupts(&plan.Plan{})
 	defer stop()
 	fmt.Println("step 1")
 	for _, s := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {
@@ -143,16 +145,16 @@ func TestNothingIsRunAfterAnInterrupt(t *testing.T) {
 		}
 		t.Chdir(c.dir)
 		s := newSession(io.Discard, io.Discard)
-		if err := s.load(); err != nil {
+		if err := s.Load(); err != nil {
 			t.Fatal(err)
 		}
 		s.recorded = c.state
-		if p, err := s.toRun(t.Context(), Request{}, true); err != nil || len(p.Steps) == 0 {
+		if p, err := s.PlanToRun(t.Context(), Request{}, true); err != nil || len(p.Steps) == 0 {
 			t.Fatalf("there is nothing to run: %v", err)
 		}
 		ctx, interrupt := context.WithCancel(t.Context())
 		interrupt()
-		if p, err := s.toRun(ctx, Request{}, true); p != nil || !errors.Is(err, context.Canceled) {
+		if p, err := s.PlanToRun(ctx, Request{}, true); p != nil || !errors.Is(err, context.Canceled) {
 			t.Errorf("the plan %v is run (%v)", p, err)
 		}
 		return
@@ -186,7 +188,7 @@ func TestHowLongHostsAreWaitedFor(t *testing.T) {
 	for flag, want := range map[time.Duration][2]time.Duration{0: {7 * time.Minute, 0}, 10 * time.Minute: {10 * time.Minute, 10 * time.Minute}} {
 		s := newSession(io.Discard, io.Discard)
 		s.Timeout = flag
-		if err := s.load(); err != nil {
+		if err := s.Load(); err != nil {
 			t.Fatal(err)
 		}
 		if have := [2]time.Duration{s.cfg.Node("m1").Connection.Timeout, s.cfg.Node("w1").Connection.Timeout}; have != want {
@@ -220,12 +222,12 @@ func TestWhoIsWaitedForIsTold(t *testing.T) {
 	defer enough()
 	said := &heard{enough: enough}
 	s := newSession(io.Discard, said)
-	if err := s.open(); err != nil {
+	if err := s.Open(); err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
 	for ctx.Err() == nil { // under load ssh may take longer than this to say anything
-		_, _ = s.look(ctx, observe.Options{HostTimeout: time.Second})
+		_, _ = s.ObserveWith(ctx, observe.Options{HostTimeout: time.Second})
 	}
 	once := said.String()
 	s.waitsFor("m1", 7*time.Minute)

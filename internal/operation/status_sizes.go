@@ -6,16 +6,16 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// repositorySizes are measured once an hour, because that lists every object, and a bucket bills for it.
-type repositorySizes struct {
+// RepositorySizes are measured once an hour, because that lists every object, and a bucket bills for it.
+type RepositorySizes struct {
 	measuredAt time.Time
 	byName     map[string]*state.Usage
 }
 
-func (r *repositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
+func (r *RepositorySizes) isDue(now time.Time) bool { return now.Sub(r.measuredAt) >= time.Hour }
 
 // update notes the sizes of a state in which they were due, and adds the noted ones to any other.
-func (r *repositorySizes) update(st *state.State, now time.Time) {
+func (r *RepositorySizes) update(st *state.State, now time.Time) {
 	if r.isDue(now) {
 		r.measuredAt, r.byName = now, map[string]*state.Usage{}
 		for _, repository := range st.Repositories {

@@ -9,7 +9,7 @@ import (
 
 // status -watch observes every few seconds, and must not list a whole bucket each time.
 func TestRepositorySizesServeForAnHour(t *testing.T) {
-	now, sizes, measured := time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), &repositorySizes{}, &state.Usage{}
+	now, sizes, measured := time.Date(2025, 3, 10, 3, 0, 0, 0, time.UTC), &RepositorySizes{}, &state.Usage{}
 	if !sizes.isDue(now) {
 		t.Fatal("the first round does not measure")
 	}

@@ -37,19 +37,19 @@ func (s *Session) watchStorages(all map[string]repository.Options) {
 func (s *Session) reportDamage(f repository.Finding) {
 	s.storages.mu.Lock()
 	defer s.storages.mu.Unlock()
-	isReported := slices.ContainsFunc(s.storages.findings, func(o repository.Finding) bool { return damageSummary(o) == damageSummary(f) })
+	isReported := slices.ContainsFunc(s.storages.findings, func(o repository.Finding) bool { return DamageSummary(o) == DamageSummary(f) })
 	if s.storages.findings = append(s.storages.findings, f); !isReported {
 		terminal.ScreenOf(s.Err).Diagnostics(diag.Diagnostics{{Severity: diag.Warning, Code: diag.SourcesDamaged,
-			Summary: damageSummary(f), Detail: damageDetail(f) + ".", Remedy: diag.Remedy(diag.SourcesDamaged)}})
+			Summary: DamageSummary(f), Detail: DamageDetail(f) + ".", Remedy: diag.Remedy(diag.SourcesDamaged)}})
 	}
 }
 
-func damageSummary(f repository.Finding) string {
+func DamageSummary(f repository.Finding) string {
 	return verdict.DamagePrefix + fmt.Sprintf("%s are damaged in repository %q", f.Node, f.Repository)
 }
 
-// damageDetail returns the cause and the cost of damage, without the last full stop.
-func damageDetail(f repository.Finding) string {
+// DamageDetail returns the cause and the cost of damage, without the last full stop.
+func DamageDetail(f repository.Finding) string {
 	var sources []string
 	for _, d := range f.Backups {
 		sources = lists.AppendNew(sources, d.Sources...)
@@ -71,10 +71,8 @@ func damageDetail(f repository.Finding) string {
 }
 
 // addMarks enters the findings into an observation that is older than they are.
-func (t *storageTrouble) addMarks(st *state.State) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, f := range t.findings {
+func (o Outcome) addMarks(st *state.State) {
+	for _, f := range o.Damage {
 		if r := st.Repository(f.Repository); r != nil {
 			r.Backups = slices.Clone(r.Backups)
 			for i := range r.Backups {
@@ -82,19 +80,4 @@ func (t *storageTrouble) addMarks(st *state.State) {
 			}
 		}
 	}
-}
-
-// flaws returns the findings for a night's message.
-func (t *storageTrouble) flaws(block string, isNewBackupWhole bool) (list []verdict.Flaw) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	remedy := diag.Remedy(diag.SourcesDamaged)
-	if isNewBackupWhole {
-		remedy = "The new backup is whole. " + remedy
-	}
-	for _, alike := range words.Alike(t.findings, damageSummary) {
-		f := alike[len(alike)-1]
-		list = append(list, verdict.Other("damage "+f.Repository+" "+f.Node, block, damageSummary(f)+". "+damageDetail(f), remedy))
-	}
-	return list
 }

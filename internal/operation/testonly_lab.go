@@ -6,7 +6,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply"
-	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -32,20 +30,6 @@ func init() {
 // With the build tag lab, RQ_TESTONLY_EACH_STEP=1 makes a run print the lines of -verbose, and leaves its plan short.
 func init() { showsEachStep = os.Getenv("RQ_TESTONLY_EACH_STEP") != "" }
 
-// With the build tag lab, RQ_TESTONLY_PAUSE_IN_DRILL=1 makes backup drill wait once the second engine
-// leads, until its standard input is closed. That engine lives for less than a second otherwise.
-func init() {
-	if os.Getenv("RQ_TESTONLY_PAUSE_IN_DRILL") == "" {
-		return
-	}
-	drillReached = func(stage string) {
-		if stage == effects.StageCompare {
-			fmt.Fprintln(os.Stderr, "testonly: paused in the drill")
-			_, _ = io.Copy(io.Discard, os.Stdin)
-		}
-	}
-}
-
 // With the build tag lab, RQ_TESTONLY_MARGINS=FILE makes apply ask the managers'
 // engines after every step how many managers there are and how many are up, and
 // append that to FILE beside what the plan said, a line of JSON for each step.
@@ -55,7 +39,7 @@ func init() {
 		return
 	}
 	watched = func(s *Session, p *plan.Plan, sink apply.Sink) apply.Sink {
-		return sinkFunc(func(e apply.Event) {
+		return SinkFunc(func(e apply.Event) {
 			sink.Event(e)
 			if e.Type == apply.StepDone {
 				s.compareMargin(file, p.Steps[e.Step-1], hostRunsOn(p, e.Step-1))

@@ -4,46 +4,74 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
+	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
-// judged is a verdict with the cluster that it is about.
-type judged struct {
+// Judgement is a verdict with the cluster that it is about.
+type Judgement struct {
 	verdict.Report
-	cluster *cluster.Cluster
+	Cluster *cluster.Cluster
 }
 
-// verdictWith judges the last observation, with the backups that were made since. It contacts nothing.
-func (s *Session) verdictWith(made []state.Backup, leftOut map[string][]apply.LeftOut) judged {
+// Outcome is what a session knows after its last run.
+type Outcome struct {
+	Config      *schema.Config
+	At          time.Time
+	Seen        *state.State // the last observation
+	Inventoried *state.State // the last one with the applications' data; nil once a run has changed more than backups
+	Made        []state.Backup
+	LeftOut     map[string][]apply.LeftOut // by the IDs of Made
+	Damage      []repository.Finding
+}
+
+// Outcome contacts nothing.
+func (s *Session) Outcome() Outcome {
+	s.storages.mu.Lock()
+	defer s.storages.mu.Unlock()
+	return Outcome{s.cfg, s.Now(), s.seen, s.inventoried, s.made, s.leftOut, slices.Clone(s.storages.findings)}
+}
+
+func (s *Session) verdictWith(made []state.Backup, leftOut map[string][]apply.LeftOut) Judgement {
+	o := s.Outcome()
+	o.Made, o.LeftOut = made, leftOut
+	return o.Verdict()
+}
+
+// Verdict judges the last observation, with the backups that were made since.
+func (o Outcome) Verdict() Judgement {
 	var st state.State
-	if seen := cmp.Or(s.inventoried, s.seen); seen != nil {
+	if seen := cmp.Or(o.Inventoried, o.Seen); seen != nil {
 		st = *seen
 	}
-	if s.inventoried == nil { // then only the backups say which applications there are
+	if o.Inventoried == nil { // then only the backups say which applications there are
 		st.Swarm = nil
 	}
 	st.Repositories = slices.Clone(st.Repositories)
 	unread := map[string]string{}
-	for _, b := range made {
-		if block := s.cfg.Backup(b.Backup); block != nil {
+	for _, b := range o.Made {
+		if block := o.Config.Backup(b.Backup); block != nil {
 			addBackup(&st, block.Places(), b)
 		}
-		for _, left := range leftOut[b.ID] {
+		for _, left := range o.LeftOut[b.ID] {
 			unread[left.Source] = left.Reason
 		}
 	}
-	s.storages.addMarks(&st)
-	c, now := cluster.Join(s.cfg, &st), s.Now().UTC()
-	return judged{verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread}), c}
+	o.addMarks(&st)
+	c, now := cluster.Join(o.Config, &st), o.At.UTC()
+	return Judgement{verdict.Judge(verdict.Input{Cluster: c, Needs: c.Needs(now, nil), Now: now, Unread: unread}), c}
 }
 
 // addBackup lists a backup in the first of its block's repositories that could be read.
@@ -69,9 +97,9 @@ func blocksOf(result apply.Result) (names []string) {
 
 // verdictAfter judges the end of a run that has made a backup. The plan's own observation serves where the run has
 // changed nothing else.
-func (s *Session) verdictAfter(ctx context.Context, result apply.Result) judged {
+func (s *Session) verdictAfter(ctx context.Context, result apply.Result) Judgement {
 	if s.inventoried == nil && ctx.Err() == nil {
-		_, _ = s.look(ctx, observe.Options{Storage: true}) // without it the verdict rests on the backups
+		_, _ = s.ObserveWith(ctx, observe.Options{Storage: true}) // without it the verdict rests on the backups
 	}
 	return s.verdictWith(result.Backups, result.LeftOut)
 }
@@ -108,8 +136,8 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 	v := s.verdictAfter(ctx, result)
 	switch {
 	case s.JSON || p.Recovery != nil:
-	case !v.cluster.Usable(): // the backups alone know no undeclared node
-		s.tell("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
+	case !v.Cluster.Usable(): // the backups alone know no undeclared node
+		s.Printf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
 	default:
 		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(v.Flaws, func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }))
 	}
@@ -125,9 +153,35 @@ func (s *Session) showAccepted(opts ApplyOptions) {
 		switch {
 		case f.Kind != verdict.Suspect:
 		case approval.Accepts(f.Sources[0]):
-			s.tell("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+			s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 		default:
-			s.tell("Not accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
+			s.Printf("Not accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 		}
 	}
+}
+
+// statusSizeTime is how long hosts may take to measure what no backup holds.
+const statusSizeTime = time.Second
+
+// Judge looks and judges.
+func (s *Session) Judge(ctx context.Context, t status.Thresholds) (*status.Report, error) {
+	return s.JudgeWith(ctx, t, &RepositorySizes{measuredAt: s.Now()}) // only status shows the sizes
+}
+
+func (s *Session) JudgeWith(ctx context.Context, t status.Thresholds, sizes *RepositorySizes) (*status.Report, error) {
+	runs, err := s.InterruptedRuns()
+	if err != nil {
+		return nil, err
+	}
+	now := s.Now()
+	st, err := s.ObserveWith(ctx, observe.Options{VolumeHolders: true, Storage: true, SizeTime: statusSizeTime, Usage: s.only == "" && sizes.isDue(now)})
+	if err != nil {
+		return nil, err
+	}
+	sizes.update(st, now)
+	in := status.Input{Config: s.cfg, State: st, Now: s.Now().UTC(), ToolVersion: s.Version, Thresholds: t, Here: s.here(st)}
+	for _, c := range runs {
+		in.Unfinished = append(in.Unfinished, status.Run{Digest: c.Digest, Dir: c.Dir, BeganAt: c.BeganAt, Running: c.Running, Replaced: c.replaced() && !c.Plan.Stands(st)})
+	}
+	return status.Judge(in)
 }

@@ -146,3 +146,21 @@ func (r *Receiver) session(conn net.Conn, startTLS *tls.Config) {
 		}
 	}
 }
+
+// Expect compares what has arrived: one message that begins so, or none, and the heartbeat.
+func (r *Receiver) Expect(t *testing.T, message string, heartbeat bool) {
+	t.Helper()
+	var texts []string
+	beats := 0
+	for _, got := range r.Take() {
+		if got.Target == "GET /beat" {
+			beats++
+		} else {
+			texts = append(texts, got.Header.Get("Title")+"\n"+got.Body)
+		}
+	}
+	text := strings.Join(texts, "\n")
+	if len(texts) != min(len(message), 1) || !strings.HasPrefix(text, message) || beats > 1 || (beats == 1) != heartbeat {
+		t.Errorf("%d heartbeats, and %d messages:\n%s\nwant:\n%s", beats, len(texts), text, message)
+	}
+}

@@ -1,0 +1,29 @@
+package drill
+
+import (
+	"context"
+	"slices"
+
+	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/state"
+)
+
+// recordProof stores the result of a drill by hand. That of an older backup says nothing about the application as
+// it is now, so it is left out. A repository that takes none is a warning.
+func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, p state.Proof) {
+	if s.AsOf != "" {
+		return
+	}
+	backups, err := repo.List(ctx)
+	isOutdated := slices.ContainsFunc(backups, func(b state.Backup) bool {
+		isGood := b.Kind == state.KindRegular && b.Problem == nil && len(b.Suspect) == 0
+		isNewer := b.ID > p.Backup && b.UploadedAt.Before(p.At.Add(-p.Took))
+		return isGood && isNewer && state.Includes(b.Only, p.Application)
+	})
+	if p.Spent = 0; err == nil && !isOutdated {
+		err = repo.RecordProof(ctx, p)
+	}
+	if err != nil {
+		s.Warn("The drill of "+p.Application+" was not recorded", err)
+	}
+}
