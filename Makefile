@@ -13,7 +13,7 @@ GCFLAGS := $(patsubst %,-gcflags=%=-l,github.com/aws/... github.com/Azure/... gi
   google.golang.org/... go.opentelemetry.io/... github.com/prometheus/... github.com/docker/... github.com/cloudflare/... github.com/google/... \
   github.com/spf13/... go.uber.org/... gocloud.dev/... gopkg.in/... \
   $(addprefix github.com/requeen/requeen/,apply/... internal/cli internal/effects internal/engine internal/host/... internal/lab internal/observe \
-    internal/operation internal/source internal/status internal/ui internal/view plan/internal/... schema \
+    internal/operation internal/backups internal/drill internal/schedule internal/source internal/status internal/ui internal/view plan/internal/... schema \
     internal/adopt internal/compose internal/database internal/move internal/notify internal/repository internal/verdict plan))
 BIN     := bin/requeen
 PREFIX  ?= /usr/local
@@ -210,7 +210,7 @@ torture-emergencies-%:
 # The page of requeen ui in Debian's Chromium.
 browser-test: go-version tools
 	@command -v chromedriver >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -q --no-install-recommends chromium chromium-driver
-	$(TEST) -tags torture -run 'TestPageInChromium' ./internal/operation
+	$(TEST) -tags torture -run 'TestPageInChromium' ./internal/backups
 
 # What requeen costs, next to what one does without it; about half an
 # hour on a machine with nothing else to do. Results: docs/reference/performance.md
