@@ -15,5 +15,5 @@
 // without one holds the engine's control mutex for good.
 //
 // What is assumed of engines, here and elsewhere, and how a new version is tried, stands in
-// CONTRIBUTING.md.
+// internal/README.md.
 package engine
