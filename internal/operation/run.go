@@ -270,16 +270,13 @@ func (s *Session) Effects() effects.Options {
 	return o
 }
 
-// showsEachStep is set only by the lab's build.
-var showsEachStep bool
-
 // Sink shows events as lines of JSON or for people.
 func (s *Session) Sink(p *plan.Plan) apply.Sink {
 	if s.JSON {
 		_ = terminal.WriteLines(s.Out, view.NewVersionLine("apply", s.Version, s.Now()))
 		return SinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
 	}
-	if !s.Verbose && !showsEachStep {
+	if !s.Verbose {
 		return SinkFunc(view.NewShortRun(terminal.ScreenOf(s.Out), p).Event)
 	}
 	run := &view.Run{Screen: terminal.ScreenOf(s.Out), Steps: len(p.Steps)}

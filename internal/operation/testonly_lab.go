@@ -27,9 +27,6 @@ func init() {
 	}
 }
 
-// With the build tag lab, RQ_TESTONLY_EACH_STEP=1 makes a run print the lines of -verbose, and leaves its plan short.
-func init() { showsEachStep = os.Getenv("RQ_TESTONLY_EACH_STEP") != "" }
-
 // With the build tag lab, RQ_TESTONLY_MARGINS=FILE makes apply ask the managers'
 // engines after every step how many managers there are and how many are up, and
 // append that to FILE beside what the plan said, a line of JSON for each step.

@@ -47,7 +47,7 @@ func TestApplicationsOn29(t *testing.T) {
 	})
 }
 
-// TestAutolockedOn20 is for make torture: an engine of 28.x, auto-locked, is in make test.
+// TestAutolockedOn20 is for make torture: an engine of 28.x, auto-locked, is in make test-lab.
 func TestAutolockedOn20(t *testing.T) {
 	s := newSwarm(t, lab.Options{Name: "a20", Suite: "bookworm", Managers: 3, Workers: 1, Autolock: true})
 	s.autolockedStory(t)
@@ -172,7 +172,7 @@ docker swarm update --snapshot-interval 1 && docker swarm update --snapshot-inte
 	g.wants(roles, "m1 manager Ready", "m2 manager Ready")
 }
 
-// TestRecoveryRefusedOn28 is for make torture: make test finds a truncated archive and a
+// TestRecoveryRefusedOn28 is for make torture: make test-lab finds a truncated archive and a
 // flipped bit refused where every disk is new.
 func TestRecoveryRefusedOn28(t *testing.T) {
 	r := newStories(t, lab.Options{Name: "f28", Suite: "sid", Managers: 3, Workers: 1})
