@@ -55,10 +55,9 @@ func (e *restError) Unwrap() error { return e.error }
 // they are gone: for minutes, however long the reading may take. Sources for which that
 // can't be are left out, where they may be, and no service stays down for them.
 func (t *task) restServices(ctx context.Context) error {
-	if err := t.keepVolumes(ctx, t.needed()); err != nil {
+	if err := t.prepareStop(ctx, t.needed()); err != nil {
 		return err
 	}
-	t.holdImages(ctx, t.needed())
 	defer t.boundWaits(t.step.Data.StopTime())()
 	t.rememberHomes()
 	again := map[string]bool{}

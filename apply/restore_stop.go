@@ -40,10 +40,9 @@ func (t *task) withheld() Withheld {
 }
 
 func withholdServices(ctx context.Context, t *task) error {
-	if err := t.keepVolumes(ctx, t.step.DataRestore.Services); err != nil {
+	if err := t.prepareStop(ctx, t.step.DataRestore.Services); err != nil {
 		return err
 	}
-	t.holdImages(ctx, t.step.DataRestore.Services)
 	all := ports.Workloads{Services: t.step.DataRestore.Services, Containers: map[string][]string{}}
 	var steps []plan.Step
 	for _, s := range t.plan.Steps[t.step.ID:] { // a container of the next steps may be a service's client, or its database

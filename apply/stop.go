@@ -6,6 +6,15 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 )
 
+// prepareStop keeps the anonymous volumes and the images of services, which a prune could remove while they have no task.
+func (t *task) prepareStop(ctx context.Context, services []string) error {
+	err := t.keepVolumes(ctx, services)
+	if err == nil {
+		t.holdImages(ctx, services)
+	}
+	return err
+}
+
 // stop stops workloads through halt, the clients before their databases. A server that can't save is named, and
 // stopped all the same: it may be the reason for a restore. Waiting for clients and saves takes none of the step's time.
 func (t *task) stop(ctx context.Context, all ports.Workloads, halt func(context.Context, ports.Workloads) error) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository/repoerr"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -254,10 +255,8 @@ func leads(ctx context.Context, c *engine.Client) error {
 		case refused != nil && errors.Is(err, engine.ErrNotManager):
 			return &unbootable{fmt.Errorf("the engine made no cluster of it: %w", refused)}
 		}
-		select {
-		case <-ctx.Done():
+		if wait.Sleep(ctx, drillPause) != nil {
 			return context.Cause(ctx)
-		case <-time.After(drillPause):
 		}
 	}
 }

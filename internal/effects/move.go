@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -42,18 +43,10 @@ func (s Side) call(ctx context.Context, f func(context.Context, *engine.Client) 
 		err := eachManager(ctx, s.swarm, func(m ports.Manager) error {
 			return s.w.onEngineFor(ctx, m.Name, forceTimeout, func(ctx context.Context, c *engine.Client) error { return ofSwarm(ctx, c, s.swarm, f) })
 		})
-		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || pause(ctx, time.Second) != nil {
+		if !errors.Is(err, ports.ErrNoManager) || time.Now().After(until) || wait.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err()
 }
 
 type moveLock struct{ Side }
@@ -88,13 +81,12 @@ func (s Side) Record(ctx context.Context, m *state.Move) error {
 
 // eachService calls f for the services side by side. One that the swarm does not have is passed over.
 func (s Side) eachService(ctx context.Context, list []state.MovedService, f func(context.Context, *engine.Client, state.MovedService) error) error {
-	return cmp.Or(parallel.Map(list, releasesAtOnce, func(o state.MovedService) error {
-		err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) })
-		if err == nil || errors.Is(err, engine.ErrNoSuchService) {
-			return nil
+	return eachService(list, func(o state.MovedService) error {
+		if err := s.call(ctx, func(ctx context.Context, c *engine.Client) error { return f(ctx, c, o) }); err != nil {
+			return fmt.Errorf("service %s: %w", o.Name, err)
 		}
-		return fmt.Errorf("service %s: %w", o.Name, err)
-	})...)
+		return nil
+	})
 }
 
 // stopPatience is how long tasks may take to end.
@@ -126,7 +118,7 @@ func (s Side) Stop(ctx context.Context, m *state.Move, nodes []string, unsaved f
 			})
 		})...)
 	}})
-	for until := time.Now().Add(stopPatience); err == nil; err = pause(ctx, sidePoll) {
+	for until := time.Now().Add(stopPatience); err == nil; err = wait.Sleep(ctx, sidePoll) {
 		switch haveEnded, seen, err := s.w.Withheld(ctx, ports.DataRestore{Shape: s.swarm, Services: all.Services}); {
 		case err == nil && haveEnded, err != nil && !errors.Is(err, ports.ErrNoManager):
 			return err
@@ -245,17 +237,7 @@ func (s Side) Vacate(ctx context.Context, m *state.Move, at ports.Shape) error {
 	if err != nil && !errors.Is(err, engine.ErrNotInSwarm) {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, stopPatience)
-	defer cancel()
-	for {
-		running, err := s.Running(ctx, at.Node)
-		if err != nil || !slices.ContainsFunc(running, func(o state.Container) bool { return o.TaskID != "" }) {
-			return err
-		}
-		if err := pause(ctx, sidePoll); err != nil {
-			return err
-		}
-	}
+	return s.w.awaitEnd(ctx, at.Node, stopPatience, func(o state.Container) bool { return o.TaskID != "" })
 }
 
 // PullAhead pulls an image by its digest.

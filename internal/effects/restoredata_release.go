@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
 )
 
 var _ ports.EarlyStarter = (*World)(nil)
@@ -33,28 +34,23 @@ func releaseEarly(ctx context.Context, c *engine.Client, d ports.DataRestore, se
 	return releaseAll(ctx, c, d, waiting, scales)
 }
 
-// withholdAll scales services to 0, and labels them as waiting. A service that the swarm does not have is passed over.
-func withholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
-	return cmp.Or(parallel.Map(services, releasesAtOnce, func(name string) error {
-		if err := c.WithholdService(ctx, name, label, scales[name]); !errors.Is(err, engine.ErrNoSuchService) {
-			return err
-		}
-		return nil
-	})...)
+// eachService calls f for services side by side, and returns the first error. One that the swarm does not have is passed over.
+func eachService[T string | state.MovedService](services []T, f func(T) error) error {
+	return cmp.Or(slices.DeleteFunc(parallel.Map(services, releasesAtOnce, f), func(err error) bool { return errors.Is(err, engine.ErrNoSuchService) })...)
 }
 
-// releaseAll gives services their scale back. A service that the swarm does not have is passed over.
+// withholdAll scales services to 0, and labels them as waiting.
+func withholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
+	return eachService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
+}
+
+// releaseAll gives services their scale back.
 func releaseAll(ctx context.Context, c *engine.Client, d ports.DataRestore, services []string, scales map[string]string) error {
 	if err := c.NameServices(ctx, services); err != nil {
 		return err
 	}
 	restores := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-	return cmp.Or(parallel.Map(services, releasesAtOnce, func(name string) error {
-		if err := c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...); !errors.Is(err, engine.ErrNoSuchService) {
-			return err
-		}
-		return nil
-	})...)
+	return eachService(services, func(name string) error { return c.ReleaseService(ctx, name, scales[name], d.Homes[name], restores...) })
 }
 
 // Aliases asks each host of the places once.

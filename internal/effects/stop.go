@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -118,17 +119,25 @@ func clientsAmong(all ports.Workloads, nodes []*stoppingNode) (clients ports.Wor
 // awaitClients waits until the clients' tasks on a node have ended. The engine knows that sooner than the swarm.
 func (w *World) awaitClients(ctx context.Context, n *stoppingNode, clients ports.Workloads) error {
 	tasks := lists.Filter(n.clients, func(o state.Container) bool { return slices.Contains(clients.Services, o.ServiceName) })
-	return w.onEngineFor(ctx, n.name, clientPatience, func(ctx context.Context, c *engine.Client) error {
-		for len(tasks) > 0 && pause(ctx, clientPoll) == nil {
-			running, err := c.Running(ctx)
-			if err != nil {
+	if len(tasks) == 0 {
+		return nil
+	}
+	return w.awaitEnd(ctx, n.name, clientPatience, func(o state.Container) bool {
+		return slices.ContainsFunc(tasks, func(t state.Container) bool { return o.ID == t.ID })
+	})
+}
+
+// awaitEnd waits until none of the awaited containers runs on a node.
+func (w *World) awaitEnd(ctx context.Context, node string, patience time.Duration, isAwaited func(state.Container) bool) error {
+	return w.onEngineFor(ctx, node, patience, func(ctx context.Context, c *engine.Client) error {
+		for wait.Sleep(ctx, clientPoll) == nil {
+			call, cancel := context.WithTimeout(ctx, forceTimeout)
+			running, err := c.Running(call)
+			if cancel(); err != nil || !slices.ContainsFunc(running, isAwaited) {
 				return err
 			}
-			tasks = lists.Filter(tasks, func(t state.Container) bool {
-				return slices.ContainsFunc(running, func(o state.Container) bool { return o.ID == t.ID })
-			})
 		}
-		return nil
+		return ctx.Err()
 	})
 }
 
