@@ -28,3 +28,14 @@ func labFlag(name string) string {
 	}
 	return " -name " + name
 }
+
+// onLab returns a RunE that first opens the lab. name is a flag's variable.
+func onLab(name *string, run func(*lab.Lab, *cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		l, err := lab.Open(*name)
+		if err != nil {
+			return err
+		}
+		return run(l, cmd, args)
+	}
+}

@@ -19,18 +19,14 @@ func newLabAddCommand() *cobra.Command {
 unless -join is given. It is known to ssh, and not in the lab's configuration.`,
 		Example: "  requeen lab add -role manager\n  requeen lab add -role worker -suite trixie -join",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			n, err := l.Add(cmd.Context(), o)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is up at %s. To enter it: requeen lab ssh%s %s\n", n.Name, n.Address, labFlag(l.Name()), n.Name)
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	cmd.Flags().StringVar(&o.Role, "role", "worker", "`ROLE` of the node: manager or worker")

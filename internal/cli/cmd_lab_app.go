@@ -30,13 +30,9 @@ swarm, with the volume notes.
 The images are built once, from Debian's packages. Nothing is installed on this machine.`,
 		Example: "  requeen lab app\n  requeen lab app -blog -rows 2000000",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			start := time.Now()
-			err = l.DeployShop(cmd.Context(), shop, func(line string) {
+			err := l.DeployShop(cmd.Context(), shop, func(line string) {
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%5.1f s  %s\n", time.Since(start).Seconds(), line)
 			})
 			if err == nil && blog {
@@ -51,7 +47,7 @@ The images are built once, from Debian's packages. Nothing is installed on this 
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "The shop answers at http://%s:%d/ after %.1f s.\n", front.Address, lab.ShopPort, time.Since(start).Seconds())
 			return err
-		},
+		}),
 	}
 	opts := cmd.Flags()
 	opts.StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")

@@ -18,17 +18,13 @@ does not come back: the node runs again, and is in no swarm. lab reset brings th
 whole lab back.`,
 		Example: "  requeen lab heal m2",
 		Args:    cobra.ExactArgs(1), ValidArgsFunction: completeLabNode,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			if err := l.Heal(cmd.Context(), args[0]); err != nil {
 				return err
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Node %s is whole.\n", args[0])
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	return cmd

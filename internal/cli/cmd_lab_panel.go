@@ -19,11 +19,7 @@ with Compose's labels and PostgreSQL in an anonymous volume, and notes on the la
 The proxy serves them on port 80 of m1, at /panel/, /wiki/ and /notes/.`,
 		Example: "  requeen lab up -managers 1 -workers 1\n  requeen lab panel",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			if err := l.DeployPanel(cmd.Context(), func(line string) { _, _ = fmt.Fprintln(cmd.ErrOrStderr(), line) }); err != nil {
 				return err
 			}
@@ -33,7 +29,7 @@ The proxy serves them on port 80 of m1, at /panel/, /wiki/ and /notes/.`,
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "All sites answer through the proxy, the wiki at http://%s/wiki/.\n", node.Address)
 			return err
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	return cmd

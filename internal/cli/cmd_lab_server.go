@@ -27,17 +27,13 @@ compute checksums of all their files and rows.
 The bases are built once, from Debian's packages. Nothing is installed on this machine.`,
 		Example: "  requeen lab up -managers 1 -workers 0\n  requeen lab server\n  requeen lab server -change 1",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			server.Bytes = megabytes * 1e6
 			if night > 0 {
 				return l.ChangeServer(cmd.Context(), server, night)
 			}
 			start := time.Now()
-			err = l.DeployServer(cmd.Context(), server, func(line string) {
+			err := l.DeployServer(cmd.Context(), server, func(line string) {
 				_, _ = fmt.Fprintf(cmd.ErrOrStderr(), "%5.1f s  %s\n", time.Since(start).Seconds(), line)
 			})
 			if err != nil {
@@ -50,7 +46,7 @@ The bases are built once, from Debian's packages. Nothing is installed on this m
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "All applications answer after %.1f s, the first at http://%s:%d/.\n",
 				time.Since(start).Seconds(), node.Address, server.Applications()[0].Port)
 			return err
-		},
+		}),
 	}
 	opts := cmd.Flags()
 	opts.StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")

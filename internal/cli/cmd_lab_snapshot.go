@@ -21,11 +21,7 @@ func newSnapshotCommand(use, short, long, done string, do func(*lab.Lab, context
 	cmd := &cobra.Command{
 		Use: use + " [SNAPSHOT]", Short: short, Long: long, Args: cobra.MaximumNArgs(1),
 		Example: "  requeen lab " + use + "\n  requeen lab " + use + " before-upgrade",
-		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, args []string) error {
 			snapshot := lab.DefaultSnapshot
 			if len(args) == 1 {
 				snapshot = args[0]
@@ -36,7 +32,7 @@ func newSnapshotCommand(use, short, long, done string, do func(*lab.Lab, context
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "Lab %s is %s (%s) after %.1f s.\n", l.Name(), done, snapshot, time.Since(start).Seconds())
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	return cmd

@@ -21,11 +21,7 @@ func newLabSSHCommand() *cobra.Command {
 		Example:           "  requeen lab ssh m1\n  requeen lab ssh ops@m2 sudo systemctl status docker",
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeLabNode,
-		RunE: func(_ *cobra.Command, args []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, _ *cobra.Command, args []string) error {
 			argv, err := l.Command(args[0], args[1:]...)
 			if err != nil {
 				return err
@@ -35,7 +31,7 @@ func newLabSSHCommand() *cobra.Command {
 				return errors.New("ssh is not installed on this machine: apt-get install openssh-client")
 			}
 			return syscall.Exec(path, argv, os.Environ())
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	cmd.Flags().SetInterspersed(false)

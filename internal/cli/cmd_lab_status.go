@@ -21,11 +21,7 @@ func newLabStatusCommand() *cobra.Command {
 what it is cut off from.`,
 		Example: "  requeen lab status -json",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			l, err := lab.Open(name)
-			if err != nil {
-				return err
-			}
+		RunE: onLab(&name, func(l *lab.Lab, cmd *cobra.Command, _ []string) error {
 			st, err := l.Status(cmd.Context())
 			if err != nil {
 				return err
@@ -46,7 +42,7 @@ what it is cut off from.`,
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "\nSnapshots: %s\n", strings.Join(st.Snapshots, ", "))
 			return nil
-		},
+		}),
 	}
 	cmd.Flags().StringVar(&name, "name", lab.DefaultName, "`NAME` of the lab")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")

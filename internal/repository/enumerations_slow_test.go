@@ -171,7 +171,7 @@ func TestEveryFaultWhileRecording(t *testing.T) {
 			healthy := r.store
 			f := &faulty{Store: r.store, fail: n, faultKind: kind}
 			r.store = f
-			err := r.RecordOpened(ctx, testID, openedAt)
+			err := r.RecordChecked(ctx, testID, "", true, openedAt)
 			r.store = healthy
 			if f.failed == "" {
 				if err != nil || n < 4 {

@@ -11,15 +11,8 @@ import (
 	"github.com/requeen/requeen/internal/state"
 )
 
-// RecordOpened notes in a backup's manifest that it was read back and opened
-// with an identity (safety rule 24). A time that is not later than the recorded
-// one changes nothing, unless that is of a wrong clock.
-func (r *Repository) RecordOpened(ctx context.Context, id string, at time.Time) error {
-	return r.record(ctx, id, func(m *state.Backup) bool { return later(&m.OpenedAt, at) })
-}
-
 // RecordChecked notes the level that a check has proved, and with it those below;
-// opened says that an identity was needed for it. Times that are not later than
+// opened says that an identity was needed for it (safety rule 24). Times that are not later than
 // the recorded ones change nothing. What a check had found damaged is whole then.
 func (r *Repository) RecordChecked(ctx context.Context, id, level string, opened bool, at time.Time) error {
 	return r.record(ctx, id, func(m *state.Backup) (changed bool) {

@@ -14,14 +14,14 @@ var openedAt = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 func TestRecordOpened(t *testing.T) {
 	t.Parallel()
 	r, root := newRepository(t)
-	if err := r.RecordOpened(ctx, testID, openedAt); err == nil {
+	if err := r.RecordChecked(ctx, testID, "", true, openedAt); err == nil {
 		t.Error("a backup that is not there was opened")
 	}
 	if err := tryStore(ctx, r, testID, map[string][]byte{"swarm.tar": storetest.Content(5, 1000)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, at := range []time.Time{openedAt, openedAt.Add(-time.Hour)} { // an earlier one changes nothing
-		if err := r.RecordOpened(ctx, testID, at); err != nil {
+		if err := r.RecordChecked(ctx, testID, "", true, at); err != nil {
 			t.Fatal(err)
 		}
 		b, err := r.Get(ctx, testID)
@@ -38,7 +38,7 @@ func TestRecordOpened(t *testing.T) {
 	if err := os.WriteFile(path, []byte(newer), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.RecordOpened(ctx, testID, openedAt.Add(time.Hour)); err == nil || !strings.Contains(err.Error(), "another version") {
+	if err := r.RecordChecked(ctx, testID, "", true, openedAt.Add(time.Hour)); err == nil || !strings.Contains(err.Error(), "another version") {
 		t.Errorf("a manifest of another form: %v", err)
 	}
 	if now, _ := os.ReadFile(path); string(now) != newer {

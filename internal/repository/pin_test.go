@@ -43,7 +43,7 @@ func TestPin(t *testing.T) {
 			t.Errorf("the pin is %+v, not %+v", have, pin)
 		}
 	}
-	if err := r.RecordOpened(ctx, testID, openedAt); err != nil || pinIn(t, r) == nil {
+	if err := r.RecordChecked(ctx, testID, "", true, openedAt); err != nil || pinIn(t, r) == nil {
 		t.Errorf("a check takes the pin off: %v", err)
 	}
 	for range 2 {

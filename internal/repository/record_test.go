@@ -176,7 +176,7 @@ func TestNobodysResultIsLost(t *testing.T) {
 				continue
 			}
 			r.store = anHourLater(t, r.store)
-			if err := r.RecordOpened(ctx, testID, at.Add(time.Hour)); err != nil {
+			if err := r.RecordChecked(ctx, testID, "", true, at.Add(time.Hour)); err != nil {
 				t.Fatal(err)
 			}
 			if left := storetest.Keys(t, r.store, "prod/"); strings.Contains(left, checksPrefix) {

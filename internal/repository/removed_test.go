@@ -90,7 +90,7 @@ func TestAManifestOfARemovedBackupStaysAway(t *testing.T) {
 			t.Error(err)
 		}
 	}}
-	if err := r.RecordOpened(ctx, testID, openedAt); !errors.Is(err, fs.ErrNotExist) {
+	if err := r.RecordChecked(ctx, testID, "", true, openedAt); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("what a check has proved is noted with nothing: %v", err)
 	}
 	gone("removed before the note", r)

@@ -30,7 +30,7 @@ func TestPageSignature(t *testing.T) {
 	r, err := repository.Open(t.Context(), o)
 	must(t, err)
 	defer r.Close()
-	must(t, r.RecordOpened(t.Context(), id, time.Now())) // which is not signed
+	must(t, r.RecordChecked(t.Context(), id, "", true, time.Now())) // which is not signed
 
 	script := s.blockOf("docs/reference/backup-format.md", "signature")
 	manifest := filepath.Join(s.repository(), "prod", id, "manifest.json")

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -216,16 +217,9 @@ func (p *Planner) opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts,
 			Remedy: "Plan without -state, on a machine that can reach the hosts."}
 	case parts.Problem != nil:
 		return parts, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s", c.Backup.ID, parts.Problem.Text)),
-			Remedy: words.Sentence(firstOf(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit)))}
+			Remedy: words.Sentence(cmp.Or(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit)))}
 	}
 	return parts, nil
-}
-
-func firstOf(text, otherwise string) string {
-	if text != "" {
-		return text
-	}
-	return otherwise
 }
 
 // holdsNot names what no object of a backup is called, with the names that are near.

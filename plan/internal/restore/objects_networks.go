@@ -29,7 +29,7 @@ func inNetwork(changes []specdiff.Field) string {
 			list = append(list, c.Path+": another value")
 			continue
 		}
-		list = append(list, fmt.Sprintf("%s: %s now, %s in the backup", c.Path, firstOf(c.Was, "none"), firstOf(c.Is, "none")))
+		list = append(list, fmt.Sprintf("%s: %s now, %s in the backup", c.Path, cmp.Or(c.Was, "none"), cmp.Or(c.Is, "none")))
 	}
 	return strings.Join(list, "; ")
 }
