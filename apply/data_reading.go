@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -99,16 +100,7 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 		return
 	}
 	r.sideBySide = true
-	free := make(chan struct{}, plan.DataNodesAtOnce)
-	var wg sync.WaitGroup
-	for _, name := range slices.Sorted(maps.Keys(nodes)) {
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			r.node(ctx, nodes[name])
-		})
-	}
-	wg.Wait()
+	parallel.Each(slices.Sorted(maps.Keys(nodes)), plan.DataNodesAtOnce, func(name string) { r.node(ctx, nodes[name]) })
 }
 
 func (r *reading) node(ctx context.Context, list []plan.DataSource) {

@@ -8,12 +8,12 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -120,17 +120,12 @@ func (w *World) Lift(ctx context.Context, op ports.Operation) error {
 
 // sideBySide runs f for every operation at once.
 func sideBySide(ops []ports.Operation, f func(ports.Operation) error) error {
-	errs := make([]error, len(ops))
-	var wg sync.WaitGroup
-	for i, op := range ops {
-		wg.Go(func() {
-			if err := f(op); err != nil {
-				errs[i] = onNode(op.Node, err)
-			}
-		})
-	}
-	wg.Wait()
-	return errors.Join(errs...)
+	return errors.Join(parallel.Map(ops, parallel.All, func(op ports.Operation) error {
+		if err := f(op); err != nil {
+			return onNode(op.Node, err)
+		}
+		return nil
+	})...)
 }
 
 // onNode puts a node's name before an error that does not begin with it.

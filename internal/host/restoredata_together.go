@@ -9,12 +9,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/requeen/requeen/internal/helper/fill"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -68,27 +68,15 @@ func (h *Host) UnpackTogether(ctx context.Context, b Begun) ([]string, error) {
 		return nil, nil
 	}
 	q, begun := fill.Request{Act: fill.Lay, Attempt: b.attempt, Places: b.places}, b.places
-	var (
-		wg   sync.WaitGroup
-		mu   sync.Mutex
-		free = make(chan struct{}, unpacksAtOnce)
-	)
-	for _, first := range slices.Backward(begun) { // the large ones first
-		if first.Stage != first.ID {
-			continue
+	firsts := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == p.ID })
+	slices.Reverse(firsts) // the large ones first
+	q.Whole = slices.Concat(parallel.Map(firsts, unpacksAtOnce, func(first fill.Place) []string {
+		staged := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == first.ID })
+		if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) != nil {
+			return nil
 		}
-		staged := slices.DeleteFunc(slices.Clone(begun), func(p fill.Place) bool { return p.Stage != first.ID })
-		free <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-free }()
-			if h.unpackStage(ctx, b.byID[first.ID], q.Attempt, staged) == nil {
-				mu.Lock()
-				defer mu.Unlock()
-				q.Whole = append(q.Whole, placeIDs(staged)...)
-			}
-		})
-	}
-	wg.Wait()
+		return placeIDs(staged)
+	})...)
 	laid, err := h.fill(ctx, b.byID[begun[0].ID].DataRestore, q)
 	before := lists.Filter(begun, func(p fill.Place) bool { return p.Stage == "" })
 	return placeIDs(slices.Concat(before, laid)), err
