@@ -18,99 +18,9 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 )
 
 var _ ports.Data = (*World)(nil)
-
-// QuiesceService takes the tasks of a service away through a manager.
-func (w *World) QuiesceService(ctx context.Context, s ports.Shape) (scale string, err error) {
-	err = w.tells(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
-		scale, err = c.QuiesceService(ctx, s.Service, s.Scale)
-		return err
-	})
-	return scale, noService(s, err)
-}
-
-// ResumeService gives a service its scale back through a manager, and the hostname under which its data lie.
-func (w *World) ResumeService(ctx context.Context, s ports.Shape) error {
-	return noService(s, w.tells(ctx, s, func(ctx context.Context, c *engine.Client) error {
-		search := c.Hostnames.Search
-		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-			if !slices.ContainsFunc(mounts, isOfErlang) { // a search would lengthen every backup's downtime
-				return nil, nil
-			}
-			return search(ctx, mounts)
-		}
-		return errors.Join(c.NameServices(ctx, []string{s.Service}), c.ResumeService(ctx, s.Service, s.Scale))
-	}))
-}
-
-// ServiceQuiesced goes by the swarm's list of tasks.
-func (w *World) ServiceQuiesced(ctx context.Context, s ports.Shape) (bool, string, error) {
-	v, err := w.standing(ctx, s)
-	if err != nil {
-		return false, "", err
-	}
-	return quiesced(v)
-}
-
-// ServiceResumed tells whether the record is gone and all tasks run that can. Those that an
-// update lacks which the swarm has stopped come by no waiting, nor do those that have done their work.
-func (w *World) ServiceResumed(ctx context.Context, s ports.Shape) (bool, string, error) {
-	v, err := w.standing(ctx, s)
-	if err != nil {
-		return false, "", err
-	}
-	done, seen := resumed(v)
-	return done, seen, nil
-}
-
-func resumed(v engine.Standing) (done bool, seen string) {
-	waits := v.Unplaced > 0 && v.Awaited != ""
-	done = (v.Scale == "" || v.ScaledBack) && !waits && (v.Halted || v.Running+v.Unplaced+v.Ended >= v.Wanted)
-	if done && v.Running >= v.Wanted {
-		return true, ""
-	}
-	seen = fmt.Sprintf("%s runs %d of %d tasks", v.Name, v.Running, v.Wanted)
-	switch {
-	case v.Halted:
-		seen += ", and the swarm has stopped its update"
-	case waits:
-		seen += fmt.Sprintf(": %s has its data, and is down", v.Awaited)
-	case v.Unplaced > 0:
-		seen += ", and the swarm finds no node for the others"
-	case v.Ended > 0:
-		seen += ", and the others have done their work"
-	}
-	return done, seen
-}
-
-func quiesced(v engine.Standing) (bool, string, error) {
-	switch {
-	case v.Scale+v.FormerScale == "" || v.ScaledBack:
-		return false, "", &ports.NotAtRestError{Service: v.Name}
-	case v.Alive > 0:
-		return false, fmt.Sprintf("%s has tasks that have not ended: %d", v.Name, v.Alive), nil
-	}
-	return true, notAwaited(v), nil
-}
-
-// notAwaited says which tasks of a service are not waited for, "" for none.
-func notAwaited(v engine.Standing) string {
-	if len(v.Gone) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("the swarm sees %s as down, so the tasks of %s there are not waited for", words.List(v.Gone), v.Name)
-}
-
-func (w *World) standing(ctx context.Context, s ports.Shape) (v engine.Standing, err error) {
-	err = w.asks(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
-		v, err = c.ServiceScale(ctx, s.Service, s.DataOn...)
-		return err
-	})
-	return v, noService(s, err)
-}
 
 // RunDataCommand runs a command on the host as root, or in a container of a service there.
 func (w *World) RunDataCommand(ctx context.Context, c ports.DataCommand) error {

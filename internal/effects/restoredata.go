@@ -51,112 +51,6 @@ func (w *World) ReadyData(ctx context.Context, d ports.DataRestore) error {
 	return errors.Join(err, object.Close())
 }
 
-// Withhold takes the tasks of the services away until their data are back. What is still
-// to be done stands in the swarm's own spec before the first of them is touched: labels of
-// services go with the next docker stack deploy. A service that the swarm does not have
-// has nothing to be kept from.
-func (w *World) Withhold(ctx context.Context, d ports.DataRestore) error {
-	return w.tells(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		record, err := c.RecordRestore(ctx, d.Record, d.Services, d.InPlaceOf...)
-		if err != nil {
-			return err
-		}
-		now := lists.Filter(d.Services, func(name string) bool { return !slices.Contains(d.StopsLater, name) })
-		if err := withholdAll(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
-			return err
-		}
-		if err := c.RestoreWithheld(ctx, d.RestoreID, w.o.Now()); err != nil {
-			return err
-		}
-		for former, parts := range d.TakesOver {
-			if _, err := c.LeaveRestore(ctx, former, d.Services, parts, nil); err != nil {
-				return err
-			}
-		}
-		return c.ForgetRestores(ctx, d.InPlaceOf...)
-	})
-}
-
-// Withheld tells whether none of the services has a task that is not over. What the swarm
-// last saw on a node that is down is not waited for: before data are replaced the engine
-// beside them is asked who uses them.
-func (w *World) Withheld(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
-	err = w.asks(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		all, seen = true, d.Routine.Mark("no task is left")
-		for _, name := range d.Services {
-			v, err := c.ServiceScale(ctx, name)
-			switch {
-			case errors.Is(err, engine.ErrNoSuchService):
-			case err != nil:
-				return err
-			case v.Alive > 0:
-				all, seen = false, fmt.Sprintf("tasks of %s that have not ended: %d", name, v.Alive)
-			case all && len(v.Gone) > 0:
-				seen = notAwaited(v)
-			}
-		}
-		return nil
-	})
-	return all, seen, err
-}
-
-// Release gives the services that wait for this restore their scale back, and forgets the
-// restore once all of them have it.
-func (w *World) Release(ctx context.Context, d ports.DataRestore) error {
-	return w.tells(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		if d.Dump != nil {
-			return releaseEarly(ctx, c, d, []string{d.Dump.Service}, nil)
-		}
-		if err := c.RestoreEnding(ctx, d.RestoreID); err != nil {
-			return err
-		}
-		names, err := c.WithheldServices(ctx, d.RestoreID)
-		if err != nil {
-			return err
-		}
-		records, err := c.RestoreRecords(ctx)
-		if err != nil {
-			return err
-		}
-		scales := map[string]string{}
-		for _, r := range records {
-			if r.ID == d.RestoreID {
-				scales = r.Services
-			}
-		}
-		over := append(slices.Clone(d.InPlaceOf), d.RestoreID)
-		names = append(names, d.Services...)
-		slices.Sort(names)
-		if err := releaseAll(ctx, c, d, slices.Compact(names), scales); err != nil {
-			return err
-		}
-		return c.ForgetRestores(ctx, over...)
-	})
-}
-
-// Released tells whether no service waits for this restore any more, and the swarm knows
-// of none.
-func (w *World) Released(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
-	err = w.asks(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
-		names, err := c.WithheldServices(ctx, d.RestoreID)
-		if err != nil {
-			return err
-		}
-		records, err := c.RestoreRecords(ctx)
-		recorded := slices.ContainsFunc(records, func(r state.RestoreRecord) bool { return r.ID == d.RestoreID })
-		switch {
-		case len(names) > 0:
-			seen = fmt.Sprintf("services that still wait for their data: %d", len(names))
-		case recorded:
-			seen = "the swarm's spec still has the restore as one that is not over"
-		default:
-			all, seen = true, d.Routine.Mark("no service waits for its data any more")
-		}
-		return err
-	})
-	return all, seen, err
-}
-
 // RestoreData brings one volume or directory back.
 func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress func(ports.StoreProgress)) (ports.DataRestored, error) {
 	var out ports.DataRestored
@@ -437,4 +331,31 @@ func readCounted(r io.ReadCloser, total int64, progress func(ports.StoreProgress
 		io.Reader
 		io.Closer
 	}{counting(r, ports.StageStore, total, progress), r}
+}
+
+// Aliases asks each host of the places once.
+func (w *World) Aliases(ctx context.Context, places []ports.DataRestore, dirs []string) (map[string][]string, error) {
+	paths, machines := map[string][]string{}, map[string]string{}
+	for _, d := range places {
+		paths[d.Node], machines[d.Node] = append(paths[d.Node], d.Path), d.Host.MachineID
+	}
+	aliases := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(paths)) {
+		h, err := w.host(node)
+		if err != nil {
+			return nil, err
+		}
+		byPlace, err := h.BesideEach(ctx, machines[node], paths[node], dirs)
+		if err != nil {
+			return nil, err
+		}
+		for _, names := range byPlace {
+			for dir, name := range names {
+				if name != dir && !slices.Contains(aliases[dir], name) {
+					aliases[dir] = append(aliases[dir], name)
+				}
+			}
+		}
+	}
+	return aliases, nil
 }

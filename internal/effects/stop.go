@@ -3,6 +3,7 @@ package effects
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
 
 var _ ports.Stopper = (*World)(nil)
@@ -165,4 +167,102 @@ func saveAndHalt(ctx context.Context, s ports.Stop, servers []*source.MemoryServ
 	}
 	defer time.AfterFunc(signalPatience, cancel).Stop()
 	return report(<-ended)
+}
+
+// QuiesceService takes the tasks of a service away through a manager.
+func (w *World) QuiesceService(ctx context.Context, s ports.Shape) (scale string, err error) {
+	err = w.tells(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
+		scale, err = c.QuiesceService(ctx, s.Service, s.Scale)
+		return err
+	})
+	return scale, noService(s, err)
+}
+
+// ServiceQuiesced goes by the swarm's list of tasks.
+func (w *World) ServiceQuiesced(ctx context.Context, s ports.Shape) (bool, string, error) {
+	v, err := w.standing(ctx, s)
+	if err != nil {
+		return false, "", err
+	}
+	return quiesced(v)
+}
+
+func quiesced(v engine.Standing) (bool, string, error) {
+	switch {
+	case v.Scale+v.FormerScale == "" || v.ScaledBack:
+		return false, "", &ports.NotAtRestError{Service: v.Name}
+	case v.Alive > 0:
+		return false, fmt.Sprintf("%s has tasks that have not ended: %d", v.Name, v.Alive), nil
+	}
+	return true, notAwaited(v), nil
+}
+
+// notAwaited says which tasks of a service are not waited for, "" for none.
+func notAwaited(v engine.Standing) string {
+	if len(v.Gone) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the swarm sees %s as down, so the tasks of %s there are not waited for", words.List(v.Gone), v.Name)
+}
+
+func (w *World) standing(ctx context.Context, s ports.Shape) (v engine.Standing, err error) {
+	err = w.asks(ctx, s, func(ctx context.Context, c *engine.Client) (err error) {
+		v, err = c.ServiceScale(ctx, s.Service, s.DataOn...)
+		return err
+	})
+	return v, noService(s, err)
+}
+
+// Withhold takes the tasks of the services away until their data are back. What is still
+// to be done stands in the swarm's own spec before the first of them is touched: labels of
+// services go with the next docker stack deploy. A service that the swarm does not have
+// has nothing to be kept from.
+func (w *World) Withhold(ctx context.Context, d ports.DataRestore) error {
+	return w.tells(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
+		record, err := c.RecordRestore(ctx, d.Record, d.Services, d.InPlaceOf...)
+		if err != nil {
+			return err
+		}
+		now := lists.Filter(d.Services, func(name string) bool { return !slices.Contains(d.StopsLater, name) })
+		if err := withholdAll(ctx, c, now, d.Label, record.Services); err != nil || len(d.StopsLater) > 0 {
+			return err
+		}
+		if err := c.RestoreWithheld(ctx, d.RestoreID, w.o.Now()); err != nil {
+			return err
+		}
+		for former, parts := range d.TakesOver {
+			if _, err := c.LeaveRestore(ctx, former, d.Services, parts, nil); err != nil {
+				return err
+			}
+		}
+		return c.ForgetRestores(ctx, d.InPlaceOf...)
+	})
+}
+
+// Withheld tells whether none of the services has a task that is not over. What the swarm
+// last saw on a node that is down is not waited for: before data are replaced the engine
+// beside them is asked who uses them.
+func (w *World) Withheld(ctx context.Context, d ports.DataRestore) (all bool, seen string, err error) {
+	err = w.asks(ctx, d.Shape, func(ctx context.Context, c *engine.Client) error {
+		all, seen = true, d.Routine.Mark("no task is left")
+		for _, name := range d.Services {
+			v, err := c.ServiceScale(ctx, name)
+			switch {
+			case errors.Is(err, engine.ErrNoSuchService):
+			case err != nil:
+				return err
+			case v.Alive > 0:
+				all, seen = false, fmt.Sprintf("tasks of %s that have not ended: %d", name, v.Alive)
+			case all && len(v.Gone) > 0:
+				seen = notAwaited(v)
+			}
+		}
+		return nil
+	})
+	return all, seen, err
+}
+
+// withholdAll scales services to 0, and labels them as waiting.
+func withholdAll(ctx context.Context, c *engine.Client, services []string, label string, scales map[string]string) error {
+	return eachService(services, func(name string) error { return c.WithholdService(ctx, name, label, scales[name]) })
 }
