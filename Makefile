@@ -131,7 +131,7 @@ enumerations: go-version tools
 
 # The quick tests of the packages that start goroutines, with the race detector. It is no part of make
 # test: everything is compiled a second time for it.
-CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.Go\(|AfterFunc\(' . | xargs -n 1 dirname | sort -u)
+CONCURRENT := $$(grep -rlE --include='*.go' --exclude='*_test.go' '^\s*go \w|\.Go\(|AfterFunc\(|parallel\.[A-Z]' . | xargs -n 1 dirname | sort -u)
 race: go-version tools
 	@command -v "$$($(GO) env CC)" >/dev/null || { echo "The race detector needs a C compiler. Install one: sudo apt-get install gcc libc6-dev"; exit 1; }
 	CGO_ENABLED=1 $(IN_MEMORY) $(TEST) -race -timeout 60m $(CONCURRENT)

@@ -36,15 +36,39 @@ func (c testCommand) compiles(file string) bool {
 	return matches && err == nil
 }
 
-// selects reports whether the command runs a test. A pattern for subtests neither selects nor skips the test.
-func (c testCommand) selects(test string) bool {
-	isSkipped := c.flag("-skip") != "" && regexp.MustCompile(c.flag("-skip")).MatchString(test)
-	return !isSkipped && regexp.MustCompile(c.flag("-run")).MatchString(test)
+// patterns holds the compiled patterns, some of which name hundreds of tests.
+var patterns = map[string]*regexp.Regexp{}
+
+func (c testCommand) pattern(flag string) *regexp.Regexp {
+	text := c.flag(flag)
+	if patterns[text] == nil {
+		patterns[text] = regexp.MustCompile(text)
+	}
+	return patterns[text]
 }
 
-// CONTRIBUTING.md says that make torture runs every test.
+// selects reports whether the command runs a test. A pattern for subtests neither selects nor skips the test.
+func (c testCommand) selects(test string) bool {
+	isSkipped := c.flag("-skip") != "" && c.pattern("-skip").MatchString(test)
+	return !isSkipped && c.pattern("-run").MatchString(test)
+}
+
+// make torture runs every test, and .ci/run every test without the tag torture.
 func TestEveryTestHasATarget(t *testing.T) {
-	dryRun := exec.Command("make", "-n", "-C", moduleRoot, "GO=go", "torture-parts")
+	checkTargets(t, []string{"torture-parts"}, func(string) bool { return true })
+
+	script, err := os.ReadFile(path.Join(moduleRoot, ".ci/run"))
+	parts := regexp.MustCompile(`(?m)^parts=\((.*)\)$`).FindSubmatch(script)
+	if parts == nil {
+		t.Fatalf(".ci/run lists no parts: %v", err)
+	}
+	checkTargets(t, strings.Fields(string(parts[1])), testCommand{"-tags", "slow,lab", "./..."}.compiles)
+}
+
+// checkTargets fails for each test in a wanted file that none of the targets runs.
+func checkTargets(t *testing.T, targets []string, isWanted func(file string) bool) {
+	t.Helper()
+	dryRun := exec.Command("make", append([]string{"-n", "-C", moduleRoot, "GO=go"}, targets...)...)
 	dryRun.Env = append(os.Environ(), "MAKEFLAGS=")
 	out, err := dryRun.CombinedOutput()
 	if err != nil {
@@ -58,14 +82,14 @@ func TestEveryTestHasATarget(t *testing.T) {
 	}
 	declaration, count := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`), 0
 	err = fs.WalkDir(os.DirFS(moduleRoot), ".", func(file string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(file, "_test.go") {
+		if err != nil || !strings.HasSuffix(file, "_test.go") || !isWanted(file) {
 			return err
 		}
 		text, err := os.ReadFile(path.Join(moduleRoot, file))
 		compiling := slices.DeleteFunc(slices.Clone(commands), func(c testCommand) bool { return !c.compiles(file) })
 		for _, found := range declaration.FindAllStringSubmatch(string(text), -1) {
 			if count++; found[1] != "TestMain" && !slices.ContainsFunc(compiling, func(c testCommand) bool { return c.selects(found[1]) }) {
-				t.Errorf("no target of the Makefile runs %s of %s", found[1], file)
+				t.Errorf("make %s does not run %s of %s", strings.Join(targets, " "), found[1], file)
 			}
 		}
 		return err
