@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/catalog"
@@ -71,9 +70,10 @@ func (s *Commands) RemoveBackup(parent context.Context, id string, force bool) e
 // removeLock takes the lock of the repository that a backup is removed from. One that is full has no
 // room for a lock, and is where people remove backups: the cluster's stands in.
 func removeLock(ctx context.Context, from *repository.Repository, run string, cluster operation.ClusterLocker) (lock apply.Lock, full bool, err error) {
-	lock, err = copyLock(ctx, from, run, cluster)
+	const undone = "nothing was removed from it"
+	lock, err = copyLock(ctx, from, run, undone, cluster)
 	if full = errors.Is(err, repoerr.ErrNoSpace); full {
-		lock, err = lockInstead(fmt.Sprintf("There is no room for a lock in %s", from.URL()), cluster)
+		lock, err = lockInstead(fmt.Sprintf("There is no room for a lock in %s", from.URL()), undone, cluster)
 	}
 	return lock, full, notRemoved(err, full)
 }
@@ -225,12 +225,8 @@ func lastOf(b *state.Backup, others []state.Backup) (sources []string) {
 // notRemoved words what is told of copies otherwise, which take the same lock.
 func notRemoved(err error, full bool) error {
 	var told diag.Diagnostic
-	if !errors.As(err, &told) || told.Code != diag.NoClusterLock && told.Code != diag.LockHeld {
+	if !errors.As(err, &told) || told.Code != diag.NoClusterLock {
 		return err
-	}
-	told.Detail = strings.NewReplacer("nothing was copied", "nothing was removed from it", "Nothing was copied", "Nothing was removed from it").Replace(told.Detail)
-	if told.Code == diag.LockHeld {
-		return told
 	}
 	told.Summary, told.Remedy = "The removal can't be locked", "make sure that a manager answers (requeen status), then remove the backup again"
 	if full {

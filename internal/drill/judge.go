@@ -14,6 +14,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
@@ -22,17 +24,17 @@ import (
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
 
 // objection is the reason why an application is not proved.
 type objection struct {
-	result    string
-	reason    string // stored in clear: no log, no file's name
-	isCertain bool
-	culprits  []effects.DrillWorkload
-	log       []string
+	result       string
+	reason       string // stored in clear: no log, no file's name
+	isCertain    bool
+	isIncomplete bool // a part is not in the backup
+	culprits     []effects.DrillWorkload
+	log          []string
 }
 
 func notJudged(format string, args ...any) *objection {
@@ -62,7 +64,7 @@ func unopened(err error) *objection {
 func (d *drillRun) obstacle() *objection {
 	switch s := d.subject; {
 	case len(s.Missing) > 0:
-		return certainFailure(verdict.Lacks + words.Some(s.Missing))
+		return &objection{result: state.ProofFailed, reason: "the backup lacks " + words.Some(s.Missing), isCertain: true, isIncomplete: true}
 	case len(s.Unstored) > 0:
 		return notJudged(`a drill reaches no registry, and the backup does not hold %s. To store all images: applications { images = "all" }`, words.Some(s.Unstored))
 	case slices.Contains(d.applications(), d.Application):
@@ -76,8 +78,12 @@ func (d *drillRun) obstacle() *objection {
 // unrestored returns the objection for a restore that has failed.
 func (d *drillRun) unrestored(ctx context.Context, err error) *objection {
 	told := terminal.Explain(err)[0]
+	notBack, hasFinished := errors.AsType[*apply.NotBackError](err)
 	down := lists.Filter(d.subject.Workloads, func(w effects.DrillWorkload) bool {
-		return regexp.MustCompile(`(?mi)^` + w.Kind + ` ` + regexp.QuoteMeta(w.Name) + ` (on \S+ )?does not run`).MatchString(told.Detail)
+		isSame := func(o journal.Workload) bool {
+			return o.Name == w.Name && (o.Node != "") == (w.Kind == state.ContainerPart)
+		}
+		return hasFinished && slices.ContainsFunc(notBack.Down, isSame)
 	})
 	found := failureOf("its restore did not finish")
 	switch names := lists.Map(down, func(w effects.DrillWorkload) string { return w.Name }); {
@@ -293,7 +299,7 @@ func (d *drillRun) conclude(found *objection) {
 		p.Result, p.Took = state.Proved, d.outer.Now().Sub(p.At).Round(time.Millisecond)
 		return
 	}
-	p.Result, p.Reason, p.Certain = found.result, diag.Hide(found.reason), found.isCertain
+	p.Result, p.Reason, p.Certain, p.Incomplete = found.result, diag.Hide(found.reason), found.isCertain, found.isIncomplete
 	p.Log = lists.Map(found.log, func(line string) string {
 		return diag.Hide(strings.Join(strings.FieldsFunc(line, unicode.IsControl), " "))
 	})

@@ -6,10 +6,15 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/testing/sessiontest"
 	"github.com/requeen/requeen/schema"
@@ -77,5 +82,18 @@ func TestRuinedDataProveNothing(t *testing.T) {
 	d.subject.Backup.Data[0].Suspect = "has 0 of 900 rows left"
 	if got := d.weigh(t.Context(), nil); got == nil || got.result != state.NotJudged {
 		t.Errorf("a ruined copy: %+v", got)
+	}
+}
+
+func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
+	workload := func(kind, name string) effects.DrillWorkload {
+		return effects.DrillWorkload{Kind: kind, Application: state.Application{Name: name}}
+	}
+	d := drillRun{subject: &effects.DrillSubject{Workloads: []effects.DrillWorkload{
+		workload("service", "db"), workload("container", "db"), workload("service", "web"), workload("container", "cache")}}}
+	found := d.unrestored(t.Context(), &apply.RunError{Diag: diag.Diagnostic{Code: diag.ServicesDown, Detail: "Service web does not run"},
+		Err: &apply.NotBackError{Down: []journal.Workload{{Name: "db"}, {Name: "cache", Node: "m1"}}}})
+	if ids := lists.Map(found.culprits, effects.DrillWorkload.ID); found.result != state.ProofFailed || !slices.Equal(ids, []string{"service.db", "container.cache"}) {
+		t.Errorf("%s because of %q", found.result, ids)
 	}
 }

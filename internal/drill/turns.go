@@ -103,7 +103,7 @@ func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b 
 	p, err := s.drillApplication(limited, applicationDrill{Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text})
 	if cmp.Or(err, limited.Err()) != nil && p.Result != state.Proved {
 		p = begun
-		p.Reason = turn.Timeout
+		p.Reason, p.Postponed = turn.Timeout, turn.Postpones
 	}
 	p.At, p.Spent = begun.At, s.Now().Sub(begun.At)
 	return p, ctx.Err()

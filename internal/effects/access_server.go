@@ -3,11 +3,9 @@ package effects
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/repository"
@@ -70,9 +68,8 @@ func failedLogin(label, node, public string, l host.ServerLogin, notAdded, refus
 // explainLogins puts each failure into the rehearsal's finding about its repository.
 func explainLogins(result *host.RehearsalResult, failures []loginFailure) {
 	for _, f := range failures {
-		at := slices.IndexFunc(result.Findings, func(d diag.Diagnostic) bool { return strings.HasSuffix(d.Summary, host.CannotUse(f.repository)) })
-		switch {
-		case at < 0:
+		switch at, isUnusable := result.Unusable[f.repository]; {
+		case !isUnusable || at < 0 || at >= len(result.Findings):
 		case f.remedy == "":
 			result.Findings[at].Detail += " " + f.detail
 		default:

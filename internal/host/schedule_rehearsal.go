@@ -35,11 +35,9 @@ type Rehearsal struct {
 // RehearsalResult is what a rehearsal has found.
 type RehearsalResult struct {
 	Findings  diag.Diagnostics `json:"findings"`
-	Elsewhere bool             `json:"elsewhere"` // a repository is another one on the host, and none has passed
+	Elsewhere bool             `json:"elsewhere"`          // a repository is another one on the host, and none has passed
+	Unusable  map[string]int   `json:"unusable,omitempty"` // by the label of a repository that can't be used: its index in Findings
 }
-
-// CannotUse returns the end of the summary of a finding about a repository.
-func CannotUse(repository string) string { return "can't use repository " + repository }
 
 // Verdict returns the first line of the mark, or "" if the rehearsal has passed and has left out no node.
 func (r RehearsalResult) Verdict(untried []string) string {

@@ -136,7 +136,7 @@ func (s *Notifier) damageFlaws(block string, isNewBackupWhole bool) (list []verd
 	}
 	for _, alike := range words.Alike(s.Outcome().Damage, operation.DamageSummary) {
 		f := alike[len(alike)-1]
-		list = append(list, verdict.Other("damage "+f.Repository+" "+f.Node, block, operation.DamageSummary(f)+". "+operation.DamageDetail(f), remedy))
+		list = append(list, verdict.Other(string(verdict.NewDamage)+" "+f.Repository+" "+f.Node, block, operation.DamageSummary(f)+". "+operation.DamageDetail(f), remedy))
 	}
 	return list
 }

@@ -62,7 +62,7 @@ func (s *Notifier) testBlock(ctx context.Context, b schema.Backup) diag.Diagnost
 		return s.showTrial("here", here)
 	}
 	there, err := s.trialOnHost(ctx, b)
-	if errors.Is(err, errNotInstalled) {
+	if errors.Is(err, host.ErrNoSchedule) {
 		defer fmt.Fprintf(s.Out, "  from %s: not tried, because the schedule is not installed yet. To install it: requeen apply\n", b.Schedule.On)
 		return s.showTrial("here", here)
 	}
@@ -96,8 +96,6 @@ func (s *Notifier) trial(b schema.Backup, from string) (results []trialResult) {
 	return results
 }
 
-var errNotInstalled = errors.New("the schedule is not installed")
-
 // trialOnHost runs the trial in the confinement of a block's schedule, with the values that it has there.
 func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []trialResult, err error) {
 	ctx, stop := terminal.Interruptible(ctx)
@@ -108,8 +106,6 @@ func (s *Notifier) trialOnHost(ctx context.Context, b schema.Backup) (results []
 	}
 	answer, err := h.RunAsSchedule(ctx, host.ScheduleCommand{Cluster: s.Config().Cluster.Name, Backup: b.Name, Args: []string{"notify", "test", b.Name}, Timeout: 4 * Deadline})
 	switch {
-	case err != nil && strings.Contains(err.Error(), errNotInstalled.Error()): // the words of the host's script
-		return nil, errNotInstalled
 	case err != nil:
 		return nil, err
 	case answer.Status != 0 || json.Unmarshal([]byte(answer.Stdout), &results) != nil:

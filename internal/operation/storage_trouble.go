@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
-	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -45,7 +44,7 @@ func (s *Session) reportDamage(f repository.Finding) {
 }
 
 func DamageSummary(f repository.Finding) string {
-	return verdict.DamagePrefix + fmt.Sprintf("%s are damaged in repository %q", f.Node, f.Repository)
+	return fmt.Sprintf("Stored data of %s are damaged in repository %q", f.Node, f.Repository)
 }
 
 // DamageDetail returns the cause and the cost of damage, without the last full stop.

@@ -74,7 +74,7 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, host.RehearsalTime)
 	defer cancel()
-	var result host.RehearsalResult
+	result := host.RehearsalResult{Unusable: map[string]int{}}
 	var logins diag.Diagnostics
 	var wg sync.WaitGroup
 	wg.Go(func() { logins = s.tryLogins(ctx, b, asked.Nodes) })
@@ -86,6 +86,9 @@ func (s *Runner) rehearse(ctx context.Context, opts BackupRunOptions) error {
 	result.Elsewhere = isElsewhere(failures)
 	for i, err := range failures {
 		if err != nil {
+			if !errors.Is(err, errElsewhere) {
+				result.Unusable[asked.Repositories[i]] = len(result.Findings)
+			}
 			result.Findings = append(result.Findings, s.repositoryFinding(b, asked.Repositories[i], opts.Given, err))
 		}
 	}
@@ -152,7 +155,7 @@ func (s *Runner) repositoryFinding(b *schema.Backup, label, given string, err er
 		address = r.URL
 	}
 	scheme, path, _ := strings.Cut(address, "://")
-	summary, detail := host.CannotUse(label), words.Sentence(cause(err))
+	summary, detail := "can't use repository "+label, words.Sentence(cause(err))
 	if errors.Is(err, errElsewhere) {
 		summary = "does not see the same repository " + label
 		detail = fmt.Sprintf("requeen apply wrote a file into the repository, and %s does not find it. Its backups would go to another place.", on)

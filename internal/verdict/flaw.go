@@ -23,6 +23,7 @@ const (
 	Unchecked  Kind = "unchecked"  // the node can't be read now
 	Suspect    Kind = "suspect"    // the copy does not continue the last good one
 	Damaged    Kind = "damaged"    // the repository has lost a part of the copy
+	NewDamage  Kind = "damage"     // only the run that finds it has this flaw; the repository and the node follow
 	OldDamage  Kind = "old damage" // earlier backups have damaged sources
 	Torn       Kind = "torn"       // the copy is not of one moment
 	Drill      Kind = "drill"      // a database or an application did not start from its copy

@@ -18,9 +18,6 @@ const (
 	mostFlaws    = 3
 )
 
-// DamagePrefix begins the text on damage that a run has found. Only that run has the flaw, but the damage stays.
-const DamagePrefix = "Stored data of "
-
 // Message returns the title and the lines of a night's message. The title has the applications and the cause.
 func (n News) Message() (title string, lines []string) {
 	for i, f := range n.Flaws[:min(len(n.Flaws), mostFlaws)] {
@@ -52,7 +49,7 @@ func (n News) Message() (title string, lines []string) {
 	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
 	for _, text := range ended[:min(len(ended), mostFlaws)] {
-		lasts := damage != nil && strings.HasPrefix(text, DamagePrefix)
+		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
 		if first, _ := splitSentence(text); len(first) <= longestLine && !lasts {
 			lines = append(lines, "Over now: "+words.Sentence(first))
 		}

@@ -3,6 +3,7 @@ package verdict
 import (
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -57,6 +58,7 @@ type Trouble struct {
 	Since        time.Time `json:"since"`
 	ReportedAt   time.Time `json:"reported_at"`
 	Remaining    int64     `json:"remaining,omitempty"` // see Flaw
+	isDamage     bool      // of an ended trouble: its key is of NewDamage
 }
 
 // A trouble is repeated after as long as it had lasted at its last message, within these bounds. They are a little
@@ -122,7 +124,9 @@ func (n Night) News(before History) News {
 		case n.Unjudged:
 			out.After.Troubles[key] = before.Troubles[key]
 		default:
-			out.Ended = append(out.Ended, before.Troubles[key])
+			t := before.Troubles[key]
+			t.isDamage = strings.HasPrefix(key, string(NewDamage)+" ")
+			out.Ended = append(out.Ended, t)
 		}
 	}
 	if before.Trouble != "" && len(n.Flaws) == 0 {

@@ -64,10 +64,8 @@ type drillRecord struct {
 	failures     []state.Proof // since proved, the newest first
 }
 
-// Lacks begins the reason of a drill that started nothing, because a part is not in the backup. That failure counts
-// only until another backup is drilled: an application that can't be judged has no proof with which to end an alarm.
-const Lacks = "the backup lacks "
-
+// recordOf counts the failure of an incomplete backup only until another backup is drilled: an application that can't
+// be judged has no proof with which to end an alarm.
 func recordOf(all []state.Proof, application string) (r drillRecord) {
 	for _, p := range slices.Backward(all) {
 		if p.Application != application || p.IsPostponed() {
