@@ -104,6 +104,9 @@ func TestBreakIn(t *testing.T) {
 		}
 	}
 	s.does("backup", "verify", "-read-all", newest.ID)
+	if !torture() {
+		return
+	}
 
 	// A saved plan remembers its time, and the backup that undoes it goes into the present.
 	s.prints(s.applies(0, asOf, "-restore="+kept[0].ID, "-only=application.notes"), "To undo the rollback")
