@@ -150,13 +150,15 @@ func TestHooksStayQuiet(t *testing.T) {
 // TestHookFails: that is a warning, also where the hook does not end.
 func TestHookFails(t *testing.T) {
 	was := hookTime
-	hookTime = 200 * time.Millisecond
 	defer func() { hookTime = was }()
 	for word, command := range map[string][]string{
 		"exit status 3":  {"/bin/sh", "-c", "exit 3"},
 		"no such file":   {"/nowhere/hook"},
 		"did not end in": {"/bin/sh", "-c", "sleep 60 & sleep 60"},
 	} {
+		if hookTime = was; word == "did not end in" {
+			hookTime = 200 * time.Millisecond
+		}
 		s, _, said := hooked(t, command...)
 		s.AfterRun(backupPlan(), apply.Result{}, s.Now(), errors.New("broken"))
 		text := strings.Join(strings.Fields(said.String()), " ")
