@@ -16,11 +16,12 @@ var cutOver = []string{"apply", "-cut-over", "-auto-approve"}
 
 // countingApplications are Redis below a shell, which passes no signal on, and two clients that note each answer.
 // counter has an anonymous volume, and writes once more as it stops. Nothing stops outsider, which is in no backup.
+// The subshell keeps the trap from running between an answer and its note.
 const countingApplications = `set -e
 create() { docker service create -qd --no-resolve-image --network host --constraint "node.id==$(docker node ls -q)" "$@"; }
 create --name redis --mount src=redis,dst=/data --stop-grace-period 1h localhost/redis:1 \
 	sh -c 'redis-server --dir /data --bind 127.0.0.1 --save 9999 9999 --requirepass sesame; echo ended'
-count='while :; do n=$(redis-cli -e incr $0) && echo "$n" >>$1; sleep 0.1; done'
+count='while :; do (n=$(redis-cli -e incr $0) && echo "$n" >>$1); sleep 0.1; done'
 create --name counter -e REDISCLI_AUTH=sesame --mount dst=/notes localhost/redis:1 \
 	sh -c "trap 'sleep 1; redis-cli incr farewells; exit' TERM; $count" inside /notes/answers
 docker run -d --rm --name outsider --network host --stop-signal KILL -e REDISCLI_AUTH=sesame localhost/redis:1 sh -c "$count" outside /tmp/answers`
