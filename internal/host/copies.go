@@ -62,10 +62,10 @@ type CopyUpdate struct {
 }
 
 // UpdateCopies brings copies to what is wanted. None is made of a place into which it could not be renamed. isLast
-// reports that their adoption follows. The total of the progress is the size of the new copies.
+// reports that their adoption follows. The total of the progress is the growth of the copies.
 func (h *Host) UpdateCopies(ctx context.Context, g Guard, updates []*CopyUpdate, isLast bool, progress func(bytes, total int64)) error {
 	orders := lists.Map(updates, func(u *CopyUpdate) Copy { return u.Copy })
-	prepared, err := h.onCopies(ctx, g, fill.Request{Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders})
+	prepared, err := h.onCopies(ctx, g, fill.Request{Act: fill.PrepareCopies, Attempt: rand.Text(), Copies: orders, IsLast: isLast})
 	var (
 		builds     errgroup.Group
 		mu         sync.Mutex

@@ -193,6 +193,12 @@ func TestACopyNeedsRoom(t *testing.T) {
 	if err := c.build(order); err == nil || !strings.Contains(err.Error(), "Free space there") {
 		t.Errorf("without room: %v", err)
 	}
+	c.update()
+	c.must(os.Remove(c.recorded().Dir + "/" + staging.ListingName)) // so it is built again, though it is current
+	order.Wanted = c.recorded().Holds
+	if err := c.build(order); err == nil || !strings.Contains(err.Error(), "Free space there") {
+		t.Errorf("without room to grow: %v", err)
+	}
 	if err := c.host.KeepCopies(t.Context(), c.guard(), nil); err != nil || exists(c.path("state/ahead")) {
 		t.Errorf("copies are left: %v", err)
 	}

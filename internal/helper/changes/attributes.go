@@ -2,7 +2,6 @@ package changes
 
 import (
 	"errors"
-	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -18,16 +17,16 @@ const (
 func Attributes(path string) (map[string][]byte, error) { return attributes(path) }
 
 // SetAttributes replaces a file's extended attributes. Like restic it leaves out those that the file system can't hold.
-func SetAttributes(to *os.File, wanted map[string][]byte) error {
-	present, err := attributes(to.Name())
+func SetAttributes(path string, wanted map[string][]byte) error {
+	present, err := attributes(path)
 	for name := range present {
 		if _, stays := wanted[name]; !stays && name != SELinuxLabel && name != nfsAccessList {
-			err = errors.Join(err, ifSupported(unix.Fremovexattr(int(to.Fd()), name)))
+			err = errors.Join(err, ifSupported(unix.Lremovexattr(path, name)))
 		}
 	}
 	for name, value := range wanted {
 		if name != SELinuxLabel {
-			err = errors.Join(err, ifSupported(unix.Fsetxattr(int(to.Fd()), name, value, 0)))
+			err = errors.Join(err, ifSupported(unix.Lsetxattr(path, name, value, 0)))
 		}
 	}
 	return err

@@ -120,18 +120,20 @@ func (s Copies) remove(c Copy) error {
 }
 
 // Prepare hands the copies that don't hold what is wanted to an attempt; they hold nothing until Finish. It leaves out
-// those that could not be renamed into their places. Only a copy without data keeps the Bytes of its Place.
-func (s Copies) Prepare(attempt string, orders []Copy) (prepared []Copy, _ error) {
+// those that could not be renamed into their places. The Bytes of a prepared Place are those by which its copy grows.
+// isLast reports that the applications are stopped, so that no copy is measured or listed without need.
+func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []Copy, _ error) {
 	needed := map[string]int64{}
 	for _, c := range orders {
 		recorded := s.read(c.Key)
-		if recorded.holds(c.Wanted) {
+		_, unlisted := os.Lstat(filepath.Join(recorded.Dir, staging.ListingName)) // an earlier release has saved none
+		if recorded.holds(c.Wanted) && (isLast || unlisted == nil) {
 			prepared = append(prepared, recorded)
 			continue
 		}
 		c.Dir, c.Attempt = s.directoryFor(c), attempt
 		if info, err := os.Lstat(c.data()); err == nil && recorded.Dir == c.Dir && info.IsDir() != c.Place.IsFile {
-			c.Place.Bytes = 0
+			c.Place.Bytes = c.growth(isLast)
 		} else if err := s.remove(recorded); err != nil {
 			return nil, err
 		}
@@ -154,6 +156,21 @@ func (s Copies) Prepare(attempt string, orders []Copy) (prepared []Copy, _ error
 		}
 	}
 	return prepared, nil
+}
+
+// growth returns by how much a source is larger than its copy. The last build checks its room only by itself.
+func (c Copy) growth(isLast bool) int64 {
+	if isLast {
+		return 0
+	}
+	size := c.Place.Bytes
+	_ = filepath.Walk(c.data(), func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			size -= max(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*512)
+		}
+		return nil
+	})
+	return max(size, 0)
 }
 
 func (c Copy) holds(wanted []byte) bool { return c.Holds != nil && bytes.Equal(c.Holds, wanted) }

@@ -32,6 +32,7 @@ type Request struct {
 	Whole   []string // for Lay
 	Cluster string   // whose Copies these are
 	Copies  []Copy
+	IsLast  bool // for PrepareCopies
 }
 
 // Serve carries out one request, and answers with the places or the copies that have passed its stage, as one line of JSON.
@@ -57,7 +58,7 @@ func Serve(in io.Reader, out io.Writer) (err error) {
 	case KeepCopies:
 		err = copies.Keep(q.Copies)
 	case PrepareCopies:
-		passed, err = copies.Prepare(q.Attempt, q.Copies)
+		passed, err = copies.Prepare(q.Attempt, q.Copies, q.IsLast)
 	case BuildCopy:
 		return copies.Build(q.Copies[0], in, out)
 	case FinishCopies:

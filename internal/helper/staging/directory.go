@@ -107,5 +107,8 @@ func (d directory) makeSpecial(f *File) error {
 		return d.Symlink(f.Target, f.Name)
 	}
 	kinds := map[fs.FileMode]uint32{fs.ModeNamedPipe: unix.S_IFIFO, fs.ModeDevice: unix.S_IFBLK, fs.ModeDevice | fs.ModeCharDevice: unix.S_IFCHR}
-	return unix.Mknod(fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat
+	return unix.Mknod(d.pathOf(f.Name), kinds[f.Mode.Type()]|0o600, int(f.Device)) // macOS has no Mknodat
 }
+
+// pathOf returns a path of an entry that no rename of a directory can redirect.
+func (d directory) pathOf(name string) string { return fmt.Sprintf("/proc/self/fd/%d/%s", d.fd, name) }

@@ -2,10 +2,8 @@ package staging
 
 import (
 	"bytes"
-	"errors"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 
 	"golang.org/x/sys/unix"
@@ -47,11 +45,8 @@ func (b *build) setMetadata(dir directory, name string, f *File) error {
 	if err == nil && (st.Uid != f.UID || st.Gid != f.GID) { // first, since it takes away the setuid bit and the capabilities
 		err = dir.Lchown(name, int(f.UID), int(f.GID))
 	}
-	if err == nil && (f.Mode.IsRegular() || f.Mode.IsDir() || f.Mode.Type() == fs.ModeNamedPipe) {
-		var file *os.File
-		if file, err = dir.OpenFile(name, os.O_RDONLY|unix.O_NONBLOCK, 0); err == nil {
-			err = errors.Join(changes.SetAttributes(file, f.Attributes), file.Close())
-		}
+	if err == nil && (f.Mode.Type() != fs.ModeSymlink || len(f.Attributes) > 0) {
+		err = changes.SetAttributes(dir.pathOf(name), f.Attributes)
 	}
 	if err == nil && f.Mode.Type() != fs.ModeSymlink {
 		err = dir.Chmod(name, f.Mode)
