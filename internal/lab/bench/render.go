@@ -24,7 +24,6 @@ its bound. ` + "`" + `go run ./internal/lab/bench -only plan` + "`" + ` measures
 The steps on the ordinary server and beside a writing application leave their output and their ` + "`RQ_LOG`" + ` in ` + "`bin/bench-logs`" + `.
 [results.json](../../internal/lab/bench/results.json) has every value.
 The recovery of three managers from full archives has no row, because it breaks its bound of 0.35: it takes 35 s, which is 0.45 times a script (2 rounds).
-The processors limit that recovery: a third of their time goes to ssh, a fifth to requeen and a tenth to tar. Sending requeen's helper to the hosts takes 3 s.
 The script waits for about half of its time, so a slower machine raises the ratio.
 `
 
