@@ -92,6 +92,8 @@ type StoredData struct {
 	Fallbacks []string `json:"-"`
 	// Paused is how long its containers were paused.
 	Paused time.Duration `json:"-"`
+	// PausedContainers are their names.
+	PausedContainers []string `json:"-"`
 }
 
 // NotAtRestError says that a service is to have tasks: it never was at rest, or somebody

@@ -109,7 +109,12 @@ func (d LocalDatabase) IsCache() bool { return database.Named(d.Kind).IsCache &&
 func UsualMethod(kind string) string { return database.Named(kind).Method() }
 
 // Words returns the database as a message names it: PostgreSQL of shop_db.
-func (d Database) Words() string { return database.Named(d.Kind).Title + " of " + d.Name }
+func (d Database) Words() string {
+	if title := database.Named(d.Kind).Title; title != d.Name {
+		return title + " of " + d.Name
+	}
+	return d.Name
+}
 
 // MethodWords returns how the database is copied, as the end of a sentence.
 func (d Database) MethodWords() string {
