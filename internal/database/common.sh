@@ -6,7 +6,7 @@
 #   snapshot ARGUMENT…       with a Snapshot: has the server write its data
 #   save MS ARGUMENT…        with a Snapshot: the same before a stop; it also blocks writes for MS milliseconds
 #   unblock, shut_down       with a Snapshot, and its arguments: ends that block, or the server
-#   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, and "link PATH<tab>TARGET" for links
+#   survey DIRECTORY         with Omissions: prints "WORD NAME" for each, "link PATH<tab>TARGET" for links, and "libraries LIST"
 #   dump, restore            with HasDump: writes a dump of the running server, or feeds it with one
 #   count LIMIT [DIRECTORY]  with a Server: prints what ParseCounts reads; with a Snapshot it gets that one's arguments
 #
@@ -27,9 +27,9 @@ value() { # VARIABLE: itself, or the content of the file that VARIABLE_FILE name
 
 # start_copy is all that runs in a container without a network, and its servers end with that. Where dumps is set,
 # drill also writes a dump to standard output. Status 69: the image can't do it, and why is said.
-start_copy() { # PROGRAM DIRECTORY [dump DATABASE TABLE], the last two empty for all
-	program=$1 dumps=$3 database=$4 table=$5
-	cd "$2" || exit
+start_copy() { # PROGRAM LIBRARIES DIRECTORY [dump DATABASE TABLE], the last two empty for all
+	program=$1 preloaded=$2 dumps=$4 database=$5 table=$6
+	cd "$3" || exit
 	export PATH="${program:+${program%/*}:}$PATH" HOME="$PWD"
 	drill
 }

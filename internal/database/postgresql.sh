@@ -44,13 +44,14 @@ unlogged_tables() {
 	done
 }
 
-# The files show what there is. Only the names of tables take a login.
+# The files show what there is. Only the libraries and the names of tables take a login.
 survey() { # DIRECTORY
 	cd "$1" || exit
 	links .
 	for slot in pg_replslot/*; do
 		case ${slot#*/} in '*' | requeen_*) ;; *) echo "slot ${slot#*/}" ;; esac
 	done
+	(postgres_address . && postgres_login true && psql -XAtwc "select 'libraries ' || current_setting('shared_preload_libraries')") 2>/dev/null
 	set -- base/*/*_init
 	! [ -e "$1" ] || (unlogged_tables) 2>/dev/null || echo unlogged
 }
@@ -117,6 +118,7 @@ drill() {
 	rm -rf postmaster.pid standby.signal recovery.signal recovery.conf pg_replslot/*
 	# Of its settings only the libraries are kept, if it starts with them: some extensions can't be read without.
 	libraries=$(grep -hs '^ *shared_preload_libraries' postgresql.conf postgresql.auto.conf)
+	[ -z "$preloaded" ] || libraries="shared_preload_libraries = '$preloaded'"
 	postgresql_starts "$libraries" || { [ -n "$libraries" ] && postgresql_starts ''; } || does_not_start
 	[ -n "$dumps" ] || return 0
 	[ -n "$database" ] || { pg_dumpall -w; return; }

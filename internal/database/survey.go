@@ -14,8 +14,9 @@ type Omission struct {
 
 // Survey is what a server has beside that which its method copies.
 type Survey struct {
-	Lacks []Lack
-	Links []Link // in its data directory, which its Tool skips
+	Lacks     []Lack
+	Links     []Link // in its data directory, which its Tool skips
+	Libraries string // that it has loaded at its start
 }
 
 // Lack is an Omission that applies to a server. Names is empty where they could not be found out.
@@ -37,6 +38,7 @@ func (k Kind) ParseSurvey(output, method string) (s Survey) {
 		word, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		values[word] = append(values[word], value)
 	}
+	s.Libraries = strings.Join(values["libraries"], ",")
 	for _, o := range k.Omissions {
 		if names := values[o.Word]; names != nil && (!o.IsOfTool || method == k.Tool.Method) {
 			s.Lacks = append(s.Lacks, Lack{Words: o.Words, Names: slices.DeleteFunc(names, func(name string) bool { return name == "" })})

@@ -83,11 +83,11 @@ func (k Kind) DumpCommand() []string { return k.command("dump") }
 func (k Kind) RestoreCommand() []string { return k.command("restore") }
 
 // DrillCommand starts a server on a copy of its files, and asks it something. program is the server's path.
-func (k Kind) DrillCommand(program, directory string) []string {
-	return k.command("start_copy", program, directory)
+func (k Kind) DrillCommand(program, libraries, directory string) []string {
+	return k.command("start_copy", program, libraries, directory)
 }
 
 // ExportCommand is DrillCommand that also writes a dump to standard output. database and table are "" for all.
-func (k Kind) ExportCommand(program, directory, database, table string) []string {
-	return k.command("start_copy", program, directory, "dump", database, table)
+func (k Kind) ExportCommand(program, libraries, directory, database, table string) []string {
+	return k.command("start_copy", program, libraries, directory, "dump", database, table)
 }

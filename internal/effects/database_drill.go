@@ -50,7 +50,7 @@ func (w *World) drillDatabases(ctx context.Context, q dataDrill, s state.BackupD
 			list = append(list, state.DrillDatabase{Kind: db.Kind, Name: db.Name, Untried: "it has no data to start from"})
 			continue
 		}
-		command := database.Named(db.Kind).DrillCommand(db.Program, trialDirectory)
+		command := database.Named(db.Kind).DrillCommand(db.Program, db.Libraries, trialDirectory)
 		err := w.startDatabase(ctx, DatabaseCopy{Source: s, Database: db, Open: q.open, Nodes: []string{node, s.Node}}, databaseDrillLimit, io.Discard, command)
 		out := state.DrillDatabase{Kind: db.Kind, Name: db.Name, Started: err == nil}
 		var failure *CopyFailure
@@ -68,7 +68,7 @@ func (w *World) drillDatabases(ctx context.Context, q dataDrill, s state.BackupD
 // was written is incomplete.
 func (w *World) DumpDatabase(ctx context.Context, c DatabaseCopy, name, table string, to io.Writer) error {
 	const limit = 7 * 24 * time.Hour // whoever waits for it can interrupt it
-	return w.startDatabase(ctx, c, limit, to, database.Named(c.Database.Kind).ExportCommand(c.Database.Program, trialDirectory, name, table))
+	return w.startDatabase(ctx, c, limit, to, database.Named(c.Database.Kind).ExportCommand(c.Database.Program, c.Database.Libraries, trialDirectory, name, table))
 }
 
 // trialDirectory is where the container of startDatabase has the database's files.

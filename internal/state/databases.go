@@ -69,6 +69,7 @@ type Database struct {
 	Program   string `json:"program,omitempty"`   // the server's path in that image
 	User      string `json:"user,omitempty"`      // UID:GID
 	Directory string `json:"directory,omitempty"` // of its files in the archive
+	Libraries string `json:"libraries,omitempty"` // that it loads at its start
 }
 
 // DrillDatabase is what came of starting a database from a backup.

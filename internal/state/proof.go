@@ -17,6 +17,8 @@ type Proof struct {
 	At          time.Time `json:"at"`
 	Result      string    `json:"result"`
 	Reason      string    `json:"reason,omitempty"` // holds nothing of the application's data
+	// Checked is the content that a proof has found, such as "14 tables". Without it the application has only started.
+	Checked string `json:"checked,omitempty"`
 	// Certain marks a failure that the isolation can't have caused: a part is missing, or a database does not start.
 	Certain    bool          `json:"certain,omitempty"`
 	Took       time.Duration `json:"took,omitempty"`       // until the application was back

@@ -20,13 +20,16 @@ type Drills struct {
 	ProvedAt     time.Time `json:"proved_at,omitzero"`
 	ProvedBackup string    `json:"proved_backup_id,omitempty"` // which retention may have removed since
 	BackSeconds  float64   `json:"back_seconds,omitempty"`     // how long that took
+	Checked      string    `json:"checked,omitempty"`          // the content that was found then; absent if it has only started
 }
 
-// Text returns "proved 3 d ago, back in 14 s", and a later result without its reason. when words a time.
+// Text returns "proved 3 days ago: 14 tables, back in 14 s", and a later result without its reason. when words a time.
 func (d Drills) Text(when func(time.Time) string) string {
 	text := "never proved"
-	if !d.ProvedAt.IsZero() {
-		text = "proved " + when(d.ProvedAt) + ", back in " + words.Span(time.Duration(max(d.BackSeconds, 1)*float64(time.Second)).Round(time.Second))
+	if d.Checked != "" {
+		text = "proved " + when(d.ProvedAt) + ": " + d.Checked + ", back in " + words.Span(time.Duration(max(d.BackSeconds, 1)*float64(time.Second)).Round(time.Second))
+	} else if !d.ProvedAt.IsZero() {
+		text = "started " + when(d.ProvedAt) + "; its content was not checked"
 	}
 	switch d.Result {
 	case state.ProofFailed:
@@ -118,7 +121,7 @@ func (j *judge) drills() {
 			if r.last.Result == "" {
 				continue
 			}
-			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds()}
+			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked}
 			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster, name) {
 				j.flaws = append(j.flaws, Flaw{Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name}, Block: n.Block.Name, Code: diag.DrillFailed,
 					cause: cause, remedy: "If it can't run in isolation, name it in drill { exclude }. To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" + words.Argument("application."+name)})

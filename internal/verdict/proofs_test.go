@@ -25,7 +25,7 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 	after := func(days string) verdict.Report { // F is a certain failure
 		var proofs []state.Proof
 		for i, c := range days {
-			proofs = append(proofs, state.Proof{Application: "shop", At: s.now.AddDate(0, 0, i-len(days)-1), Result: results[c], Certain: c == 'F', Took: 14 * time.Second})
+			proofs = append(proofs, state.Proof{Application: "shop", At: s.now.AddDate(0, 0, i-len(days)-1), Result: results[c], Certain: c == 'F', Checked: "2 tables", Took: 14 * time.Second})
 		}
 		r, _ := s.withProofs(proofs)
 		return r
@@ -35,7 +35,7 @@ func TestWhichDrillsAreAlarms(t *testing.T) {
 			t.Errorf("%s: %+v", days, got)
 		}
 	}
-	if got := after("pn").Applications[1].Drills.Text(verdict.Ago(s.now)); got != "proved 3 days ago, back in 14 s; not judged 2 days ago" {
+	if got := after("pn").Applications[1].Drills.Text(verdict.Ago(s.now)); got != "proved 3 days ago: 2 tables, back in 14 s; not judged 2 days ago" {
 		t.Error(got)
 	}
 	if block.DrillExclude = []string{"shop"}; len(after("F").Alarms(block.Name)) > 0 {
