@@ -4,6 +4,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -25,15 +26,33 @@ func commandsReference(root *page) string {
 			fmt.Fprintf(&b, "- [`%s`](#%s) %s\n", strings.TrimPrefix(p.Path, "requeen "), anchor(p.Path), lowerFirst(p.Short))
 		}
 	})
-	root.each(func(p *page) { referencePage(&b, p, p == root) })
+	shared := sharedFlags(root)
+	root.each(func(p *page) { referencePage(&b, p, shared) })
+	b.WriteString("\n## Shared flags\n" + flagTable(shared))
 	b.WriteString("\n## Exit statuses\n\n" + statusTable(root.Statuses))
 	b.WriteString("\n## Environment\n\n" + variableTable())
 	return b.String()
 }
 
-func referencePage(b *strings.Builder, p *page, isRoot bool) {
-	fmt.Fprintf(b, "\n## %s\n\n", p.Path)
-	fmt.Fprintf(b, "```text\n%s\n```\n", p.Usage)
+// sharedFlags returns the flags that mean the same in three or more commands, with one meaning for each name.
+func sharedFlags(root *page) (shared []flagRow) {
+	uses := map[flagRow]int{}
+	root.each(func(p *page) {
+		for _, f := range p.Flags {
+			if uses[f]++; uses[f] == 3 {
+				shared = append(shared, f)
+			}
+		}
+	})
+	slices.SortStableFunc(shared, func(a, b flagRow) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(shared, func(a, b flagRow) bool { return a.Name == b.Name })
+}
+
+func referencePage(b *strings.Builder, p *page, shared []flagRow) {
+	fmt.Fprintf(b, "\n## %s\n", p.Path)
+	if p.Usage != p.Path {
+		fmt.Fprintf(b, "\n```text\n%s\n```\n", p.Usage)
+	}
 	for _, part := range paragraphs(p.whole()) {
 		if isLiteral(part) {
 			fmt.Fprintf(b, "\n```text\n%s\n```\n", unindent(part))
@@ -41,21 +60,33 @@ func referencePage(b *strings.Builder, p *page, isRoot bool) {
 			fmt.Fprintf(b, "\n%s\n", markdown(part))
 		}
 	}
-	if len(p.Commands) > 0 && !isRoot {
-		b.WriteString("\n")
-		for _, c := range p.Commands {
-			fmt.Fprintf(b, "- [`%s`](#%s) %s\n", c.Name, anchor(c.Path), lowerFirst(c.Short))
+	var own []flagRow
+	var names []string
+	for _, f := range p.Flags {
+		if slices.Contains(shared, f) {
+			names = append(names, "`"+f.Name+"`")
+		} else {
+			own = append(own, f)
 		}
 	}
-	if len(p.Flags) > 0 {
-		b.WriteString("\n| flag | meaning |\n|---|---|\n")
-		for _, f := range p.Flags {
-			fmt.Fprintf(b, "| `%s` | %s |\n", f.left(), markdown(f.Usage))
-		}
+	if len(own) > 0 {
+		b.WriteString(flagTable(own))
+	}
+	if len(names) > 0 {
+		fmt.Fprintf(b, "\n[Shared flags](#shared-flags): %s\n", strings.Join(names, ", "))
 	}
 	if p.Examples != "" {
 		fmt.Fprintf(b, "\n```sh\n%s\n```\n", unindent(p.Examples))
 	}
+}
+
+func flagTable(flags []flagRow) string {
+	var b strings.Builder
+	b.WriteString("\n| flag | meaning |\n|---|---|\n")
+	for _, f := range flags {
+		fmt.Fprintf(&b, "| `%s` | %s |\n", f.left(), markdown(f.Usage))
+	}
+	return b.String()
 }
 
 func statusTable(rows []statusRow) string {
