@@ -35,8 +35,8 @@ func TestDatabases(t *testing.T) {
 		t.Errorf("the drill has left %s", left)
 	}
 	s.restoresRemovedVolumes(acknowledged)
+	s.countsRows()
 	if torture() {
-		s.countsRows()
 		s.fallsBackWithoutALogin()
 		s.survivesInterruptions(databaseKinds[0])
 		s.failsWithoutAPause()

@@ -36,7 +36,7 @@
 //	nodes, roles and labels                       TestShapeOn28
 //	full archives, images, a newer engine         TestApplications
 //	incremental data, single files                TestDataIncremental
-//	databases                                     TestDatabases
+//	databases, counted rows                       TestDatabases
 //	containers, panels, rollback, undo, drill     TestRoundTrip
 //	move                                          TestRoundTrip, TestMoveOfAServer
 //	schedule                                      TestSchedule
