@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -56,9 +57,7 @@ func (e *NotApprovedError) Unwrap() error { return e.Diagnostic() }
 func NeedsApproval(p *plan.Plan) []string {
 	var need []string
 	add := func(s string) {
-		if !slices.Contains(need, s) {
-			need = append(need, s)
-		}
+		need = lists.AppendNew(need, s)
 	}
 	for _, h := range p.Hazards {
 		if row, ok := diag.Lookup(h.Code); ok && row.Class == diag.Destructive {
@@ -96,12 +95,7 @@ func Check(p *plan.Plan, digest string, a Approval) error {
 	if a.Typed {
 		return nil
 	}
-	var missing []string
-	for _, code := range NeedsApproval(p) {
-		if !slices.Contains(a.Codes, code) {
-			missing = append(missing, code)
-		}
-	}
+	missing := lists.Filter(NeedsApproval(p), func(code string) bool { return !slices.Contains(a.Codes, code) })
 	if len(missing) > 0 {
 		return &NotApprovedError{Missing: missing}
 	}

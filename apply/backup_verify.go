@@ -306,10 +306,9 @@ func codeOf(err error, other string) string {
 
 // drillCommands are those of the step that judge the backup's data.
 func (t *task) drillCommands() (list []DrillCommand) {
-	for _, c := range t.step.DrillCommands {
-		list = append(list, DrillCommand{Source: c.Source, Args: c.Args, Seconds: c.TimeoutSeconds})
-	}
-	return list
+	return lists.Map(t.step.DrillCommands, func(c plan.DataCommand) DrillCommand {
+		return DrillCommand{Source: c.Source, Args: c.Args, Seconds: c.TimeoutSeconds}
+	})
 }
 
 // noteDrill tells what a drill before the storing could not try, and what the commands wrote that ended badly.

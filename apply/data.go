@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/progress"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -61,13 +62,9 @@ func (t *task) ends(ctx context.Context, err error) bool {
 
 // toRead are the step's sources that are not left out.
 func (t *task) toRead() []plan.DataSource {
-	var list []plan.DataSource
-	for _, s := range t.step.Data.Sources {
-		if s.LeftOut == "" && !t.journal.Data[t.sequence.Reading()][s.ID()].Data.Missing {
-			list = append(list, s)
-		}
-	}
-	return list
+	return lists.Filter(t.step.Data.Sources, func(s plan.DataSource) bool {
+		return s.LeftOut == "" && !t.journal.Data[t.sequence.Reading()][s.ID()].Data.Missing
+	})
 }
 
 // without leaves the sources out that an error concerns. Where one of them must not be
@@ -76,12 +73,7 @@ func (t *task) without(ctx context.Context, err error, concerns func(plan.DataSo
 	if t.ends(ctx, err) {
 		return err
 	}
-	var list []plan.DataSource
-	for _, s := range t.toRead() {
-		if concerns(s) {
-			list = append(list, s)
-		}
-	}
+	list := lists.Filter(t.toRead(), concerns)
 	if len(list) == 0 || slices.ContainsFunc(list, func(s plan.DataSource) bool { return !s.Continue }) {
 		return t.dataFailed("The applications of "+sourcesOf(t.step)+" could not be brought to rest", err)
 	}
@@ -104,10 +96,7 @@ func whatHappened(err error) string {
 func oneText(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
 func sourcesOf(s plan.Step) string {
-	var names []string
-	for _, d := range s.Data.Sources {
-		names = append(names, d.ID())
-	}
+	names := lists.Map(s.Data.Sources, plan.DataSource.ID)
 	return strings.Join(names, ", ")
 }
 
@@ -234,11 +223,7 @@ func (r *runner) bringApplicationsBack(ctx context.Context, effects bool) string
 			}
 		}
 		resting = append(resting, asleep...)
-		for _, name := range s.Data.Services {
-			if !slices.Contains(asleep, name) {
-				back = append(back, name)
-			}
-		}
+		back = append(back, lists.Filter(s.Data.Services, func(name string) bool { return !slices.Contains(asleep, name) })...)
 	}
 	var texts []string
 	switch len(back) {

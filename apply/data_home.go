@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -194,12 +195,7 @@ func (t *task) heldAs(backup, source string) restoredSource {
 
 // homeNode is the node of a home, nil where the swarm does not have it.
 func (t *task) homeNode(home state.Home) *state.SwarmNode {
-	for i := range t.seen.Swarm.Nodes {
-		if n := &t.seen.Swarm.Nodes[i]; home.Is(n) {
-			return n
-		}
-	}
-	return nil
+	return lists.Pointer(t.seen.Swarm.Nodes, home.Is)
 }
 
 // untie frees services whose tasks run again where their data are, and records which do not.

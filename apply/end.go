@@ -310,10 +310,7 @@ func (t *task) leftOut(b state.Backup) []LeftOut {
 // sayLeftOut says what a backup lacks, in a sentence without a full stop for each node and reason.
 func sayLeftOut(backup string, list []LeftOut) (texts []string) {
 	for _, group := range words.Alike(list, func(l LeftOut) string { return l.Node + " " + l.LastBackup + " " + l.Reason }) {
-		var names []string
-		for _, l := range group {
-			names = append(names, l.Source)
-		}
+		names := lists.Map(group, func(l LeftOut) string { return l.Source })
 		l, it := group[0], words.Plural(len(group), "it", "them")
 		last := "no backup holds " + it
 		if l.LastBackup != "" {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -54,10 +55,7 @@ type StaleError struct {
 
 // Diagnostic is the error with its remedy.
 func (e *StaleError) Diagnostic() diag.Diagnostic {
-	var changes []words.OfNode
-	for _, c := range e.Changes {
-		changes = append(changes, words.OfNode{Node: c.Node, Text: c.Text})
-	}
+	changes := lists.Map(e.Changes, func(c plan.Change) words.OfNode { return words.OfNode{Node: c.Node, Text: c.Text} })
 	done := "Nothing was changed."
 	if e.Begun {
 		done = "Nothing further was begun."

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // unknownSize is the size of a part of which nothing is known beforehand.
@@ -64,9 +65,7 @@ func (m *meter) overall() *ports.Overall {
 	for _, t := range m.running {
 		size, has := t.size()
 		o.Bytes, o.Total, isKnown = o.Bytes+t.bytes, o.Total+size, isKnown && has
-		if !slices.Contains(o.Current, t.name) {
-			o.Current = append(o.Current, t.name)
-		}
+		o.Current = lists.AppendNew(o.Current, t.name)
 	}
 	isOutgrown := o.Bytes > o.Total+o.Total/overheadShare
 	if o.Total = max(o.Total, o.Bytes); !isKnown || isOutgrown {

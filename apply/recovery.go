@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -73,12 +74,7 @@ func (t *task) machineOf(node string) string {
 	if h := t.seen.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
-	for _, f := range t.plan.Fingerprint.Hosts {
-		if f.Name == node {
-			return f.MachineID
-		}
-	}
-	return ""
+	return lists.Find(t.plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
 }
 
 // operations are those of a step on several nodes.

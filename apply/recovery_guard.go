@@ -106,9 +106,7 @@ func (t *task) listeners() []Operation {
 	ops := []Operation{t.operation(t.step.Node)}
 	unfenced := ops[0].Unfenced
 	for _, p := range t.seen.OutOfSight(t.plan.SwarmID) {
-		if !slices.Contains(unfenced, p.Addr) {
-			unfenced = append(unfenced, p.Addr)
-		}
+		unfenced = lists.AppendNew(unfenced, p.Addr)
 	}
 	ops[0].Unfenced = unfenced
 	for _, h := range t.seen.Hosts {

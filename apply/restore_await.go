@@ -260,14 +260,9 @@ func (r *runner) serviceTally() string {
 
 // foundDataLacking reports whether the wait for the services has complained of more than services that don't run.
 func (r *runner) foundDataLacking() bool {
-	for _, s := range r.plan.Steps {
-		for _, c := range r.journal.Complaints[s.ID] {
-			if s.Kind == plan.AwaitServices && c.Down.Name == "" {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.AwaitServices && slices.ContainsFunc(r.journal.Complaints[s.ID], func(c journal.Record) bool { return c.Down.Name == "" })
+	})
 }
 
 // downComplaint returns the record of a container that does not run, or of a service if node is empty.

@@ -28,10 +28,7 @@ func restoreSteps(p *plan.Plan, first int) (list []plan.Step) {
 }
 
 func restoreStepIDs(p *plan.Plan, first int) (ids []int) {
-	for _, s := range restoreSteps(p, first) {
-		ids = append(ids, s.ID)
-	}
-	return ids
+	return lists.Map(restoreSteps(p, first), func(s plan.Step) int { return s.ID })
 }
 
 // endRestores lets the services of a restore run again that the run does not bring to its

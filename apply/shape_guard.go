@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -310,10 +311,5 @@ func listed(st *state.State, nodeID string) *state.SwarmNode {
 	if st.Swarm == nil || nodeID == "" {
 		return nil
 	}
-	for i := range st.Swarm.Nodes {
-		if n := &st.Swarm.Nodes[i]; n.ID == nodeID {
-			return n
-		}
-	}
-	return nil
+	return lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -48,12 +49,7 @@ func (t *task) swarmHas(p Shaper, ctx context.Context, s Shape) (bool, string, e
 	if err != nil || !has || !t.autolocks() {
 		return has, s.Routine.Mark("the swarm is as declared"), err
 	}
-	var hosts []state.Host
-	for _, h := range t.seen.Hosts {
-		if h.Looked == state.Present {
-			hosts = append(hosts, h)
-		}
-	}
+	hosts := lists.Filter(t.seen.Hosts, func(h state.Host) bool { return h.Looked == state.Present })
 	return p.Sealed(ctx, s, hosts)
 }
 

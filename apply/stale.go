@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -275,13 +276,8 @@ func change(kind plan.ChangeKind, node, format string, args ...any) plan.Change 
 // moved tells what about the step's host is not as the plan has it: the
 // machine, its key, the node and the swarm (safety rule 17).
 func (t *task) moved() []plan.Change {
-	var list []plan.Change
-	for _, c := range plan.Stale(t.plan, t.seen, plan.Done{Steps: t.step.ID - 1, Node: t.step.Node, Replaced: true}) {
-		if c.Kind == plan.HostChanged && c.Node == t.step.Node {
-			list = append(list, c)
-		}
-	}
-	return list
+	all := plan.Stale(t.plan, t.seen, plan.Done{Steps: t.step.ID - 1, Node: t.step.Node, Replaced: true})
+	return lists.Filter(all, func(c plan.Change) bool { return c.Kind == plan.HostChanged && c.Node == t.step.Node })
 }
 
 // unstoppable tells what is in the way of stopping the step's manager now. It counts by itself, apart

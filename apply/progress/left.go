@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -26,12 +27,7 @@ func (t *Tracker) Next() (s plan.Step, left bool) {
 
 // KindOf is the kind of a step by its ID, "" where the plan has none of it.
 func (t *Tracker) KindOf(step int) plan.Kind {
-	for _, s := range t.plan.Steps {
-		if s.ID == step {
-			return s.Kind
-		}
-	}
-	return ""
+	return lists.Find(t.plan.Steps, func(s plan.Step) bool { return s.ID == step }).Kind
 }
 
 // BackupOf is the backup that a step is for, nil where something else may rest on the step.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -152,11 +153,7 @@ func (g *Sequences) StepsFrom(first int) []int {
 }
 
 func (q *Sequence) ids() []int {
-	ids := make([]int, len(q.Steps))
-	for i, s := range q.Steps {
-		ids[i] = s.ID
-	}
-	return ids
+	return lists.Map(q.Steps, func(s plan.Step) int { return s.ID })
 }
 
 // First is the step that begins the sequence.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
@@ -54,8 +55,7 @@ func (s Standing) Directories() (dirs []string) {
 			}
 		}
 	}
-	slices.Sort(dirs)
-	return slices.Compact(dirs)
+	return lists.Set(dirs)
 }
 
 func applicationOf(a *state.Application) string { return cmp.Or(a.Stack, "service "+a.Name) }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // hearTimeout is how long a node may take to tell whom it hears: a connection that
@@ -23,12 +24,7 @@ func (w *World) Answering(ctx context.Context, ops []ports.Operation) []ports.He
 			return nil, err
 		}
 		answers, err := h.DialAll(ctx, op.Unfenced)
-		var open []string
-		for _, addr := range op.Unfenced {
-			if answers[addr] == ssh.TCPOpen {
-				open = append(open, addr)
-			}
-		}
+		open := lists.Filter(op.Unfenced, func(addr string) bool { return answers[addr] == ssh.TCPOpen })
 		return open, err
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // How much of a command's output is kept for the error, and how long a line of it
@@ -106,12 +107,7 @@ func ended(said []byte) string {
 	if over := len(said) - keptOutput; over > 0 {
 		said = said[over:]
 	}
-	var lines []string
-	for _, l := range bytes.Split(said, []byte("\n")) {
-		if text := shown(l); text != "" {
-			lines = append(lines, text)
-		}
-	}
+	lines := lists.Filter(lists.Map(bytes.Split(said, []byte("\n")), shown), func(text string) bool { return text != "" })
 	if len(lines) == 0 {
 		return "; it wrote nothing"
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
@@ -13,12 +14,7 @@ import (
 
 // isData tells whether an object is an archive of an application's data.
 func isData(b state.Backup, object string) bool {
-	for _, d := range b.Data {
-		if d.Object == object && object != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Object == object && object != "" })
 }
 
 // checkData opens an object of an application's data. Of one in restic it opens only the password: to read

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -49,9 +50,7 @@ func (w *World) ReleaseImages(ctx context.Context, node string, services []strin
 func (w *World) KeepVolumes(ctx context.Context, node string, services []string) (volumes []ports.AnonymousVolume, err error) {
 	err = w.onEngineFor(ctx, node, holdersTimeout(services), func(ctx context.Context, c *engine.Client) error {
 		found, err := c.KeepVolumes(ctx, services, time.Now())
-		for _, v := range found {
-			volumes = append(volumes, ports.AnonymousVolume(v))
-		}
+		volumes = lists.Map(found, func(v engine.AnonymousVolume) ports.AnonymousVolume { return ports.AnonymousVolume(v) })
 		return err
 	})
 	return volumes, err

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/tarball"
@@ -179,13 +180,10 @@ func (p Proved) Identity() [sha256.Size]byte {
 // Same finds a backup that holds the same state of the same manager, and could be restored.
 func (p Proved) Same(list []state.Backup) *state.Backup {
 	r := p.Manifest.Raft
-	for i := range list {
-		b := &list[i]
-		if o := b.Raft; b.Problem == nil && b.Verified != "" && b.KeySHA256 == p.Manifest.KeySHA256 && o.ClusterID == r.ClusterID && o.NodeID == r.NodeID && o.RaftID == r.RaftID && o.Term == r.Term && o.Index == r.Index {
-			return b
-		}
-	}
-	return nil
+	return lists.Pointer(list, func(b *state.Backup) bool {
+		o := b.Raft
+		return b.Problem == nil && b.Verified != "" && b.KeySHA256 == p.Manifest.KeySHA256 && o.ClusterID == r.ClusterID && o.NodeID == r.NodeID && o.RaftID == r.RaftID && o.Term == r.Term && o.Index == r.Index
+	})
 }
 
 // Store makes it a backup under the manifest's ID. Where escrow is set, the unlock key goes beside it.

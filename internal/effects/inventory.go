@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,12 +16,7 @@ import (
 func lacks(have, want state.Inventory) string {
 	var parts []string
 	add := func(what string, have, want []string) {
-		var gone []string
-		for _, id := range want {
-			if !slices.Contains(have, id) {
-				gone = append(gone, id)
-			}
-		}
+		gone := lists.Filter(want, func(id string) bool { return !slices.Contains(have, id) })
 		if len(gone) > 0 {
 			parts = append(parts, fmt.Sprintf("%d of %d %s are not in the swarm (%s)", len(gone), len(want), what, strings.Join(first(gone, 5), ", ")))
 		}
@@ -30,9 +25,7 @@ func lacks(have, want state.Inventory) string {
 	add("secrets", have.Secrets, want.Secrets)
 	add("configs", have.Configs, want.Configs)
 	add("networks", have.Networks, want.Networks)
-	ids := slices.Collect(maps.Keys(want.Nodes))
-	sort.Strings(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(want.Nodes)) {
 		n, there := have.Nodes[id]
 		switch {
 		case !there:

@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
 	"github.com/requeen/requeen/internal/repository"
@@ -112,12 +113,7 @@ func readFirst(b state.Backup, op ports.Operation, object string) bool {
 // swarmSize is the size of the swarm's stored archive: an application's data are never
 // unpacked where requeen runs.
 func swarmSize(b state.Backup) int64 {
-	for _, o := range b.Stored {
-		if strings.HasPrefix(o.Name, "swarm.tar") {
-			return o.Size
-		}
-	}
-	return 0
+	return lists.Find(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "swarm.tar") }).Size
 }
 
 // unfit says of a backup that can't be made a swarm directory, though its bytes are

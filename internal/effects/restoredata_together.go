@@ -162,10 +162,7 @@ func (w *World) FillTogether(ctx context.Context, list []ports.DataRestore, laid
 		}
 		return err
 	})
-	for _, d := range list {
-		isFilled = append(isFilled, slices.Contains(filled, dataRestoreID(d)))
-	}
-	return isFilled, err
+	return lists.Map(list, func(d ports.DataRestore) bool { return slices.Contains(filled, dataRestoreID(d)) }), err
 }
 
 // usersOfEach returns the containers that use each place.

@@ -1,6 +1,7 @@
 package effects
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -40,10 +41,7 @@ func (w *World) JoinNode(ctx context.Context, s ports.Shape) error {
 	if err != nil {
 		return err
 	}
-	listen := w.o.ListenAddr
-	if listen == "" {
-		listen = engine.DefaultListenAddr
-	}
+	listen := cmp.Or(w.o.ListenAddr, engine.DefaultListenAddr)
 	_, port, err := net.SplitHostPort(listen)
 	if err != nil {
 		return err

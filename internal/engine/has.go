@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/swarm"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,12 +35,7 @@ func (c *Client) NodeTasks(ctx context.Context, id string) (int, error) {
 	tasks, err := call(ctx, c, "list tasks of node", func(ctx context.Context) ([]swarm.Task, error) {
 		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("node", id))})
 	})
-	n := 0
-	for _, t := range tasks {
-		if t.NodeID == id && !ended(t.Status.State) {
-			n++
-		}
-	}
+	n := lists.Count(tasks, func(t swarm.Task) bool { return t.NodeID == id && !ended(t.Status.State) })
 	return n, err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -60,9 +61,7 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 			s.Volumes = append(s.Volumes, localVolume(v))
 		}
 	}
-	for _, i := range images {
-		s.Images = append(s.Images, listedImage(i))
-	}
+	s.Images = append(s.Images, lists.Map(images, listedImage)...)
 	slices.SortFunc(s.Volumes, func(a, b state.LocalVolume) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Containers, func(a, b state.LocalContainer) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(s.Images, func(a, b state.LocalImage) int { return cmp.Compare(a.ID, b.ID) })

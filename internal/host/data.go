@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // DataStream is a directory or a single file as a tar archive. Close says whether it came whole.
@@ -41,9 +41,7 @@ func (d *DataStream) told(stderr string) (rest string) {
 	var lines []string
 	top := ""
 	apart := func(point string) {
-		if !slices.Contains(d.apart, point) {
-			d.apart = append(d.apart, point)
-		}
+		d.apart = lists.AppendNew(d.apart, point)
 	}
 	for _, line := range strings.Split(strings.TrimSpace(stderr), "\n") {
 		left, skipped := strings.CutSuffix(line, ": file is on a different filesystem; not dumped")

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -100,9 +100,7 @@ func parseDatabases(text string) (found Databases, err error) {
 		case "marker":
 			found.Markers = append(found.Markers, rest)
 		case "sqlite":
-			if !slices.Contains(found.SQLite, rest) {
-				found.SQLite = append(found.SQLite, rest)
-			}
+			found.SQLite = lists.AppendNew(found.SQLite, rest)
 		default:
 			last.addFact(word, rest)
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -59,12 +60,7 @@ func (f Facts) holdsState() bool {
 
 // remapped are the directories below the data root in which an engine with userns-remap has kept a swarm's state.
 func (f Facts) remapped() (list []string) {
-	for _, at := range f.OtherRoots {
-		if ofRemappedUsers(at, path.Clean(f.DataRoot)) {
-			list = append(list, at)
-		}
-	}
-	return list
+	return lists.Filter(f.OtherRoots, func(at string) bool { return ofRemappedUsers(at, path.Clean(f.DataRoot)) })
 }
 
 // ofRemappedUsers tells whether a directory is the one that an engine with userns-remap makes in its

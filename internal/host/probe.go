@@ -16,6 +16,7 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -212,11 +213,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 	if err != nil {
 		return Facts{}, nil, err
 	}
-	for _, r := range runs {
-		if cluster == "" || r.Cluster == cluster {
-			f.Host.Runs = append(f.Host.Runs, r)
-		}
-	}
+	f.Host.Runs = append(f.Host.Runs, lists.Filter(runs, func(r state.HostRun) bool { return cluster == "" || r.Cluster == cluster })...)
 	return f, missing, nil
 }
 
@@ -336,8 +333,7 @@ func decodeAll(words []string) []string {
 			list = append(list, string(text))
 		}
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return lists.Set(list)
 }
 
 // setAsides reads "MTIME RAFT BYTES PATH" lines.

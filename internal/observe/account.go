@@ -66,13 +66,9 @@ func (l *look) swarm(ctx context.Context, rows []row) (*state.Swarm, *state.Prob
 
 // heldBeside tells whether another manager than one that answers holds a swarm's state.
 func heldBeside(rows []row, best *row, id string) bool {
-	for i := range rows {
-		r := &rows[i]
-		if r != best && r.role == schema.RoleManager && (r.host.Engine.ClusterID == id || r.host.SwarmDir.ClusterID == id) {
-			return true
-		}
-	}
-	return false
+	return lists.Pointer(rows, func(r *row) bool {
+		return r != best && r.role == schema.RoleManager && (r.host.Engine.ClusterID == id || r.host.SwarmDir.ClusterID == id)
+	}) != nil
 }
 
 // begunBeside is for a swarm that somebody began on one manager, most often since the declared one was

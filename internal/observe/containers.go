@@ -43,14 +43,10 @@ func (l *look) containers(ctx context.Context, rows []row, swarm *state.Swarm, t
 // tasksOn is how many containers of a node's engine the swarm knows of. Where the engine tells of
 // more, others seem to run, and it is asked which.
 func tasksOn(swarm *state.Swarm, node string) int {
-	if swarm != nil {
-		for _, n := range swarm.Nodes {
-			if n.ID == node {
-				return n.RunningTasks
-			}
-		}
+	if swarm == nil {
+		return 0
 	}
-	return 0
+	return lists.Find(swarm.Nodes, func(n state.SwarmNode) bool { return n.ID == node }).RunningTasks
 }
 
 // counted is how many containers run on a node. Of those of tasks the swarm tells: one that has just started

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -56,9 +57,7 @@ func (l *look) stall(ctx context.Context, rows []row, s *state.State) {
 	}
 	r.host.SwarmDir = surveyed // it is large, and is not read again
 	s.Stall = &state.Stall{Leader: leader.Name}
-	for _, h := range behind {
-		s.Stall.Behind = append(s.Stall.Behind, h.Name)
-	}
+	s.Stall.Behind = lists.Map(behind, func(h *state.Host) string { return h.Name })
 	s.Swarm, s.SwarmProblem = nil, &state.Problem{Code: diag.Stalled, Remedy: diag.Remedy(diag.Stalled),
 		Text: fmt.Sprintf("%s leads, but the swarm commits no writes: its log does not get to %s, and the quorum depends on that",
 			leader.Name, strings.Join(s.Stall.Behind, " and "))}

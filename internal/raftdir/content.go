@@ -8,6 +8,7 @@ import (
 
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -77,9 +78,7 @@ func content(all *api.StoreSnapshot) state.Store {
 			c.NodeLabels[n.ID] = labels
 		}
 	}
-	for _, s := range all.Services {
-		c.Services = append(c.Services, serviceOf(s))
-	}
+	c.Services = append(c.Services, lists.Map(all.Services, serviceOf)...)
 	for _, t := range all.Tasks {
 		if t.NodeID != "" {
 			c.Tasks = append(c.Tasks, taskOf(t))

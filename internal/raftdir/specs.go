@@ -6,6 +6,7 @@ import (
 	"github.com/docker/docker/daemon/cluster/convert"
 	"github.com/moby/swarmkit/v2/api"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -64,9 +65,7 @@ func objects(all *api.StoreSnapshot) *swarmobjects.Objects {
 			o.Swap[s.ID] = swapOf(r)
 		}
 	}
-	for _, s := range all.Secrets {
-		o.Secrets = append(o.Secrets, convert.SecretFromGRPC(s))
-	}
+	o.Secrets = append(o.Secrets, lists.Map(all.Secrets, convert.SecretFromGRPC)...)
 	for _, c := range all.Configs {
 		o.Configs = append(o.Configs, convert.ConfigFromGRPC(c))
 	}

@@ -2,8 +2,10 @@ package raftdir
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -39,12 +41,9 @@ const (
 // emptied tells that somebody has said that the swarm was emptied on purpose: then its
 // counts are no reason, and later backups are measured by this one.
 func Suspect(r state.RaftReport, earlier []state.Backup, emptied bool) []string {
-	var base []state.Backup
-	for _, b := range earlier {
-		if b.Raft.ClusterID == r.ClusterID && b.Verified != "" && b.Problem == nil && len(b.Suspect) == 0 && b.Kind != state.KindImported {
-			base = append(base, b)
-		}
-	}
+	base := lists.Filter(earlier, func(b state.Backup) bool {
+		return b.Raft.ClusterID == r.ClusterID && b.Verified != "" && b.Problem == nil && len(b.Suspect) == 0 && b.Kind != state.KindImported
+	})
 	if len(base) == 0 {
 		return nil
 	}
@@ -167,13 +166,7 @@ func fewerNodes(r state.RaftReport, base []state.Backup) string {
 }
 
 func newest(base []state.Backup) state.Backup {
-	n := base[0]
-	for _, b := range base[1:] {
-		if b.TakenAt.After(n.TakenAt) {
-			n = b
-		}
-	}
-	return n
+	return slices.MaxFunc(base, func(a, b state.Backup) int { return a.TakenAt.Compare(b.TakenAt) })
 }
 
 // declared counts what people put into a swarm, as opposed to what it makes.

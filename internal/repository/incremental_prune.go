@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/restic"
@@ -38,10 +39,7 @@ type need struct {
 
 // named returns the snapshots that hold the data of backups.
 func (n need) named() (snapshots []string) {
-	for _, h := range n.holders {
-		snapshots = append(snapshots, h.object.Snapshot.ID)
-	}
-	return snapshots
+	return lists.Map(n.holders, func(h holder) string { return h.object.Snapshot.ID })
 }
 
 // kept returns those, and the parent that a backup of format 3 names for the next one.
@@ -209,12 +207,7 @@ func (p *pruning) pruneNamed(ctx context.Context, name string, c restic.Contents
 }
 
 func (h holder) node() string {
-	for _, d := range h.backup.Data {
-		if d.Object == h.object.Name {
-			return d.Node
-		}
-	}
-	return ""
+	return lists.Find(h.backup.Data, func(d state.BackupData) bool { return d.Object == h.object.Name }).Node
 }
 
 // anyPassword returns the password of the holders' restic repository: by the identity, else from a host

@@ -283,10 +283,5 @@ func (r *Repository) checkSizes(id string, want []state.StoredObject, there []st
 }
 
 func hasManifest(prefix string, there []store.Object) bool {
-	for _, o := range there {
-		if o.Key == prefix+layout.ManifestName {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(there, func(o store.Object) bool { return o.Key == prefix+layout.ManifestName })
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/archive"
 	"github.com/requeen/requeen/internal/repository/encryption"
 	"github.com/requeen/requeen/internal/repository/layout"
@@ -187,12 +188,9 @@ func Clusters(ctx context.Context, raw, asOf string) ([]string, error) {
 	if err := layout.CheckTop(redact(raw), all); err != nil {
 		return nil, err
 	}
-	var list []string
-	for _, label := range all {
-		if layout.CheckCluster(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix) {
-			list = append(list, label)
-		}
-	}
+	list := lists.Filter(all, func(label string) bool {
+		return layout.CheckCluster(label) == nil && !strings.HasSuffix(label, layout.ResticSuffix)
+	})
 	if len(list) > 1 { // beside a cluster's directory there may be others, and files
 		list = slices.DeleteFunc(list, func(label string) bool {
 			inside, err := s.Names(ctx, label+"/")

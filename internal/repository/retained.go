@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -52,12 +53,7 @@ func (e *RetainedError) As(target any) bool {
 
 // manifestKept is until when a backup's manifest can't be removed, and the backup with it.
 func manifestKept(prefix string, there []store.Object) time.Time {
-	for _, o := range there {
-		if o.Key == prefix+layout.ManifestName {
-			return o.Kept
-		}
-	}
-	return time.Time{}
+	return lists.Find(there, func(o store.Object) bool { return o.Key == prefix+layout.ManifestName }).Kept
 }
 
 // refusedPrefix begins the name of an object beside a manifest that tells when its storage

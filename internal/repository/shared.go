@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/repository/store"
@@ -194,10 +195,7 @@ func (r *Repository) hasShared(ctx context.Context, id string, o state.StoredObj
 
 // release removes the shared objects of a backup that is gone, unless another backup needs them.
 func (r *Repository) release(ctx context.Context, stored []state.StoredObject, remove remover) error {
-	var objects []store.Object
-	for _, o := range sharedOf(stored) {
-		objects = append(objects, store.Object{Key: r.sharedPrefix() + o.Name})
-	}
+	objects := lists.Map(sharedOf(stored), func(o state.StoredObject) store.Object { return store.Object{Key: r.sharedPrefix() + o.Name} })
 	_, err := r.removeUnnamed(ctx, objects, remove)
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -226,9 +227,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 // sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.
 func sqliteFiles(files []string, users []engine.User, isAlone bool) foundDatabase {
 	db := foundDatabase{Database: state.Database{Kind: state.SQLite, Name: cmp.Or(users[0].Service, users[0].Name), Method: state.ByPause}, sqlite: files}
-	for _, u := range users {
-		db.containers = append(db.containers, u.Name)
-	}
+	db.containers = lists.Map(users, func(u engine.User) string { return u.Name })
 	if len(files) > mostSQLite && isAlone {
 		db.paths = []string{"."}
 		return db

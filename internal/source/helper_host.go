@@ -241,9 +241,7 @@ func (h *hostHelper) layOut(folders []string) error {
 	var trees []*changes.Tree
 	for _, folder := range folders {
 		if file, isStream := h.streams[folder]; isStream {
-			if !slices.Contains(paths, file) {
-				paths = append(paths, file)
-			}
+			paths = lists.AppendNew(paths, file)
 			continue
 		}
 		t := h.trees[folder]

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -38,8 +38,7 @@ func Fingerprints(keys []string) []string {
 			list = append(list, "SHA256:"+base64.RawStdEncoding.EncodeToString(sum[:]))
 		}
 	}
-	slices.Sort(list)
-	return slices.Compact(list)
+	return lists.Set(list)
 }
 
 // sshMessages drops ssh's debug lines and leaves what a person would have seen.

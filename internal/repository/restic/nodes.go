@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/helper/changes"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // node is a file or a directory in a tree, as JSON. One of restic's keeps all that any version has written.
@@ -135,9 +136,6 @@ func parseDirectory(text []byte) (directory, error) {
 
 // text returns the tree. restic finds a node by bisection, so they are sorted.
 func (d directory) text() []byte {
-	var nodes [][]byte
-	for _, name := range slices.Sorted(maps.Keys(d)) {
-		nodes = append(nodes, d[name])
-	}
+	nodes := lists.Map(slices.Sorted(maps.Keys(d)), func(name string) []byte { return d[name] })
 	return slices.Concat([]byte(`{"nodes":[`), bytes.Join(nodes, []byte(",")), []byte("]}\n"))
 }

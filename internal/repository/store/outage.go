@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -96,12 +97,8 @@ func (o *Outage) mayReturn() bool {
 
 // isAway reports whether an error is of the way to the storage, and no answer about an object.
 func isAway(err error) bool {
-	for _, kind := range []error{repoerr.ErrAway, repoerr.ErrNotMounted, syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOTCONN, syscall.ETIMEDOUT} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	kinds := []error{repoerr.ErrAway, repoerr.ErrNotMounted, syscall.EHOSTDOWN, syscall.EHOSTUNREACH, syscall.ENOTCONN, syscall.ETIMEDOUT}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // repeat calls f until the storage answers, or is no longer waited for. A call that hangs is only reported: the loss

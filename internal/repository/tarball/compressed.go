@@ -11,6 +11,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/mikelolasagasti/xz"
+
+	"github.com/requeen/requeen/internal/lists"
 )
 
 const (
@@ -116,12 +118,7 @@ func plain(r io.Reader) (tar *bufio.Reader, closeAll func(), err error) {
 }
 
 func formatOf(head []byte) *format {
-	for i := range formats {
-		if bytes.HasPrefix(head, []byte(formats[i].magic)) {
-			return &formats[i]
-		}
-	}
-	return nil
+	return lists.Pointer(formats, func(f *format) bool { return bytes.HasPrefix(head, []byte(f.magic)) })
 }
 
 func otherThing(head []byte) error {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/state"
@@ -74,10 +75,7 @@ func (s *fileStore) withoutMarker() (used bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	var names []string
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
+	names := lists.Map(entries, fs.DirEntry.Name)
 	if err := layout.CheckTop((&url.URL{Scheme: "file", Path: s.root}).String(), names); err != nil {
 		return false, err
 	}

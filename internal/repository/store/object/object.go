@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -142,12 +143,7 @@ func (s *Store) there(ctx context.Context, bucket *blob.Bucket, key string, do f
 
 func (s *Store) listed(ctx context.Context, bucket *blob.Bucket, key string) (bool, error) {
 	found, err := s.each(ctx, bucket, &blob.ListOptions{Prefix: s.Prefix + key})
-	for _, o := range found {
-		if o.Key == s.Prefix+key {
-			return true, err
-		}
-	}
-	return false, err
+	return slices.ContainsFunc(found, func(o *blob.ListObject) bool { return o.Key == s.Prefix+key }), err
 }
 
 // busyFor is for how long a listing is tried again that a run needs. It is far less than an upload has
