@@ -153,9 +153,7 @@ func (c *Client) unassignedNetwork(ctx context.Context, id, only string) (string
 
 // DetachedTasks returns the names of the running containers of tasks that have networks and no endpoint, by their services.
 func (c *Client) DetachedTasks(ctx context.Context) (map[string][]string, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	names := map[string][]string{}
 	for _, one := range list {
 		service := one.Labels["com.docker.swarm.service.name"]

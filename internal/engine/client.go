@@ -96,3 +96,8 @@ func call[T any](ctx context.Context, c *Client, what string, f func(context.Con
 	}
 	return v, nil
 }
+
+// callWith is call for a function with one argument, such as the options of a list.
+func callWith[A, T any](ctx context.Context, c *Client, what string, f func(context.Context, A) (T, error), arg A) (T, error) {
+	return call(ctx, c, what, func(ctx context.Context) (T, error) { return f(ctx, arg) })
+}

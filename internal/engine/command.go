@@ -25,9 +25,7 @@ func (c *Client) RunInService(ctx context.Context, service string, args []string
 // ErrNoContainer.
 func (c *Client) ServiceContainer(ctx context.Context, service string) (id string, created time.Time, err error) {
 	const what = "run a command in a container of a service"
-	list, err := call(ctx, c, what, func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelServiceName+"="+service), filters.Arg("status", "running"))})
-	})
+	list, err := callWith(ctx, c, what, c.api.ContainerList, container.ListOptions{Filters: filters.NewArgs(filters.Arg("label", labelServiceName+"="+service), filters.Arg("status", "running"))})
 	if err != nil {
 		return "", created, err
 	}

@@ -24,11 +24,9 @@ const (
 // Containers are this engine's containers that were made for a swarm's tasks,
 // the stopped ones too, sorted by ID. Any engine tells them, in a swarm or not.
 func (c *Client) Containers(ctx context.Context) ([]state.Container, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{
-			All:     true,
-			Filters: filters.NewArgs(filters.Arg("label", labelTask)),
-		})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{
+		All:     true,
+		Filters: filters.NewArgs(filters.Arg("label", labelTask)),
 	})
 	if err != nil {
 		return nil, err
@@ -44,9 +42,7 @@ func (c *Client) Containers(ctx context.Context) ([]state.Container, error) {
 // Running are the containers that run, of tasks and others. The number that an engine tells of itself
 // is higher after a power cut: it counts those that ran before, too.
 func (c *Client) Running(ctx context.Context) ([]state.Container, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	list = slices.DeleteFunc(list, isHolder)
 	running := make([]state.Container, 0, len(list))
 	for _, s := range list {

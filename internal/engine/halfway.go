@@ -18,9 +18,7 @@ func (c *Client) underWay(ctx context.Context, s swarm.Service) error {
 		return nil
 	}
 	const what = "look at an update that is under way"
-	tasks, err := call(ctx, c, what, func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", s.ID))})
-	})
+	tasks, err := c.tasks(ctx, what, filters.Arg("service", s.ID))
 	if err != nil {
 		return err
 	}
@@ -42,9 +40,7 @@ func (c *Client) stoppedHalfway(ctx context.Context, s swarm.Service) error {
 		return c.underWay(ctx, s)
 	}
 	const what = "look at an update that was stopped"
-	tasks, err := call(ctx, c, what, func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", s.ID), filters.Arg("desired-state", "running"))})
-	})
+	tasks, err := c.tasks(ctx, what, filters.Arg("service", s.ID), filters.Arg("desired-state", "running"))
 	if err != nil {
 		return err
 	}

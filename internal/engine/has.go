@@ -32,9 +32,7 @@ func (c *Client) NodeHas(ctx context.Context, id string, change NodeChange) (boo
 // NodeTasks counts the tasks that a node still has to end or to run: those that
 // are to run there, and those that are not and have not ended yet.
 func (c *Client) NodeTasks(ctx context.Context, id string) (int, error) {
-	tasks, err := call(ctx, c, "list tasks of node", func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("node", id))})
-	})
+	tasks, err := c.tasks(ctx, "list tasks of node", filters.Arg("node", id))
 	n := lists.Count(tasks, func(t swarm.Task) bool { return t.NodeID == id && !ended(t.Status.State) })
 	return n, err
 }

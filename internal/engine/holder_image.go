@@ -28,9 +28,7 @@ func imageHolderName(service string) string { return "requeen-holder-image-" + s
 // newest one. A holder that an earlier run left stays where the service has no container any more. sleep returns
 // the host's program of that name.
 func (c *Client) HoldImages(ctx context.Context, services []string, sleep func() (state.Program, error)) error {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelServiceName))})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", labelServiceName))})
 	if err != nil {
 		return err
 	}
@@ -76,9 +74,7 @@ func (c *Client) holdImage(ctx context.Context, service string, task container.S
 
 // HeldImages returns the services that have a holder on this engine.
 func (c *Client) HeldImages(ctx context.Context) ([]string, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", state.HolderLabel))})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", state.HolderLabel))})
 	var services []string
 	for _, s := range list {
 		if service, is := strings.CutPrefix(s.Labels[state.HolderLabel], holdsImageOf); is {

@@ -80,9 +80,7 @@ func onNode(m mount.Mount) bool {
 
 // wantedTasks are the tasks of a service that are to run.
 func (c *Client) wantedTasks(ctx context.Context, id string) ([]swarm.Task, error) {
-	return call(ctx, c, "list the tasks of a service", func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", id), filters.Arg("desired-state", "running"))})
-	})
+	return c.tasks(ctx, "list the tasks of a service", filters.Arg("service", id), filters.Arg("desired-state", "running"))
 }
 
 // homeIn is the node to which requeen has tied a service, "" where it has not.
@@ -217,9 +215,7 @@ func (c *Client) backHome(ctx context.Context, name string, began bool) (bool, e
 	if err != nil || homeIn(&found.Spec) == "" || resting(&found.Spec) {
 		return err == nil, err
 	}
-	tasks, err := call(ctx, c, "list the tasks of a service", func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", found.ID))})
-	})
+	tasks, err := c.tasks(ctx, "list the tasks of a service", filters.Arg("service", found.ID))
 	done := !began && swarmobjects.WorkDone(tasks) > 0 // and none is started again
 	for _, t := range tasks {
 		if t.DesiredState == swarm.TaskStateRunning && t.Status.State != swarm.TaskStateRunning {

@@ -164,9 +164,7 @@ func (c *Client) NameServices(ctx context.Context, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	list, err := call(ctx, c, "list services", func(ctx context.Context) ([]swarm.Service, error) {
-		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
-	})
+	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
 	if err != nil {
 		return err
 	}

@@ -95,10 +95,9 @@ func loadedImage(messages io.Reader) (id string, err error) {
 
 // TagImage gives an image a tag, which another image loses.
 func (c *Client) TagImage(ctx context.Context, id, tag string) error {
-	_, err := call(ctx, c, "tag image", func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, c.api.ImageTag(ctx, id, tag)
+	return c.do(ctx, "tag image", func(ctx context.Context) error {
+		return c.api.ImageTag(ctx, id, tag)
 	})
-	return err
 }
 
 // PullMissing pulls an image unless the engine has one under that reference, so it moves no tag.

@@ -57,7 +57,5 @@ func (c *Client) Init(ctx context.Context, r InitRequest) (nodeID string, err er
 	// the second; a swarm with one of the two ends without an auto-lock.
 	request.Spec.EncryptionConfig.AutoLockManagers = r.AutoLock
 	request.Spec.CAConfig.ForceRotate = r.ForceRotate
-	return call(ctx, c, "init swarm", func(ctx context.Context) (string, error) {
-		return c.api.SwarmInit(ctx, request)
-	})
+	return callWith(ctx, c, "init swarm", c.api.SwarmInit, request)
 }

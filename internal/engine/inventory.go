@@ -27,9 +27,7 @@ func (c *Client) Inventory(ctx context.Context) (state.Inventory, error) {
 }
 
 func (c *Client) listNodes(ctx context.Context, v *state.Inventory) error {
-	nodes, err := call(ctx, c, "list nodes", func(ctx context.Context) ([]swarm.Node, error) {
-		return c.api.NodeList(ctx, swarm.NodeListOptions{})
-	})
+	nodes, err := callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{})
 	v.Nodes = make(map[string]state.InventoryNode, len(nodes))
 	for _, n := range nodes {
 		labels := make(map[string]string, len(n.Spec.Labels))
@@ -40,25 +38,19 @@ func (c *Client) listNodes(ctx context.Context, v *state.Inventory) error {
 }
 
 func (c *Client) listServices(ctx context.Context, v *state.Inventory) error {
-	list, err := call(ctx, c, "list services", func(ctx context.Context) ([]swarm.Service, error) {
-		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
-	})
+	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
 	v.Services = ids(list, func(o swarm.Service) string { return o.ID })
 	return err
 }
 
 func (c *Client) listSecrets(ctx context.Context, v *state.Inventory) error {
-	list, err := call(ctx, c, "list secrets", func(ctx context.Context) ([]swarm.Secret, error) {
-		return c.api.SecretList(ctx, swarm.SecretListOptions{})
-	})
+	list, err := callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{})
 	v.Secrets = ids(list, func(o swarm.Secret) string { return o.ID })
 	return err
 }
 
 func (c *Client) listConfigs(ctx context.Context, v *state.Inventory) error {
-	list, err := call(ctx, c, "list configs", func(ctx context.Context) ([]swarm.Config, error) {
-		return c.api.ConfigList(ctx, swarm.ConfigListOptions{})
-	})
+	list, err := callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{})
 	v.Configs = ids(list, func(o swarm.Config) string { return o.ID })
 	return err
 }

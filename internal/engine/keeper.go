@@ -37,9 +37,7 @@ type AnonymousVolume struct {
 // KeepVolumes creates a keeper for each container of the services that has anonymous volumes without one, and
 // returns these volumes, also after an error. Where a service has got a keeper, it deletes the expired ones with their volumes.
 func (c *Client) KeepVolumes(ctx context.Context, services []string, now time.Time) ([]AnonymousVolume, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{All: true})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return nil, err
 	}

@@ -22,9 +22,7 @@ func (c *Client) swarmNetworks(ctx context.Context) ([]network.Summary, error) {
 	if err := c.hasLeader(ctx); err != nil {
 		return nil, err
 	}
-	list, err := call(ctx, c, "list networks", func(ctx context.Context) ([]network.Summary, error) {
-		return c.api.NetworkList(ctx, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "swarm"))})
-	})
+	list, err := callWith(ctx, c, "list networks", c.api.NetworkList, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "swarm"))})
 	if err != nil {
 		return nil, err
 	}
@@ -69,9 +67,7 @@ func (c *Client) ownNetworks(ctx context.Context, list []state.Spec) error {
 	if err != nil {
 		return err
 	}
-	own, err := call(ctx, c, "list networks", func(ctx context.Context) ([]network.Summary, error) {
-		return c.api.NetworkList(ctx, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "local"))})
-	})
+	own, err := callWith(ctx, c, "list networks", c.api.NetworkList, network.ListOptions{Filters: filters.NewArgs(filters.Arg("scope", "local"))})
 	for i := range list {
 		for _, n := range own {
 			if list[i].Kind == "node" && list[i].ID == info.NodeID && n.Scope == "local" {
@@ -84,8 +80,6 @@ func (c *Client) ownNetworks(ctx context.Context, list []state.Spec) error {
 
 // hasLeader asks for a config that is not there, which takes a leader and hardly any time.
 func (c *Client) hasLeader(ctx context.Context) error {
-	_, err := call(ctx, c, "list networks", func(ctx context.Context) ([]swarm.Config, error) {
-		return c.api.ConfigList(ctx, swarm.ConfigListOptions{Filters: filters.NewArgs(filters.Arg("id", "none"))})
-	})
+	_, err := callWith(ctx, c, "list networks", c.api.ConfigList, swarm.ConfigListOptions{Filters: filters.NewArgs(filters.Arg("id", "none"))})
 	return err
 }

@@ -81,9 +81,7 @@ func (c *Client) ReleaseService(ctx context.Context, name, scale string, home st
 // WithheldServices are the names of the services that wait for a restore of this ID,
 // sorted.
 func (c *Client) WithheldServices(ctx context.Context, id string) ([]string, error) {
-	list, err := call(ctx, c, "list services", func(ctx context.Context) ([]swarm.Service, error) {
-		return c.api.ServiceList(ctx, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", state.ScaleWaitsLabel))})
-	})
+	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{Filters: filters.NewArgs(filters.Arg("label", state.ScaleWaitsLabel))})
 	if err != nil {
 		return nil, err
 	}
@@ -185,9 +183,7 @@ func (c *Client) Writers(ctx context.Context, name, place string, beside Beside)
 
 // mounters returns the containers that are up, with the sources of their mounts named so that they compare with place.
 func (c *Client) mounters(ctx context.Context, place string, beside Beside) ([]container.Summary, error) {
-	list, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{})
-	})
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
 	if err != nil {
 		return nil, err
 	}

@@ -58,9 +58,7 @@ func (c *Client) Retain(ctx context.Context, name, recovery, of string, volumes 
 
 // VolumeHolders are the containers of Retain, of any recovery, sorted by name.
 func (c *Client) VolumeHolders(ctx context.Context) ([]state.VolumeHolder, error) {
-	list, err := call(ctx, c, "list containers that hold volumes", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", LabelRecovery))})
-	})
+	list, err := callWith(ctx, c, "list containers that hold volumes", c.api.ContainerList, container.ListOptions{All: true, Filters: filters.NewArgs(filters.Arg("label", LabelRecovery))})
 	if err != nil {
 		return nil, err
 	}

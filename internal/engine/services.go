@@ -44,9 +44,7 @@ func (c *Client) Service(ctx context.Context, name string) (Service, error) {
 		return Service{}, err
 	}
 	s := serviceOf(found)
-	tasks, err := call(ctx, c, what, func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", found.ID), filters.Arg("desired-state", "running"))})
-	})
+	tasks, err := c.tasks(ctx, what, filters.Arg("service", found.ID), filters.Arg("desired-state", "running"))
 	if err != nil {
 		return Service{}, err
 	}
@@ -132,4 +130,9 @@ func (c *Client) ForceService(ctx context.Context, name, mark string) error {
 		spec.TaskTemplate.ForceUpdate++
 		return spec, nil
 	})
+}
+
+// tasks lists the tasks that match the filters.
+func (c *Client) tasks(ctx context.Context, what string, match ...filters.KeyValuePair) ([]swarm.Task, error) {
+	return callWith(ctx, c, what, c.api.TaskList, swarm.TaskListOptions{Filters: filters.NewArgs(match...)})
 }

@@ -51,19 +51,13 @@ func (c *Client) Objects(ctx context.Context) (*swarmobjects.Objects, error) {
 			return nil, &Error{Call: "list services", Cause: err}
 		}
 	}
-	if o.Secrets, err = call(ctx, c, "list secrets", func(ctx context.Context) ([]swarm.Secret, error) {
-		return c.api.SecretList(ctx, swarm.SecretListOptions{})
-	}); err != nil {
+	if o.Secrets, err = callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{}); err != nil {
 		return nil, err
 	}
-	if o.Configs, err = call(ctx, c, "list configs", func(ctx context.Context) ([]swarm.Config, error) {
-		return c.api.ConfigList(ctx, swarm.ConfigListOptions{})
-	}); err != nil {
+	if o.Configs, err = callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{}); err != nil {
 		return nil, err
 	}
-	if o.Nodes, err = call(ctx, c, "list nodes", func(ctx context.Context) ([]swarm.Node, error) {
-		return c.api.NodeList(ctx, swarm.NodeListOptions{})
-	}); err != nil {
+	if o.Nodes, err = callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{}); err != nil {
 		return nil, err
 	}
 	if err := c.networkObjects(ctx, o); err != nil {

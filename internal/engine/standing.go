@@ -39,9 +39,7 @@ func (c *Client) ServiceScale(ctx context.Context, name string, own ...string) (
 	if err != nil {
 		return Standing{}, err
 	}
-	tasks, err := call(ctx, c, what, func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{Filters: filters.NewArgs(filters.Arg("service", found.ID))})
-	})
+	tasks, err := c.tasks(ctx, what, filters.Arg("service", found.ID))
 	if err != nil {
 		return Standing{}, err
 	}

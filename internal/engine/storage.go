@@ -10,7 +10,6 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
-	"github.com/docker/docker/api/types/image"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/volume"
 
@@ -23,21 +22,15 @@ import (
 func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	var s state.Storage
 	// Containers come first, so that the volumes and the image of a new one are listed too.
-	containers, err := call(ctx, c, "list containers", func(ctx context.Context) ([]container.Summary, error) {
-		return c.api.ContainerList(ctx, container.ListOptions{All: true})
-	})
+	containers, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{All: true})
 	if err != nil {
 		return s, err
 	}
-	volumes, err := call(ctx, c, "list volumes", func(ctx context.Context) (volume.ListResponse, error) {
-		return c.api.VolumeList(ctx, volume.ListOptions{})
-	})
+	volumes, err := callWith(ctx, c, "list volumes", c.api.VolumeList, volume.ListOptions{})
 	if err != nil {
 		return s, err
 	}
-	images, err := call(ctx, c, "list images", func(ctx context.Context) ([]image.Summary, error) {
-		return c.listImages(ctx, containers)
-	})
+	images, err := callWith(ctx, c, "list images", c.listImages, containers)
 	if err != nil {
 		return s, err
 	}

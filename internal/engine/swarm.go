@@ -73,9 +73,7 @@ func swarmOf(cluster swarm.Swarm) state.Swarm {
 
 // addNodes lists the nodes. ca names the issuer of new certificates.
 func (c *Client) addNodes(ctx context.Context, s *state.Swarm, ca swarm.TLSInfo) error {
-	nodes, err := call(ctx, c, "list nodes", func(ctx context.Context) ([]swarm.Node, error) {
-		return c.api.NodeList(ctx, swarm.NodeListOptions{})
-	})
+	nodes, err := callWith(ctx, c, "list nodes", c.api.NodeList, swarm.NodeListOptions{})
 	if err != nil {
 		return err
 	}
@@ -128,9 +126,7 @@ func (c *Client) addServicesAndTasks(ctx context.Context, s *state.Swarm) error 
 // of them is wanted besides the number of those that run on each node, and where those of
 // services with volumes are.
 func (c *Client) addTasks(ctx context.Context, s *state.Swarm) ([]swarm.Task, error) {
-	tasks, err := call(ctx, c, "list tasks", func(ctx context.Context) ([]swarm.Task, error) {
-		return c.api.TaskList(ctx, swarm.TaskListOptions{})
-	})
+	tasks, err := callWith(ctx, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{})
 	if err != nil {
 		return nil, err
 	}
@@ -160,9 +156,7 @@ func (c *Client) addTasks(ctx context.Context, s *state.Swarm) ([]swarm.Task, er
 }
 
 func (c *Client) addServices(ctx context.Context, s *state.Swarm) ([]swarm.Service, error) {
-	list, err := call(ctx, c, "list services", func(ctx context.Context) ([]swarm.Service, error) {
-		return c.api.ServiceList(ctx, swarm.ServiceListOptions{})
-	})
+	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
 	s.Services = []state.ServiceScale{}
 	for _, o := range list {
 		seen(s, o.Version)
@@ -182,9 +176,7 @@ func (c *Client) addNetworks(ctx context.Context, s *state.Swarm) error {
 }
 
 func (c *Client) addSecrets(ctx context.Context, s *state.Swarm) error {
-	list, err := call(ctx, c, "list secrets", func(ctx context.Context) ([]swarm.Secret, error) {
-		return c.api.SecretList(ctx, swarm.SecretListOptions{})
-	})
+	list, err := callWith(ctx, c, "list secrets", c.api.SecretList, swarm.SecretListOptions{})
 	for _, o := range list {
 		seen(s, o.Version)
 	}
@@ -193,9 +185,7 @@ func (c *Client) addSecrets(ctx context.Context, s *state.Swarm) error {
 }
 
 func (c *Client) addConfigs(ctx context.Context, s *state.Swarm) error {
-	list, err := call(ctx, c, "list configs", func(ctx context.Context) ([]swarm.Config, error) {
-		return c.api.ConfigList(ctx, swarm.ConfigListOptions{})
-	})
+	list, err := callWith(ctx, c, "list configs", c.api.ConfigList, swarm.ConfigListOptions{})
 	for _, o := range list {
 		seen(s, o.Version)
 	}

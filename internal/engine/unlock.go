@@ -23,8 +23,7 @@ func (c *Client) UnlockKey(ctx context.Context) ([]byte, error) {
 // be at it: look again, never call it again at once.
 func (c *Client) Unlock(ctx context.Context, key []byte) error {
 	request := swarm.UnlockRequest{UnlockKey: string(bytes.TrimSpace(key))}
-	_, err := call(ctx, c, "unlock", func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, c.api.SwarmUnlock(ctx, request)
+	return c.do(ctx, "unlock", func(ctx context.Context) error {
+		return c.api.SwarmUnlock(ctx, request)
 	})
-	return err
 }
