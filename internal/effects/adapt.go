@@ -24,11 +24,7 @@ var _ ports.TaskInspector = (*World)(nil)
 
 // DetachedTasks implements ports.TaskInspector.
 func (w *World) DetachedTasks(ctx context.Context, node string) (names map[string][]string, err error) {
-	err = w.onEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-		names, err = c.DetachedTasks(ctx)
-		return err
-	})
-	return names, err
+	return fromEngine(ctx, w, node, callTimeout, (*engine.Client).DetachedTasks)
 }
 
 // StopTasks implements ports.TaskInspector.

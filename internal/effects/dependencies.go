@@ -8,7 +8,6 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/swarmobjects"
 )
 
 // HeldDependencies returns the dependencies between a backup's applications, and who is on which network. A partial
@@ -42,11 +41,7 @@ func (w *World) addDefinitions(ctx context.Context, to map[string]engine.Definit
 
 // LiveDependencies is HeldDependencies for the swarm that a manager serves, and the containers of the observed hosts.
 func (w *World) LiveDependencies(ctx context.Context, manager string, hosts []state.Host) (map[string][]string, []state.Attachment, error) {
-	var objects *swarmobjects.Objects
-	err := w.onEngineFor(ctx, manager, specsTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		objects, err = c.Objects(ctx)
-		return err
-	})
+	objects, err := fromEngine(ctx, w, manager, specsTimeout, (*engine.Client).Objects)
 	if err != nil {
 		return nil, nil, err
 	}

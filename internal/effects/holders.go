@@ -34,11 +34,7 @@ func (w *World) HoldImages(ctx context.Context, node string, services []string) 
 
 // HeldImages returns the services whose images are held on a node.
 func (w *World) HeldImages(ctx context.Context, node string) (services []string, err error) {
-	err = w.onEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-		services, err = c.HeldImages(ctx)
-		return err
-	})
-	return services, err
+	return fromEngine(ctx, w, node, callTimeout, (*engine.Client).HeldImages)
 }
 
 // ReleaseImages removes the holders of services from a node.

@@ -129,11 +129,7 @@ func (w *World) Unlock(ctx context.Context, run ports.Run) error {
 // manager of the swarm.
 func (w *World) Reachable(ctx context.Context, node, nodeID string) (bool, string, error) {
 	return reachableFor(w.managers(node), node, nodeID, func(name string) (nodes []state.SwarmNode, err error) {
-		err = w.onEngine(ctx, name, func(ctx context.Context, c *engine.Client) (err error) {
-			nodes, err = c.Nodes(ctx)
-			return err
-		})
-		return nodes, err
+		return fromEngine(ctx, w, name, callTimeout, (*engine.Client).Nodes)
 	})
 }
 

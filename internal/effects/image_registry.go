@@ -87,9 +87,5 @@ func (w *World) loginOf(ctx context.Context, image ports.RegistryImage) string {
 
 // Storage lists the containers and images of a node.
 func (w *World) Storage(ctx context.Context, node string) (storage state.Storage, err error) {
-	err = w.onEngine(ctx, node, func(ctx context.Context, c *engine.Client) (err error) {
-		storage, err = c.Storage(ctx)
-		return err
-	})
-	return storage, err
+	return fromEngine(ctx, w, node, callTimeout, (*engine.Client).Storage)
 }

@@ -169,29 +169,15 @@ func (w *World) listed(ctx context.Context, op ports.Operation) (bool, error) {
 	if !op.Keep || op.NodeID == "" {
 		return false, nil
 	}
-	listed := false
-	err := w.onEngine(ctx, op.Source, func(ctx context.Context, c *engine.Client) error {
-		nodes, err := c.Nodes(ctx)
-		for _, n := range nodes {
-			listed = listed || n.ID == op.NodeID && n.Role == op.Role
-		}
-		return err
-	})
-	return listed, err
+	nodes, err := fromEngine(ctx, w, op.Source, callTimeout, (*engine.Client).Nodes)
+	return slices.ContainsFunc(nodes, func(n state.SwarmNode) bool { return n.ID == op.NodeID && n.Role == op.Role }), err
 }
 
 // joinState is what the host's engine says of the swarm: it is in it by a join that was cut
 // or goes on, or has failed by one that it gave up and does not try again.
 // It is empty while the engine is held, so that nothing answers.
 func (w *World) joinState(ctx context.Context, op ports.Operation) state.Engine {
-	var e state.Engine
-	err := w.onEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) (err error) {
-		e, err = c.Info(ctx)
-		return err
-	})
-	if err != nil {
-		return state.Engine{}
-	}
+	e, _ := fromEngine(ctx, w, op.Node, callTimeout, (*engine.Client).Info)
 	return e
 }
 
@@ -232,11 +218,7 @@ func (w *World) unsealOnHost(ctx context.Context, h *host.Host, op ports.Operati
 
 // Joined asks the source for the node.
 func (w *World) Joined(ctx context.Context, op ports.Operation) (joined bool, seen string, err error) {
-	var info state.Engine
-	_ = w.onEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) (err error) {
-		info, err = c.Info(ctx)
-		return err
-	})
+	info := w.joinState(ctx, op)
 	id := info.NodeID
 	switch {
 	case id == "" && info.Failed():
@@ -266,23 +248,20 @@ func (w *World) Joined(ctx context.Context, op ports.Operation) (joined bool, se
 // NotReady goes by the source's list of nodes: no worker is asked, of which there
 // may be hundreds.
 func (w *World) NotReady(ctx context.Context, ops []ports.Operation) (names []string, err error) {
-	err = w.onEngine(ctx, ops[0].Source, func(ctx context.Context, c *engine.Client) error {
-		nodes, err := c.Nodes(ctx)
-		if err != nil {
-			return err
+	nodes, err := fromEngine(ctx, w, ops[0].Source, callTimeout, (*engine.Client).Nodes)
+	if err != nil {
+		return nil, err
+	}
+	ready := map[string]bool{}
+	for _, n := range nodes {
+		ready[n.ID] = n.Ready()
+	}
+	for _, op := range ops {
+		if !ready[op.NodeID] {
+			names = append(names, op.Node)
 		}
-		ready := map[string]bool{}
-		for _, n := range nodes {
-			ready[n.ID] = n.Ready()
-		}
-		for _, op := range ops {
-			if !ready[op.NodeID] {
-				names = append(names, op.Node)
-			}
-		}
-		return nil
-	})
-	return names, err
+	}
+	return names, nil
 }
 
 // unanswered makes an error of which another try may get an answer ports.ErrNoManager.
@@ -299,16 +278,11 @@ func (w *World) TakeOver(ctx context.Context, op ports.Operation) error {
 }
 
 func (w *World) takeOver(ctx context.Context, op ports.Operation) error {
-	var id string
-	err := w.onEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) error {
-		info, err := c.Info(ctx)
-		id = info.NodeID
-		return err
-	})
+	info, err := fromEngine(ctx, w, op.Node, callTimeout, (*engine.Client).Info)
 	switch {
 	case err != nil:
 		return err
-	case id == "":
+	case info.NodeID == "":
 		return fmt.Errorf("%s is in no swarm", op.Node)
 	}
 	return w.tellsSource(ctx, op, func(ctx context.Context, c *engine.Client) error {
@@ -332,7 +306,7 @@ func (w *World) takeOver(ctx context.Context, op ports.Operation) error {
 		if availability != "" {
 			change.Availability = &availability
 		}
-		return c.UpdateNode(ctx, id, change)
+		return c.UpdateNode(ctx, info.NodeID, change)
 	})
 }
 

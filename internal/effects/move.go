@@ -216,11 +216,7 @@ func (s Side) SetContainersAside(ctx context.Context, m *state.Move) error {
 
 // Running returns the containers that run on a node.
 func (s Side) Running(ctx context.Context, node string) (list []state.Container, err error) {
-	err = s.w.onEngineFor(ctx, node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		list, err = c.Running(ctx)
-		return err
-	})
-	return list, err
+	return fromEngine(ctx, s.w, node, forceTimeout, (*engine.Client).Running)
 }
 
 // Vacate removes the move's containers from a new node. That of a new swarm also leaves, and its tasks are waited for.

@@ -106,13 +106,9 @@ func (w *World) CopyAhead(ctx context.Context, list []ports.DataRestore, progres
 
 // addFuturePlaces adds the sources, each with the place that it has or will have.
 func (w *World) addFuturePlaces(ctx context.Context, u *copyUpdate, list []ports.DataRestore) error {
-	dataRoot := sync.OnceValues(func() (root string, err error) {
-		err = w.onEngine(ctx, list[0].Node, func(ctx context.Context, c *engine.Client) error {
-			info, err := c.Info(ctx)
-			root = info.DataRoot
-			return err
-		})
-		return root, err
+	dataRoot := sync.OnceValues(func() (string, error) {
+		info, err := fromEngine(ctx, w, list[0].Node, callTimeout, (*engine.Client).Info)
+		return info.DataRoot, err
 	})
 	for _, d := range list {
 		held, _, err := w.heldData(ctx, u.repo, d)

@@ -92,11 +92,7 @@ var closedHost = []error{ssh.ErrAuth, ssh.ErrSudo, ssh.ErrHostKeyUnknown, ssh.Er
 
 // account is what the engine of the change's own host says of itself.
 func (w *World) account(ctx context.Context, s ports.Shape) (info state.Engine, err error) {
-	err = w.onEngine(ctx, s.Node, func(ctx context.Context, c *engine.Client) (err error) {
-		info, err = c.Info(ctx)
-		return err
-	})
-	return info, err
+	return fromEngine(ctx, w, s.Node, callTimeout, (*engine.Client).Info)
 }
 
 // entry finds a node in the swarm's list, nil where it has none of this ID.

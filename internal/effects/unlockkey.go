@@ -76,10 +76,7 @@ func (w *World) fileKey(op ports.Operation, key []byte) error {
 
 // liveKey asks a manager for the unlock key.
 func (w *World) liveKey(ctx context.Context, manager string) (key []byte, err error) {
-	err = w.onEngine(ctx, manager, func(ctx context.Context, c *engine.Client) (err error) {
-		key, err = c.UnlockKey(ctx)
-		return err
-	})
+	key, err = fromEngine(ctx, w, manager, callTimeout, (*engine.Client).UnlockKey)
 	if err == nil && len(key) == 0 {
 		err = fmt.Errorf("%s: the swarm tells no unlock key", manager)
 	}
@@ -208,13 +205,7 @@ func (w *World) sealedOn(ctx context.Context, op ports.Operation, key []byte) (s
 	if err != nil {
 		return false, false, err
 	}
-	asked := w.onEngine(ctx, op.Node, func(ctx context.Context, c *engine.Client) error {
-		info, err := c.Info(ctx)
-		manages = info.Active() && info.ControlAvailable
-		return err
-	})
-	if asked != nil {
-		manages = false // its engine does not run, so nobody stops it
-	}
+	info, asked := fromEngine(ctx, w, op.Node, callTimeout, (*engine.Client).Info)
+	manages = asked == nil && info.Active() && info.ControlAvailable // nobody stops an engine that does not run
 	return raftdir.KeySealed(nodeKey) && raftdir.KeyOpens(nodeKey, key) == nil, manages, nil
 }

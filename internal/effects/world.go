@@ -169,6 +169,15 @@ func (w *World) onEngineFor(ctx context.Context, node string, limit time.Duratio
 	return nil
 }
 
+// fromEngine is onEngineFor for a method of the client that has a result.
+func fromEngine[T any](ctx context.Context, w *World, node string, limit time.Duration, method func(*engine.Client, context.Context) (T, error)) (result T, err error) {
+	err = w.onEngineFor(ctx, node, limit, func(ctx context.Context, c *engine.Client) (err error) {
+		result, err = method(c, ctx)
+		return err
+	})
+	return result, err
+}
+
 // managers are the declared managers' names, the given one last: what another
 // manager says of it counts for more than what it says itself.
 func (w *World) managers(last string) []string {
