@@ -22,29 +22,37 @@ const specsTimeout = time.Minute
 // other archives it reads and proves nothing. Of the secrets that reveal names it gives
 // the values, by their names, and of no other.
 func Contents(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, reveal []string) (list []state.Spec, secrets map[string][]byte, err error) {
-	unlockKey, err = keyOf(ctx, repo, b, unlockKey)
-	if err == nil {
-		err = keyOfItsTime(b, unlockKey)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	report, err := openSwarm(ctx, repo, b, unlockKey, func(dir string) (err error) {
-		if len(unlockKey) == 0 {
-			unlockKey = nil
-		}
-		if list, err = raftdir.Specs(ctx, dir, unlockKey); err == nil && len(reveal) > 0 {
-			secrets, err = raftdir.Secrets(ctx, dir, unlockKey, reveal)
+	err = readSwarm(ctx, repo, b, unlockKey, func(dir string, key []byte) (err error) {
+		if list, err = raftdir.Specs(ctx, dir, key); err == nil && len(reveal) > 0 {
+			secrets, err = raftdir.Secrets(ctx, dir, key, reveal)
 		}
 		return err
 	})
-	if err == nil {
-		err = sameAsManifest(report, b)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
 	return list, secrets, nil
+}
+
+// readSwarm calls read with a private copy of a backup's swarm directory and its key, and compares the copy with the manifest.
+func readSwarm(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, read func(dir string, key []byte) error) error {
+	unlockKey, err := keyOf(ctx, repo, b, unlockKey)
+	if err == nil {
+		err = keyOfItsTime(b, unlockKey)
+	}
+	if err != nil {
+		return err
+	}
+	report, err := openSwarm(ctx, repo, b, unlockKey, func(dir string) error {
+		if len(unlockKey) == 0 {
+			unlockKey = nil
+		}
+		return read(dir, unlockKey)
+	})
+	if err != nil {
+		return err
+	}
+	return sameAsManifest(report, b)
 }
 
 // LiveSpecs asks the managers one after the other what a swarm is asked for now, and

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/raftdir"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -146,9 +147,7 @@ func readmitted(ctx context.Context, c roles, op ports.Operation) error {
 				return err
 			}
 		}
-		select {
-		case <-time.After(membershipPause):
-		case <-ctx.Done():
+		if wait.Sleep(ctx, membershipPause) != nil {
 			return fmt.Errorf("%s is still a member of the raft that it left: %w", op.Node, ctx.Err())
 		}
 	}

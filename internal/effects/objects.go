@@ -18,23 +18,10 @@ var _ ports.Objects = (*World)(nil)
 // heldObjects opens the swarm's archive of a backup on a private copy, and gives what it holds with
 // all values, which stay in memory.
 func heldObjects(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte) (held *swarmobjects.Objects, err error) {
-	unlockKey, err = keyOf(ctx, repo, b, unlockKey)
-	if err == nil {
-		err = keyOfItsTime(b, unlockKey)
-	}
-	if err != nil {
-		return nil, err
-	}
-	report, err := openSwarm(ctx, repo, b, unlockKey, func(dir string) (err error) {
-		if len(unlockKey) == 0 {
-			unlockKey = nil
-		}
-		held, err = raftdir.Objects(ctx, dir, unlockKey)
+	err = readSwarm(ctx, repo, b, unlockKey, func(dir string, key []byte) (err error) {
+		held, err = raftdir.Objects(ctx, dir, key)
 		return err
 	})
-	if err == nil {
-		err = sameAsManifest(report, b)
-	}
 	if err != nil {
 		return nil, err
 	}

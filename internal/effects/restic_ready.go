@@ -5,7 +5,6 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/host"
-	"github.com/requeen/requeen/internal/repository"
 )
 
 var _ ports.ResticKeeper = (*World)(nil)
@@ -30,9 +29,7 @@ var _ ports.ShareReader = (*World)(nil)
 
 // ReadShare is ports.ShareReader's.
 func (w *World) ReadShare(ctx context.Context, name, node string, progress func(ports.StoreProgress)) error {
-	repo, err := w.repositoryToStore(ctx, name, func(o *repository.Options) {
-		o.Reads = func(bytes int64) { progress(ports.StoreProgress{Stage: ports.StageCheck, Bytes: bytes}) }
-	})
+	repo, err := w.repositoryToStore(ctx, name, telling(progress))
 	if err != nil {
 		return err
 	}

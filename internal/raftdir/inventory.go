@@ -24,11 +24,7 @@ const labelPredefined = "com.docker.swarm.predefined"
 // ErrWrongUnlockKey where the key does not open.
 func Inventory(ctx context.Context, dir string, unlockKey []byte) (state.Inventory, error) {
 	ctx = quiet(ctx)
-	keyPEM, err := readFile(dir, fileNodeKey, whyNodeKey)
-	if err != nil {
-		return state.Inventory{}, err
-	}
-	key, err := openKey(keyPEM, unlockKey)
+	key, err := readKey(dir, unlockKey)
 	if err != nil {
 		return state.Inventory{}, err
 	}
