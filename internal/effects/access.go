@@ -48,9 +48,5 @@ func (w *World) Revoke(ctx context.Context, a ports.AccessAt) error {
 	if err := node.Revoke(ctx, accessOf(a, a.MachineID)); err != nil || a.On == "" {
 		return err
 	}
-	on, err := w.host(a.On)
-	if err != nil {
-		return err
-	}
-	return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node)
+	return w.onHost(a.On, func(on *host.Host) error { return on.RemoveRoute(ctx, accessOf(a, a.OnMachineID), a.Node) })
 }

@@ -23,7 +23,7 @@ func (w *World) everSeen(ctx context.Context, private *privatedir.Directory, op 
 		return op
 	}
 	var log state.RaftReport
-	err := w.onHost(op, func(h *host.Host) error {
+	err := w.onHost(op.Node, func(h *host.Host) error {
 		stream, err := h.OpenLive(ctx, surgery(op).SwarmDir)
 		if err != nil {
 			return err

@@ -181,9 +181,5 @@ func reachableIn(nodes []state.SwarmNode, from, node, nodeID string) (bool, stri
 
 // RemoveRun removes what a run left on a host.
 func (w *World) RemoveRun(ctx context.Context, node, runID string, token uint64) error {
-	h, err := w.host(node)
-	if err != nil {
-		return err
-	}
-	return h.RemoveRun(ctx, runID, token)
+	return w.onHost(node, func(h *host.Host) error { return h.RemoveRun(ctx, runID, token) })
 }

@@ -234,7 +234,7 @@ func (w *World) stage(ctx context.Context, op ports.Operation, dir string) error
 	if err := writeDirectory(&size, dir); err != nil {
 		return err
 	}
-	return w.onHost(op, func(h *host.Host) error {
+	return w.onHost(op.Node, func(h *host.Host) error {
 		r, wr := io.Pipe()
 		go func() { _ = wr.CloseWithError(writeDirectory(wr, dir)) }()
 		err := h.Stage(ctx, surgery(op), int64(size), r)

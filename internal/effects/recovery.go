@@ -42,9 +42,9 @@ func swarmDir(h state.Host) string {
 	return path.Join(h.Engine.DataRoot, "swarm")
 }
 
-// onHost calls f with the operation's host.
-func (w *World) onHost(op ports.Operation, f func(*host.Host) error) error {
-	h, err := w.host(op.Node)
+// onHost calls f with the node's host.
+func (w *World) onHost(node string, f func(*host.Host) error) error {
+	h, err := w.host(node)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (w *World) ReadyRecovery(ctx context.Context, op ports.Operation) error {
 // Hold stops the engine and keeps it from starting. What it holds is read afterwards,
 // so that a key which opens it has to be at hand before.
 func (w *World) Hold(ctx context.Context, op ports.Operation) error {
-	return w.onHost(op, func(h *host.Host) error {
+	return w.onHost(op.Node, func(h *host.Host) error {
 		if err := w.keyBeforeStop(ctx, h, op); err != nil && (op.Backup == "" || op.ReplacesLocked) {
 			return err
 		}
@@ -95,7 +95,7 @@ func (w *World) Hold(ctx context.Context, op ports.Operation) error {
 
 // Fence holds the host and sets its raft state aside.
 func (w *World) Fence(ctx context.Context, op ports.Operation) (aside string, err error) {
-	err = w.onHost(op, func(h *host.Host) (err error) {
+	err = w.onHost(op.Node, func(h *host.Host) (err error) {
 		// Without a key it is fenced all the same: it must not run beside the new cluster.
 		_ = w.keyBeforeStop(ctx, h, op)
 		aside, err = h.Fence(ctx, surgery(op))
@@ -106,7 +106,7 @@ func (w *World) Fence(ctx context.Context, op ports.Operation) (aside string, er
 
 // Swap puts the prepared directory in place.
 func (w *World) Swap(ctx context.Context, op ports.Operation) (aside string, err error) {
-	err = w.onHost(op, func(h *host.Host) (err error) {
+	err = w.onHost(op.Node, func(h *host.Host) (err error) {
 		aside, err = h.Swap(ctx, surgery(op))
 		return err
 	})
@@ -115,7 +115,7 @@ func (w *World) Swap(ctx context.Context, op ports.Operation) (aside string, err
 
 // Lift lets the engine start, and starts it.
 func (w *World) Lift(ctx context.Context, op ports.Operation) error {
-	return w.onHost(op, func(h *host.Host) error { return h.Lift(ctx, surgery(op)) })
+	return w.onHost(op.Node, func(h *host.Host) error { return h.Lift(ctx, surgery(op)) })
 }
 
 // sideBySide runs f for every operation at once.
@@ -145,7 +145,7 @@ func held(op ports.Operation) bool {
 // their swarm or gave it up: docker-state.json tells them of it when they start.
 func (w *World) StartEngines(ctx context.Context, ops []ports.Operation) error {
 	return sideBySide(ops, func(op ports.Operation) error {
-		return w.onHost(op, func(h *host.Host) error {
+		return w.onHost(op.Node, func(h *host.Host) error {
 			if held(op) {
 				return h.Lift(ctx, surgery(op)) // a restart that was cut
 			}

@@ -29,7 +29,7 @@ func (w *World) Retain(ctx context.Context, op ports.Operation, container string
 // GiveUp undoes on the host what a recovery that has replaced nothing has done there.
 func (w *World) GiveUp(ctx context.Context, op ports.Operation) error {
 	s := surgery(op)
-	if err := w.onHost(op, func(h *host.Host) error { return h.GiveUp(ctx, s) }); err != nil {
+	if err := w.onHost(op.Node, func(h *host.Host) error { return h.GiveUp(ctx, s) }); err != nil {
 		return err
 	}
 	// An engine that does not tell its containers keeps them, and their volumes with

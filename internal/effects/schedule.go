@@ -101,11 +101,7 @@ func (w *World) scheduled(s ports.ScheduleAt, with Schedule) host.Schedule {
 
 // TakeSchedule takes a schedule away from the host.
 func (w *World) TakeSchedule(ctx context.Context, s ports.ScheduleAt) error {
-	h, err := w.host(s.Node)
-	if err != nil {
-		return err
-	}
-	return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token)
+	return w.onHost(s.Node, func(h *host.Host) error { return h.TakeSchedule(ctx, s.Cluster, s.Backup, s.Host.MachineID, s.Token) })
 }
 
 // openTo tells what of the host is open to a run: where it writes, since a repository or
