@@ -1,7 +1,6 @@
 package effects
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -54,13 +53,7 @@ func (w *World) putContainers(ctx context.Context, writer *repository.Writer, ma
 	if err != nil {
 		return err
 	}
-	var packed bytes.Buffer
-	if err := archive.WriteTar(&packed, []archive.File{{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600}}); err != nil {
-		return err
-	}
-	stored, err := writer.Put(ctx, state.ContainersObject, &packed, nil)
-	manifest.Stored = append(manifest.Stored, stored)
-	return err
+	return putFiles(ctx, writer, manifest, state.ContainersObject, archive.File{Name: state.ContainersFile, Data: append(text, '\n'), Mode: 0o600})
 }
 
 // definitions returns those of one node's containers, nil where its engine does not answer.

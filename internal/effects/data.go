@@ -74,13 +74,7 @@ func (w *World) putData(ctx context.Context, writer *repository.Writer, manifest
 	if err != nil {
 		return err
 	}
-	var packed bytes.Buffer
-	if err := archive.WriteTar(&packed, []archive.File{{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600}}); err != nil {
-		return err
-	}
-	stored, err := writer.Put(ctx, state.DataObject, &packed, nil)
-	manifest.Stored = append(manifest.Stored, stored)
-	return err
+	return putFiles(ctx, writer, manifest, state.DataObject, archive.File{Name: state.DataFile, Data: append(text, '\n'), Mode: 0o600})
 }
 
 // begun is a writer for a backup, with what was stored ahead of it.
@@ -100,5 +94,16 @@ func occupied(err error) error {
 	if errors.Is(err, repoerr.ErrRetained) {
 		return &ports.OccupiedError{Err: err}
 	}
+	return err
+}
+
+// putFiles stores files as one archive of a backup, and adds the archive to the manifest.
+func putFiles(ctx context.Context, writer *repository.Writer, manifest *state.Backup, object string, files ...archive.File) error {
+	var packed bytes.Buffer
+	if err := archive.WriteTar(&packed, files); err != nil {
+		return err
+	}
+	stored, err := writer.Put(ctx, object, &packed, nil)
+	manifest.Stored = append(manifest.Stored, stored)
 	return err
 }

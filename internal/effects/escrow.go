@@ -25,14 +25,7 @@ func (w *World) putKey(ctx context.Context, writer *repository.Writer, manifest 
 }
 
 func storeKey(ctx context.Context, writer *repository.Writer, manifest *state.Backup, key []byte) error {
-	var packed bytes.Buffer
-	err := archive.WriteTar(&packed, []archive.File{{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600}})
-	if err != nil {
-		return err
-	}
-	stored, err := writer.Put(ctx, state.EscrowObject, &packed, nil)
-	manifest.Stored = append(manifest.Stored, stored)
-	return err
+	return putFiles(ctx, writer, manifest, state.EscrowObject, archive.File{Name: escrowName, Data: append(bytes.TrimSpace(key), '\n'), Mode: 0o600})
 }
 
 // keyOf gives the unlock key of the backup's time: the configured one where it is

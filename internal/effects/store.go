@@ -349,14 +349,9 @@ func (w *World) put(ctx context.Context, repo *repository.Repository, c privateC
 		return state.Backup{}, err
 	}
 	manifest.Stored = append(manifest.Stored, stored)
-	var config bytes.Buffer
-	if err := archive.WriteTar(&config, w.configFiles(key)); err != nil {
+	if err := putFiles(ctx, writer, &manifest, "config.tar", w.configFiles(key)...); err != nil {
 		return state.Backup{}, err
 	}
-	if stored, err = writer.Put(ctx, "config.tar", &config, nil); err != nil {
-		return state.Backup{}, err
-	}
-	manifest.Stored = append(manifest.Stored, stored)
 	if err := w.putData(ctx, writer, &manifest, data); err != nil {
 		return state.Backup{}, err
 	}
