@@ -61,20 +61,14 @@ func opens(ctx context.Context, repo *repository.Repository, b state.Backup, ide
 	if err != nil {
 		return done, err
 	}
-	report, err := openRaft(ctx, repo, b, unlockKey, nil)
+	report, err := openObjects(ctx, repo, b, b.Stored, unlockKey, nil)
 	if err != nil {
 		return done, err
 	}
 	return Checked{Level: LevelRaft, Report: report}, sameAsManifest(report, b)
 }
 
-// openRaft opens all of a backup on a private copy and proves its raft log; also, where
-// it is given, reads the proved directory further while it is there.
-func openRaft(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, also func(dir string) error) (state.RaftReport, error) {
-	return openObjects(ctx, repo, b, b.Stored, unlockKey, also)
-}
-
-// openSwarm is openRaft of the swarm's archive alone: it proves nothing of the others,
+// openSwarm is openObjects of the swarm's archive alone: it proves nothing of the others,
 // which hold the applications' data and may take hours to read.
 func openSwarm(ctx context.Context, repo *repository.Repository, b state.Backup, unlockKey []byte, also func(dir string) error) (state.RaftReport, error) {
 	swarm := slices.DeleteFunc(slices.Clone(b.Stored), func(o state.StoredObject) bool { return !isSwarm(o.Name) })
@@ -83,6 +77,8 @@ func openSwarm(ctx context.Context, repo *repository.Repository, b state.Backup,
 
 func isSwarm(object string) bool { return strings.HasPrefix(object, "swarm.tar") }
 
+// openObjects opens objects of a backup on a private copy and proves its raft log; also, where
+// it is given, reads the proved directory further while it is there.
 func openObjects(ctx context.Context, repo *repository.Repository, b state.Backup, objects []state.StoredObject, unlockKey []byte, also func(dir string) error) (report state.RaftReport, err error) {
 	private, err := privatedir.New(ctx, "check")
 	if err != nil {
