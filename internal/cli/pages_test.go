@@ -204,6 +204,8 @@ func shellBlock(t *testing.T, at, text string, run bool) {
 				err = targets(words[1:])
 			case words[0] == "go":
 				err = goTest(words)
+			case words[0] == ".ci/run":
+				_, err = os.Stat(filepath.Join(repositoryRoot, words[0]))
 			case !run && i == 0 && !setUp[words[0]]:
 				err = fmt.Errorf("no test knows it; mark the block with the test that runs it")
 			}
