@@ -58,7 +58,7 @@ var volumeSpec = &blockSpec{
 
 var directorySpec = &blockSpec{
 	name: "directory", label: "the directory's name in this configuration", count: "any number", many: true,
-	doc:    "A directory that the backup contains beside the swarm's state. File systems that are mounted below it are left out, and the run names them. Subvolumes of btrfs are included, and come back as plain directories; the snapshots in `.snapshots` are left out. Don't name a mount point itself: requeen can read it, but can't put it back in place. Name a directory below it.",
+	doc:    "A directory that the backup contains beside the swarm's state. File systems that are mounted below it are left out, and the run names them. Subvolumes of btrfs are included, and come back as plain directories; the snapshots in `.snapshots` are left out.",
 	misuse: []string{"two directories with one label in a backup, or one path of a node twice", "a label that ends in .new, or has .part. in it"},
 	attrs: dataAttrs(attrSpec{name: "path", typ: "absolute path", required: true, doc: "The directory.",
 		misuse: []string{"a relative path, one with `..`, `/`, or a directory of the kernel, such as /proc", "the swarm directory of Docker, and what is in it or above it"}}),
