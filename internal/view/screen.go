@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/requeen/requeen/internal/words"
 )
 
 // Screen is where words go and what the place can show.
@@ -88,29 +91,40 @@ func (s Screen) hanging(indent, text string) {
 
 // labelled writes "label: text" with the text's further lines aligned below it.
 func (s Screen) labelled(indent, label, text string) {
-	pad := strings.Repeat(" ", utf8.RuneCountInString(label)+1)
-	for i, part := range wrapAroundCommands(text, s.Width-utf8.RuneCountInString(indent)-len(pad)) {
-		if i == 0 {
-			s.printf("%s%s %s\n", indent, s.paint(bold, label), part)
-			continue
+	pad := strings.Repeat(" ", utf8.RuneCountInString(painted.ReplaceAllString(label, ""))+1)
+	head := s.paint(bold, label) + " "
+	for i, part := range wrap(text, s.Width-utf8.RuneCountInString(indent)-len(pad)) {
+		if strings.HasPrefix(part, commandIndent) {
+			if head = ""; i == 0 {
+				s.printf("%s%s\n", indent, s.paint(bold, label))
+			}
 		}
-		s.printf("%s%s%s\n", indent, pad, part)
+		s.printf("%s%s%s\n", indent, head, part)
+		head = pad
 	}
 }
 
-// wrapAroundCommands is wrap, but a line that begins with "$ " stays whole, so that it can be copied.
-func wrapAroundCommands(text string, width int) []string {
-	before, rest, found := strings.Cut(text, "\n$ ")
-	if !found {
-		return wrap(text, width)
-	}
-	command, after, _ := strings.Cut(rest, "\n")
-	return append(append(wrap(before, width), command), wrapAroundCommands(strings.TrimSpace(after), width)...)
-}
+// commandIndent begins each line of wrap that is a command.
+const commandIndent = "  "
 
-// wrap breaks text at spaces into lines of at most width columns; a width of
-// less than 20 means that it isn't broken.
+// wrap is wrapWords, but gives each command a whole line, so that it can be pasted. Text that is not wrapped stays one
+// line for scripts, except for a command that is marked by "\n$ ".
 func wrap(text string, width int) []string {
+	before, rest, isMarked := strings.Cut(text, "\n$ ")
+	command, after, _ := strings.Cut(rest, "\n")
+	if !isMarked && width >= 20 {
+		before, command, after = words.CutCommand(text)
+	}
+	if command == "" {
+		return wrapWords(text, width)
+	}
+	all := slices.Concat(wrap(before, width), []string{commandIndent + command}, wrap(strings.TrimSpace(after), width))
+	return slices.DeleteFunc(all, func(line string) bool { return line == "" })
+}
+
+// wrapWords breaks text at spaces into lines of at most width columns; a width of
+// less than 20 means that it isn't broken.
+func wrapWords(text string, width int) []string {
 	if width < 20 || utf8.RuneCountInString(text) <= width {
 		return []string{text}
 	}

@@ -91,7 +91,8 @@ func TestStatusOfTheUnseen(t *testing.T) {
 func fits(t *testing.T, name, text string, width int) {
 	t.Helper()
 	for line := range strings.SplitSeq(text, "\n") {
-		if n := utf8.RuneCountInString(line); n > width {
+		isCommand := strings.Contains(line, "  requeen ") || strings.Contains(line, "  docker ")
+		if n := utf8.RuneCountInString(line); n > width && !isCommand {
 			t.Errorf("%s: a line has %d columns: %s", name, n, line)
 		}
 	}

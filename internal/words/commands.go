@@ -1,0 +1,31 @@
+package words
+
+import (
+	"regexp"
+	"strings"
+)
+
+const (
+	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|force-unlock|host|init|node|plan|show|status)\b)|(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route) )`
+	// arguments ends as early as it can. Punctuation belongs to it inside a word or quotes, and before a further program.
+	arguments = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
+)
+
+var (
+	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of its clause.
+	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) )(` + program + arguments + `(?:; ` + program + arguments + `)*)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	// sentenceWord shows that a clause only speaks of a command, as in "requeen plan shows how".
+	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
+)
+
+// CutCommand splits a message around the first command that it offers, without the punctuation after that.
+// It is for layout only. command is "" if there is none.
+func CutCommand(text string) (before, command, after string) {
+	for _, at := range offeredCommand.FindAllStringSubmatchIndex(text, -1) {
+		isForbidden := strings.HasSuffix(text[:at[0]], "n't ")
+		if command = text[at[2]:at[3]]; !isForbidden && !sentenceWord.MatchString(command) {
+			return strings.TrimSpace(text[:at[2]]), command, strings.TrimLeft(text[at[3]:], ".,;: \n")
+		}
+	}
+	return text, "", ""
+}
