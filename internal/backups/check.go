@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/state"
@@ -16,10 +17,7 @@ import (
 )
 
 func noRepository(open catalog.Catalog, name, flag string) error {
-	var names []string
-	for _, r := range open.Config.Repositories {
-		names = append(names, r.Name)
-	}
+	names := lists.Map(open.Config.Repositories, func(r schema.Repository) string { return r.Name })
 	return diag.Diagnostic{Severity: diag.Error, Summary: fmt.Sprintf("There is no repository %q", name),
 		Detail: "The configuration has: " + words.Choices(names) + ".", Remedy: "use one of them in " + flag}
 }

@@ -237,15 +237,7 @@ func (s *Commands) placesOf(ctx context.Context, opts GetOptions) (catalog.Catal
 }
 
 func holdsConfig(b state.Backup) bool {
-	if b.Problem != nil {
-		return false
-	}
-	for _, o := range b.Stored {
-		if strings.HasPrefix(o.Name, "config.tar") {
-			return true
-		}
-	}
-	return false
+	return b.Problem == nil && slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, "config.tar") })
 }
 
 // storedConfig reads the archive to its end, where its digest is compared.

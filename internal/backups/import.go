@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/privatedir"
 	"github.com/requeen/requeen/internal/raftdir"
@@ -206,13 +207,8 @@ func idOf(p effects.Proved, list []state.Backup) string {
 }
 
 // before are the backups that were taken earlier: those that came later say nothing of an old one.
-func before(list []state.Backup, at time.Time) (earlier []state.Backup) {
-	for _, b := range list {
-		if !b.TakenAt.After(at) {
-			earlier = append(earlier, b)
-		}
-	}
-	return earlier
+func before(list []state.Backup, at time.Time) []state.Backup {
+	return lists.Filter(list, func(b state.Backup) bool { return !b.TakenAt.After(at) })
 }
 
 // ofOtherSwarm refuses a backup of another swarm than the cluster's: one name stands for one swarm.

@@ -61,15 +61,8 @@ func (s *Commands) under(ctx context.Context, take func() (apply.Lock, error), d
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Release(context.WithoutCancel(ctx))) }()
-	call, cancel := context.WithCancel(ctx)
+	call, cancel := operation.WhileHeld(ctx, lock)
 	defer cancel()
-	go func() {
-		select {
-		case <-lock.Lost():
-			cancel()
-		case <-call.Done():
-		}
-	}()
 	if err := do(call); err != nil {
 		return errors.Join(err, lock.Check(ctx))
 	}

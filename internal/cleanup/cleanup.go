@@ -221,15 +221,8 @@ func (r remover) removed(line map[string]any, text string) error {
 
 // holdsAny tells whether a repository holds a backup on which a removal rests.
 func holdsAny(st *state.State, repository string, may []status.Aside) bool {
-	for _, r := range st.Repositories {
-		if r.Name != repository {
-			continue
-		}
-		for _, b := range r.Backups {
-			if slices.ContainsFunc(may, func(a status.Aside) bool { return a.Backup == b.ID }) {
-				return true
-			}
-		}
-	}
-	return false
+	r := st.Repository(repository)
+	return r != nil && slices.ContainsFunc(r.Backups, func(b state.Backup) bool {
+		return slices.ContainsFunc(may, func(a status.Aside) bool { return a.Backup == b.ID })
+	})
 }

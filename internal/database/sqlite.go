@@ -54,11 +54,6 @@ func MayBeSQLite(name string) (file string, ok bool) {
 // IsSQLite reports whether a file that begins with head is a SQLite database. head needs only the header's 15 bytes.
 func IsSQLite(head []byte) bool { return bytes.HasPrefix(head, []byte(SQLiteHeader)) }
 
-// SQLiteFiles returns a database's file, and all that SQLite may keep beside it.
-func SQLiteFiles(file string) []string {
-	return []string{file, file + "-wal", file + "-shm", file + "-journal"}
-}
-
 // SQLitePart reports whether a file is a SQLite database, or a log of one that may hold changes. suffix is what a
 // log's name has after that of its database.
 func SQLitePart(name string, head []byte) (suffix string, is bool) {

@@ -177,7 +177,7 @@ func (s *Mover) AbandonMove(ctx context.Context, isForced bool) (bool, error) {
 		if err := GoBack(ctx, c, now); err != nil {
 			return err
 		}
-		if due := schedulesOf(c.before.Config()); m.IsDecided() && len(due) > 0 {
+		if due := operation.SchedulesOf(c.before.Config()); m.IsDecided() && len(due) > 0 {
 			_, failure := c.before.PutSchedules(ctx, due)
 			c.trouble = errors.Join(c.trouble, failure)
 		}

@@ -20,7 +20,6 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/document"
-	"github.com/requeen/requeen/schema"
 )
 
 // finish makes the first backup and the schedules of the new side, and says what is left to the user.
@@ -37,7 +36,7 @@ func (c *cutOver) finish(ctx context.Context, m *state.Move, digest string) erro
 	if err == nil {
 		err = s.FirstBackups(ctx, operation.ApplyOptions{}, following)
 	}
-	if due := schedulesOf(s.Config()); len(due) > 0 && !operation.IsInterruption(err) {
+	if due := operation.SchedulesOf(s.Config()); len(due) > 0 && !operation.IsInterruption(err) {
 		err = s.LaterSchedules(ctx, following, due, err)
 	}
 	text, left := c.outcome(m, s)
@@ -72,15 +71,6 @@ func (c *cutOver) comparisons(m *state.Move) []document.Comparison {
 		moved.Containers = append(moved.Containers, document.ComparedContainer{Source: state.ContainerID(o.Name, o.Node), Node: cmp.Or(m.Successors()[o.Node], o.Node)})
 	}
 	return []document.Comparison{moved}
-}
-
-func schedulesOf(cfg *schema.Config) (list []plan.LaterSchedule) {
-	for _, b := range cfg.Backups {
-		if b.Schedule != nil {
-			list = append(list, plan.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
-		}
-	}
-	return list
 }
 
 // dropCopies removes the copies that no restore has taken.

@@ -69,15 +69,8 @@ func (s *Mover) inMove(ctx context.Context, p *plan.Plan, work func(context.Cont
 		return withCause("The move's lock can't be had", err, "wait until the other run has ended")
 	}
 	defer func() { _ = lock.Release(context.WithoutCancel(ctx)) }() // it becomes stale by itself
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := operation.WhileHeld(ctx, lock)
 	defer cancel()
-	go func() {
-		select {
-		case <-lock.Lost():
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
 	if _, err := record.Observe(ctx); err != nil || record.Seen().Swarm == nil {
 		return cmp.Or(err, apply.ErrNoManager)
 	}

@@ -11,10 +11,12 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
 )
 
 // unwanted is what can be given up, and why the rest can't.
@@ -174,10 +176,7 @@ func (s *Session) giveUpOnHosts(ctx context.Context, left []cluster.LeftRecovery
 		return err
 	}
 	world := effects.New(s.Effects())
-	var repositories []string
-	for _, r := range s.cfg.Repositories {
-		repositories = append(repositories, r.Name)
-	}
+	repositories := lists.Map(s.cfg.Repositories, func(r schema.Repository) string { return r.Name })
 	token, release, err := s.LockAll(ctx, world, st, "abandon", repositories, func(name string, err error) bool {
 		fmt.Fprintf(s.Err, "Continuing without the lock of repository %q: %v\n", name, err)
 		return true

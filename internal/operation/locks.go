@@ -168,3 +168,16 @@ func unseenPlaces(list []error) string {
 	}
 	return strings.Join(told, " ")
 }
+
+// WhileHeld returns a context that ends when a lock is lost.
+func WhileHeld(ctx context.Context, lock apply.Lock) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		select {
+		case <-lock.Lost():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
+	return ctx, cancel
+}

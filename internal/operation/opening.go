@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/repository"
 	"github.com/requeen/requeen/internal/repository/encryption"
@@ -47,12 +48,7 @@ func backupIn(st *state.State, at backupAt) *state.Backup {
 	if r == nil {
 		return nil
 	}
-	for i := range r.Backups {
-		if r.Backups[i].ID == at.id {
-			return &r.Backups[i]
-		}
-	}
-	return nil
+	return lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == at.id })
 }
 
 // opens opens the backup that a plan restores, where that was not tried yet and

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply/asked"
 	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -132,10 +133,7 @@ func nodeAddress(target string) string {
 
 // Targets are what -target can name.
 func Targets(cfg *schema.Config) []string {
-	var list []string
-	for _, b := range cfg.Backups {
-		list = append(list, plan.TargetBackup+b.Name)
-	}
+	list := lists.Map(cfg.Backups, func(b schema.Backup) string { return plan.TargetBackup + b.Name })
 	for _, n := range cfg.Nodes {
 		list = append(list, n.Name)
 	}

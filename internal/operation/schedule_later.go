@@ -14,6 +14,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
+	"github.com/requeen/requeen/schema"
 )
 
 // isBack reports whether a run has done the steps that bring the swarm and its data back. It may have failed
@@ -155,4 +156,14 @@ func unscheduled(recovery *plan.Plan, missing []string, cause, earlier error) di
 	}
 	return diag.Diagnostic{Severity: diag.Error, Code: code, Summary: back + ", but " + lack,
 		Detail: strings.TrimSpace(strings.Join(slices.Compact(details), " ")), Remedy: strings.Trim(remedy, " .")}
+}
+
+// SchedulesOf returns all declared schedules.
+func SchedulesOf(cfg *schema.Config) (list []plan.LaterSchedule) {
+	for _, b := range cfg.Backups {
+		if b.Schedule != nil {
+			list = append(list, plan.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
+		}
+	}
+	return list
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/wait"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/plan"
@@ -27,12 +28,7 @@ func (s *Session) Pause(ctx context.Context, pause time.Duration) error {
 	}
 	ctx, stop := terminal.Interruptible(ctx)
 	defer stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(pause):
-		return nil
-	}
+	return wait.Sleep(ctx, pause)
 }
 
 // WaitError is a reason that passes by itself.

@@ -95,15 +95,11 @@ func (s *Runner) planForNewNodes(ctx context.Context) (*plan.Plan, error) {
 	if err := s.Open(); err != nil {
 		return nil, err
 	}
-	var schedules []plan.LaterSchedule
-	for _, b := range s.Config().Backups {
-		if b.Schedule == nil {
-			continue
-		}
-		if _, err := s.Content(b.Name); err != nil {
+	schedules := operation.SchedulesOf(s.Config())
+	for _, due := range schedules {
+		if _, err := s.Content(due.Backup); err != nil {
 			return nil, err
 		}
-		schedules = append(schedules, plan.LaterSchedule{Backup: b.Name, Node: b.Schedule.On})
 	}
 	if len(schedules) == 0 {
 		return nil, nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -142,11 +143,11 @@ func (s Selector) Select(wants ...Want) Choice {
 	var c Choice
 	var answers []*Candidate
 	for _, branch := range s.branches {
-		answers = appendNew(answers, s.best(s.on(branch), wants))
+		answers = lists.AppendNew(answers, s.best(s.on(branch), wants))
 	}
 	isAgreed := len(answers) == 1
 	if s.live != nil {
-		answers = appendNew([]*Candidate{s.best(s.on(s.live), wants)}, answers...)
+		answers = lists.AppendNew([]*Candidate{s.best(s.on(s.live), wants)}, answers...)
 	}
 	if liveDecides := s.live != nil && !isAgreed; liveDecides || len(answers) == 1 {
 		c.Latest = answers[0]
@@ -180,15 +181,6 @@ func (s Selector) Likeliest(wants ...Want) *Candidate {
 		return s.best(s.on(s.live), wants)
 	}
 	return s.best(s.on(s.branches[0]), wants)
-}
-
-func appendNew(list []*Candidate, more ...*Candidate) []*Candidate {
-	for _, c := range more {
-		if !slices.Contains(list, c) {
-			list = append(list, c)
-		}
-	}
-	return list
 }
 
 // WithPartial returns the selector for single sources, which may come from a backup of some applications.
