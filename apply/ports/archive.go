@@ -55,6 +55,8 @@ type StoreRequest struct {
 	ToolVersion   string
 	Data          []StoredData       // read before the stop, and stored under the same ID
 	Nodes         []state.BackupNode // the declared ones that are in the swarm
+	// Services are those of the swarm.
+	Services []state.Application
 	// Containers are those outside the swarm whose definitions are stored.
 	Containers []state.BackupContainer
 	// Excluded are the bind mounts that are left out on purpose.

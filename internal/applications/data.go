@@ -94,7 +94,7 @@ func isPerTask(m state.DataMount) bool {
 	return strings.Contains(m.Source, ".Task.ID") || strings.Contains(m.Source, ".Task.Name")
 }
 
-// isOfOneTask is isPerTask for the mount of a container.
+// isOfOneTask is isPerTask for the mount of a container. That includes an ended task's mount which its service no longer has.
 func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
 	a := f.services[c.Service]
 	if a == nil {
@@ -105,7 +105,7 @@ func (f *finder) isOfOneTask(c *state.LocalContainer, m state.DataMount) bool {
 			return isPerTask(o) == perTask && state.SourceMatches(o.Source, m.Source)
 		})
 	}
-	return matches(true) && !matches(false)
+	return (matches(true) || !c.Running) && !matches(false)
 }
 
 func (n *Node) dataRoot() string {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/catalog"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
@@ -61,8 +62,12 @@ func (s *Commands) ShowRows(ctx context.Context, opts FindOptions) error {
 		screen.TableHistory(h)
 	}
 	for i, h := range shown {
-		isLastOfSource := !slices.ContainsFunc(shown[i+1:], func(o *view.TableHistory) bool { return o.Source == h.Source })
-		if before, _, _ := h.Loss(); before != nil && isLastOfSource {
+		before, _, _ := h.Loss()
+		hasSameCommand := func(o *view.TableHistory) bool {
+			other, _, _ := o.Loss()
+			return o.Source == h.Source && other != nil && other.Last == before.Last
+		}
+		if before != nil && !slices.ContainsFunc(shown[i+1:], hasSameCommand) {
 			screen.RestoreBeforeLoss(h, lists.Find(backups, func(b searchedBackup) bool { return b.ID == before.Last }).Backup, s.Chdir, operation.AsOfFlag(s.AsOf))
 		}
 	}
@@ -93,15 +98,18 @@ func (r *rowSearch) addDatabase(backup string, d *state.BackupData, c *state.Con
 		}
 		last := &h.Spans[len(h.Spans)-1]
 		t, isGone := find(last.Mark)
+		isDrop := func(o verdict.Drop) bool { return o.Was.Mark == t.Mark }
+		isRenamed := isGone && last.Rows > 0 && !last.Transient && !database.Named(c.Kind).IsCache && !slices.ContainsFunc(verdict.Drops(h.Database, *c), isDrop)
+		h.Database, h.HasAlarm = *c, d.HasLostRows() && (h.HasAlarm || slices.Contains(d.LostTables, t.Mark))
 		if isKnown[t.Mark] = true; t == last.Table {
 			last.Last, last.Backups = backup, last.Backups+1
 		} else {
-			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, First: backup, Last: backup, Backups: 1})
+			h.Spans = append(h.Spans, view.RowSpan{Table: t, IsGone: isGone, IsRenamed: isRenamed, First: backup, Last: backup, Backups: 1})
 		}
 	}
 	for _, t := range c.Tables {
 		if !isKnown[t.Mark] && namesTable(r.opts.Text, t.Name) {
-			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: state.Contents{Kind: c.Kind, Name: c.Name},
+			r.tables = append(r.tables, &view.TableHistory{Source: source, Database: *c,
 				Spans: []view.RowSpan{{Table: t, First: backup, Last: backup, Backups: 1}}})
 		}
 	}
@@ -121,8 +129,10 @@ func (r *rowSearch) sorted() []*view.TableHistory {
 		if before != nil {
 			losses[h] = *before
 		}
-		isLacking := before != nil && !isBack && verdict.RowsLeftOf(after.Table, before.Table)*2 < before.Rows
-		return r.opts.Text != "" || isLacking && !before.Transient
+		alone := func(s *view.RowSpan) state.Contents {
+			return state.NewContents(h.Database.Kind, h.Database.Name, []state.Table{s.Table})
+		}
+		return r.opts.Text != "" || before != nil && !isBack && len(verdict.Drops(alone(before), alone(after))) > 0
 	})
 	slices.SortStableFunc(list, func(a, b *view.TableHistory) int {
 		return cmp.Or(cmp.Compare(losses[a].Last, losses[b].Last), cmp.Compare(losses[a].Rows, losses[b].Rows))

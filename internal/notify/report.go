@@ -49,7 +49,7 @@ func (s *Notifier) runReport(e hookEvent) (r verdict.Night) {
 	}
 	r.Flaws = append(r.Flaws, s.damageFlaws(e.Backup, e.Event == eventSucceeded && r.IsWhole())...)
 	if newest == nil {
-		newest = &s.Fresh
+		newest, r.IsSkipped = &s.Fresh, true
 	}
 	r.Flaws = append(r.Flaws, s.untriedDrill(newest)...)
 	if s.Seen() != nil && s.Seen().Swarm != nil && !s.plannedHealthy {

@@ -133,13 +133,15 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 	if len(blocks) == 0 {
 		return
 	}
-	v := s.verdictAfter(ctx, result)
+	s.verdictAfter(ctx, result) // which may observe anew
+	s.nameReportedTables(ctx, s.inventoried, result.Backups)
+	v := s.verdictWith(result.Backups, result.LeftOut)
 	switch {
 	case s.JSON || p.Recovery != nil:
 	case !v.Cluster.Usable(): // the backups alone know no undeclared node
 		s.Printf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
 	default:
-		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(v.Flaws, func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }))
+		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(slices.Concat(v.Flaws, v.NewChanges()), func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }))
 	}
 }
 
@@ -150,12 +152,8 @@ func (s *Session) showAccepted(opts ApplyOptions) {
 	}
 	approval := apply.Approval{Codes: opts.Approve}
 	for _, f := range s.verdictWith(nil, nil).Flaws {
-		switch {
-		case f.Kind != verdict.Suspect:
-		case approval.Accepts(f.Sources[0]):
+		if f.Kind == verdict.Suspect && approval.Accepts(f.Sources[0]) {
 			s.Printf("Accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
-		default:
-			s.Printf("Not accepted (%s): %s.\n", diag.DataShrunk, f.Reason())
 		}
 	}
 }
@@ -179,6 +177,7 @@ func (s *Session) JudgeWith(ctx context.Context, t status.Thresholds, sizes *Rep
 		return nil, err
 	}
 	sizes.update(st, now)
+	s.nameReportedTables(ctx, st, nil)
 	in := status.Input{Config: s.cfg, State: st, Now: s.Now().UTC(), ToolVersion: s.Version, Thresholds: t, Here: s.here(st)}
 	for _, c := range runs {
 		in.Unfinished = append(in.Unfinished, status.Run{Digest: c.Digest, Dir: c.Dir, BeganAt: c.BeganAt, Running: c.Running, Replaced: c.replaced() && !c.Plan.Stands(st)})

@@ -2,6 +2,7 @@ package source
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -55,8 +56,8 @@ func (r *Reader) storeImage(ctx context.Context, req ports.DataRequest, progress
 	if out.Object, found, err = repo.FindImage(ctx, d); found || err != nil {
 		return out, err
 	}
-	if there.ID == "" {
-		return out, imageGone(*d)
+	if there, err = r.currentImage(ctx, d, there); err != nil {
+		return out, err
 	}
 	err = r.MovesImage(ctx, d.Node, moved.Load, func(ctx context.Context, c *engine.Client) error {
 		saved, err := c.SaveImage(ctx, d.Image.ID)
@@ -101,8 +102,20 @@ func (r *Reader) imageStore(ctx context.Context, c *engine.Client, node string) 
 	return store, err
 }
 
-func imageGone(d state.BackupData) error {
-	return fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID))
+// currentImage returns the planned image. If a deployment has removed that since, d becomes the one that has its tag now.
+func (r *Reader) currentImage(ctx context.Context, d *state.BackupData, planned engine.Image) (there engine.Image, err error) {
+	if planned.ID != "" {
+		return planned, nil
+	}
+	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) (err error) {
+		there, err = c.Image(ctx, d.Image.Reference)
+		return err
+	})
+	if there.ID == "" {
+		return there, cmp.Or(err, fmt.Errorf("%s: the engine no longer has the image %s (%s)", d.Node, d.Image.Reference, state.ShortDigest(d.Image.ID)))
+	}
+	d.Image.ID, d.Image.Platform = there.ID, there.Platform
+	return there, err
 }
 
 // MovesImage is onEngine for a transfer, which lasts as long as moved changes.

@@ -88,8 +88,8 @@ func (imageKind) add(ctx context.Context, b *batch, it *item) error {
 		it.folder.Snapshot, it.folder.From, it.folder.Holds, d.Stream = held.ID, held.Folder, restic.StreamName, true
 		return nil
 	}
-	if there.ID == "" {
-		return imageGone(*d)
+	if there, err = b.currentImage(ctx, d, there); err != nil {
+		return err
 	}
 	it.req.Source, it.newImage = *d, &there
 	return nil

@@ -151,7 +151,9 @@ type Backup struct {
 	Containers []BackupContainer `json:"containers,omitempty"`
 	// Excluded are the bind mounts that it leaves out on purpose.
 	Excluded []ExcludedPath `json:"excluded,omitempty"`
-	// Changes are the losses of the last 30 days that may be on purpose.
+	// Applications are the stacks and single services, each with the name of one of its images. A backup without found data has none.
+	Applications map[string]string `json:"applications,omitempty"`
+	// Changes are the recent losses that may be on purpose.
 	Changes []DataChange `json:"changes,omitempty"`
 	// Gaps are the recent times without a backup of its block. Each may be a jump of the clock.
 	Gaps []Gap `json:"gaps,omitempty"`

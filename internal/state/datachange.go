@@ -10,16 +10,24 @@ const (
 	SourceAbandoned = "abandoned"
 	SourceRenewed   = "renewed"
 	FilesRewritten  = "rewritten"
+	SourceShrunk    = "shrunk"
+	RowsPurged      = "purged"
+	RowsUncounted   = "uncounted"
 )
 
 // DataChange is a loss that may well be on purpose. It is reported once, and is no alarm.
 type DataChange struct {
-	// Kind is abandoned (its users are gone), renewed (an empty source has taken its place) or rewritten (most of its old files).
+	// Kind is abandoned (its users are gone), renewed (an empty source has taken its place), rewritten (most of its old files),
+	// shrunk (by most of its bytes), purged (of most rows of a table) or uncounted (its rows can no longer be counted).
 	Kind        string    `json:"kind"`
-	Source      string    `json:"source"`                // such as volume.wiki_data
+	Source      string    `json:"source"`                // such as volume.wiki_data, or application.proxy for one without data
 	Application string    `json:"application,omitempty"` // of a found source
-	Before      string    `json:"before"`                // the ID of the backup that has the earlier data
+	Before      string    `json:"before"`                // the ID of the backup that has the earlier data; empty after 30 days
 	At          time.Time `json:"at"`                    // of the first backup after the change
+	Part        string    `json:"part,omitempty"`        // the mark of a table, or the ID of an application's path in a shared directory
+	Text        string    `json:"text,omitempty"`        // the predicate of a sentence about the source
+	Left        int64     `json:"left,omitempty"`        // the rows or bytes after a drop
+	SeenAt      time.Time `json:"seen_at,omitzero"`      // when a drop last occurred
 }
 
 // RetainedUntil returns the time until which the backup from before stays.

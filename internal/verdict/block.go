@@ -175,7 +175,7 @@ func (j *judge) homeless(n *cluster.Need) {
 		})
 		remedy := diag.Remedy(diag.DatabaseHomeless)
 		if last != nil {
-			remedy = "It had a volume before. Mount that again. If that is gone: requeen apply -restore=latest -only=" + words.Argument(state.DatabasePart+"."+db.Name)
+			remedy = "It had a volume before. Mount that again. If that is gone: " + j.restoreCommand(last.ID, state.DatabasePart+"."+db.Name)
 		}
 		j.holds(names, "", last)
 		j.flaws = append(j.flaws, Flaw{Kind: Homeless, State: NotProtected, Applications: names, Block: n.Block.Name, Code: diag.DatabaseHomeless, Sources: []string{db.Words()},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/lists"
@@ -47,9 +48,9 @@ type Flaw struct {
 	IsNotice bool
 	// Because is the part of the observation that the reason repeats.
 	Because cluster.Cause
-	// Remaining is the size of a suspect copy.
-	Remaining int64
 
+	lastGood  time.Time // of a loss: when the copy from before was read
+	keySuffix string    // of a further loss in one source
 	// cause is a clause, which may have sourcesMark.
 	cause, remedy string
 }
@@ -93,7 +94,7 @@ func (f Flaw) Keys() []string {
 	if len(f.Sources) == 0 {
 		return []string{string(f.Kind) + " " + f.Code + " " + f.Node}
 	}
-	return lists.Map(f.Sources, func(source string) string { return string(f.Kind) + " " + source })
+	return lists.Map(f.Sources, func(source string) string { return string(f.Kind) + " " + source + f.keySuffix })
 }
 
 // merged returns one flaw for all with the same cause, the gravest first.

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,28 +19,20 @@ const (
 	mostFlaws    = 3
 )
 
-// Message returns the title and the lines of a night's message. The title has the applications and the cause.
+// Message returns the title and the lines of a night's message. All news comes first, and then a few known flaws.
 func (n News) Message() (title string, lines []string) {
-	for i, f := range n.Flaws[:min(len(n.Flaws), mostFlaws)] {
-		text := wholeSentences(f.Text(), f)
-		if i == 0 {
-			if title, text = splitSentence(text); len(title) > longestTitle {
-				title, text = headline(f), wholeSentences(f.Text(), f)
+	add := func(flaws []Flaw) {
+		for _, f := range flaws {
+			text := wholeSentences(f.Text(), f)
+			if title == "" {
+				if title, text = splitSentence(text); len(title) > longestTitle {
+					title, text = headline(f), wholeSentences(f.Text(), f)
+				}
 			}
+			lines = append(lines, text, n.lastGood(f), remedyLine(f.Remedy()))
 		}
-		lines = append(lines, text, n.lastGood(f), remedyLine(f.Remedy()))
 	}
-	if more := len(n.Flaws) - mostFlaws; more > 0 {
-		var names []string
-		for _, f := range n.Flaws[mostFlaws:] {
-			names = lists.AppendNew(names, f.Applications...)
-		}
-		text := "And " + words.Count(more, "more trouble", "more troubles")
-		if len(names) > 0 {
-			text += ", of " + words.Few(names, 2*mostNamed)
-		}
-		lines = append(lines, text+": requeen status")
-	}
+	add(n.Flaws[:n.fresh])
 	for _, w := range n.Warnings {
 		if title == "" {
 			title, w.Text = splitSentence(w.Text)
@@ -48,11 +41,27 @@ func (n News) Message() (title string, lines []string) {
 	}
 	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
-	for _, text := range ended[:min(len(ended), mostFlaws)] {
+	for _, text := range ended {
 		lasts := damage != nil && slices.ContainsFunc(n.Ended, func(t Trouble) bool { return t.Text == text && t.isDamage })
 		if first, _ := splitSentence(text); len(first) <= longestLine && !lasts {
-			lines = append(lines, "Over now: "+words.Sentence(first))
+			lines = append(lines, "Solved: "+words.Sentence(first))
 		}
+	}
+	if title == "" && len(n.Flaws) > 0 && len(n.protectedAgain()) > 0 {
+		title = n.goodTitle() + ", but other troubles remain"
+	}
+	shown := max(n.fresh, min(len(n.Flaws), mostFlaws))
+	add(n.Flaws[n.fresh:shown])
+	if more := len(n.Flaws) - shown; more > 0 {
+		var names []string
+		for _, f := range n.Flaws[shown:] {
+			names = lists.AppendNew(names, f.Applications...)
+		}
+		text := "And " + words.Count(more, "earlier trouble", "earlier troubles")
+		if len(names) > 0 {
+			text += ", of " + words.Few(names, 2*mostNamed)
+		}
+		lines = append(lines, text+": requeen status")
 	}
 	if title == "" {
 		if title = n.goodTitle(); damage != nil {
@@ -83,7 +92,7 @@ func (n News) goodTitle() string {
 
 // lastGood returns the line on the last good backup of a flaw's applications.
 func (n News) lastGood(f Flaw) string {
-	at := n.Report.AsOf(f.Applications)
+	at := cmp.Or(f.lastGood, n.Report.AsOf(f.Applications))
 	switch {
 	case f.State == "":
 		return ""

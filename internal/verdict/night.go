@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -19,7 +20,9 @@ type Night struct {
 	Warnings []state.Problem
 	// Unjudged reports that the run has made no backup. It does not know then whether earlier flaws have ended.
 	Unjudged bool
-	Now      time.Time
+	// IsSkipped reports that the run found a fresh backup. Suspect data may have been restored since, so they cause no message.
+	IsSkipped bool
+	Now       time.Time
 }
 
 // Other returns a flaw of no application. name stays the same from night to night.
@@ -57,7 +60,6 @@ type Trouble struct {
 	Applications []string  `json:"applications,omitempty"`
 	Since        time.Time `json:"since"`
 	ReportedAt   time.Time `json:"reported_at"`
-	Remaining    int64     `json:"remaining,omitempty"` // see Flaw
 	isDamage     bool      // of an ended trouble: its key is of NewDamage
 }
 
@@ -68,10 +70,10 @@ const (
 	longestSilence  = 13*24*time.Hour + shortestSilence
 )
 
-// isDue reports whether a flaw that was reported is to be repeated. A suspect copy that has halved again is news.
-func (t Trouble) isDue(f Flaw, now time.Time) bool {
+// isDue reports whether a flaw that was reported is to be repeated.
+func (t Trouble) isDue(now time.Time) bool {
 	silence := min(t.ReportedAt.Sub(t.Since)+shortestSilence, longestSilence)
-	return now.Sub(t.ReportedAt) >= silence || now.Before(t.ReportedAt) || f.Remaining*2 < t.Remaining
+	return now.Sub(t.ReportedAt) >= silence || now.Before(t.ReportedAt)
 }
 
 // News is what a night has to say.
@@ -82,6 +84,7 @@ type News struct {
 	Ended []Trouble
 	// After is the history for the next run, once the message has arrived.
 	After History
+	fresh int // how many of the flaws nobody has heard of
 }
 
 // News compares a night with the history of its block. The flaws that are new come first in it.
@@ -103,12 +106,10 @@ func (n Night) News(before History) News {
 		}
 		isNew := false
 		for _, key := range f.Keys() {
-			t, wasReported := before.Troubles[key]
-			if !wasReported {
-				t.Since, isNew = n.Now, true
-			}
-			out.IsDue = out.IsDue || !wasReported || t.isDue(f, n.Now)
-			t.Text, t.Applications = f.Text(), f.Applications
+			t := before.Troubles[key]
+			isNew = isNew || t.ReportedAt.IsZero()
+			out.IsDue = out.IsDue || t.isDue(n.Now) && (f.Kind != Suspect || !n.IsSkipped)
+			t.Text, t.Applications, t.Since = f.Reason(), f.Applications, cmp.Or(t.Since, n.Now)
 			out.After.Troubles[key] = t
 		}
 		if isNew {
@@ -117,7 +118,7 @@ func (n Night) News(before History) News {
 			known = append(known, f)
 		}
 	}
-	out.Flaws = append(fresh, known...)
+	out.Flaws, out.fresh = append(fresh, known...), len(fresh)
 	for _, key := range slices.Sorted(maps.Keys(before.Troubles)) {
 		switch _, lasts := out.After.Troubles[key]; {
 		case lasts:
@@ -133,7 +134,6 @@ func (n Night) News(before History) News {
 		out.Ended = append(out.Ended, Trouble{Text: "the trouble of the last run", Applications: out.After.Applications})
 	}
 	out.Warnings = lists.Filter(n.Warnings, func(w state.Problem) bool { return !slices.Contains(before.Warned, w.Text) })
-	out.Warnings = out.Warnings[:min(len(out.Warnings), mostFlaws)] // the next night has the rest
 	out.After.Warned = slices.Concat(before.Warned, lists.Map(out.Warnings, func(w state.Problem) string { return w.Text }))
 	if out.IsDue = out.IsDue || len(out.Ended)+len(out.Warnings) > 0; out.IsDue {
 		out.markReported()
@@ -145,7 +145,7 @@ func (n News) markReported() {
 	for _, f := range n.Flaws {
 		for _, key := range f.Keys() {
 			t := n.After.Troubles[key]
-			t.ReportedAt, t.Remaining = n.Now, f.Remaining
+			t.ReportedAt = n.Now
 			n.After.Troubles[key] = t
 		}
 	}
@@ -157,7 +157,7 @@ func (n News) Undelivered(before History) History {
 	h := n.After
 	h.Troubles, h.Trouble, h.Warned = maps.Clone(h.Troubles), before.Trouble, before.Warned
 	for key, t := range h.Troubles {
-		t.ReportedAt = time.Time{}
+		t.ReportedAt = before.Troubles[key].ReportedAt
 		h.Troubles[key] = t
 	}
 	for key, t := range before.Troubles {

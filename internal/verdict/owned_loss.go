@@ -31,16 +31,17 @@ func sizeOf(d *state.BackupData, paths []state.OwnedPath) (sum state.Lasting) {
 	return sum
 }
 
-// lostFiles describes the files or bytes that a copy has lost since a good one, and is empty where that is no alarm.
-// Each owned path is judged on its own and marked, unless the rest is lost too. isCounted reports that rows were compared.
-func lostFiles(d *state.BackupData, good, reported *state.BackupData, isCounted bool) (text string) {
+// lostFiles describes the files or bytes that a copy has lost since a good one, and is empty without a loss.
+// Each owned path is judged on its own and marked, unless the rest is lost too.
+func lostFiles(d *state.BackupData, good, reported *state.BackupData, alarmsOnly bool) (text string) {
+	isCounted := len(good.Contents) > 0 && !slices.ContainsFunc(good.Contents, func(was state.Contents) bool { return d.ContentsLike(was) == nil || d.ContentsLike(was).Inexact })
 	judge := func(dir string, was, now state.Lasting, isReported bool) string {
 		// A database shrinks when it is compacted. Its size matters only where other files may have been lost.
 		isOnlyDatabase := slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Directory != "" && state.Below(db.Directory, dir) == "." })
 		if isJudgedByRows := isCounted && (isOnlyDatabase || now.Files >= was.Files); isJudgedByRows && !isReported {
 			return ""
 		}
-		return lossWords(was, now, isReported)
+		return lossWords(was, now, isReported, alarmsOnly)
 	}
 	hasSameRule := good.Lasting != nil && d.Lasting != nil && good.Lasting.Rule == d.Lasting.Rule
 	compared := lists.Filter(d.Owned, func(o state.OwnedPath) bool { return hasSameRule && o.Lasting != nil && ownedAt(good, o.Path) != nil })

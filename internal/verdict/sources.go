@@ -138,8 +138,24 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		f.State, f.Block, f.Node = AtRisk, n.Block.Name, d.Node
 		j.flaws = append(j.flaws, f)
 	}
-	if d.IsSuspect() {
-		add(Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(d, name).IsSuspect() }), Code: diag.DataShrunk, Sources: []string{s.id}, Remaining: d.Bytes, cause: s.id + " " + d.SuspectWords(), remedy: suspectRemedy(d, s.good)})
+	for loss := d; loss.IsSuspect(); {
+		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
+		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
+			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
+		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
+			f.cause += " (" + words.Few(names, mostNamed) + ")"
+		} else if loss.HasLostRows() {
+			f.remedy = "To see the tables: requeen backup rows. " + f.remedy
+		}
+		if before.BackupData != nil {
+			f.lastGood = before.TakenAt
+		}
+		if before.BackupData == nil || !hasOpenLoss(before, d) || before.LostSince >= loss.LostSince {
+			add(f)
+			break
+		}
+		f.keySuffix, loss = " since "+loss.LostSince, before.BackupData
+		add(f)
 	}
 	if s.newest.IsDamaged(s.id) {
 		add(Flaw{Kind: Damaged, Applications: s.applications, Code: diag.SourcesDamaged, Sources: []string{s.id}, cause: "the stored copy of " + sourcesMark + " is damaged", remedy: backUpNow})
@@ -168,23 +184,20 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 	}
 }
 
-func suspectRemedy(d *state.BackupData, good *state.Backup) string {
-	from := "latest"
-	if good != nil && good.ID != cmp.Or(d.LostSince, good.ID) { // the loss began before the last good copy
-		from = d.LostSince
-	}
-	parts := d.ID()
-	if shrunk, outer := d.ShrunkPaths(), (state.BackupData{Name: d.Name, Path: d.Subject()}); len(shrunk) > 0 {
-		from, parts = d.LostSince, strings.Join(lists.Map(shrunk, func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
-	}
-	restore := "If data are lost, restore them, and the next backup ends this alarm: requeen apply -restore=" + from + " -only=" + words.Argument(parts)
-	if d.HasLostRows() {
-		restore = "To see the tables: requeen backup rows. " + restore
-	} else if len(d.Crashing) > 0 {
+// shrunkParts returns the owned paths that have lost their files, as -only takes them.
+func shrunkParts(d *state.BackupData) string {
+	outer := state.BackupData{Name: d.Name, Path: d.Subject()}
+	return strings.Join(lists.Map(d.ShrunkPaths(), func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
+}
+
+func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string) string {
+	restore := "If data are lost: " + j.restoreCommand(from, cmp.Or(shrunkParts(d), d.ID()))
+	if len(d.Crashing) > 0 {
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}
 	if d.Replaces != "" && d.Replaces != d.ID() {
-		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: requeen apply -restore=latest -only=" + words.Argument(d.Replaces)
+		good := j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool { return b.HoldsWhole(d.Replaces) })
+		restore = "If that is a mistake, mount " + d.Replaces + " again. If it is gone: " + j.restoreCommand(cmp.Or(good, &state.Backup{ID: "latest"}).ID, d.Replaces)
 	}
 	return restore + ". If it was on purpose: requeen apply -backup -approve=" + words.Argument(diag.DataShrunk+":"+d.ID())
 }

@@ -15,6 +15,8 @@ import (
 const (
 	leastBytesLost = 1 << 20
 	leastFilesLost = 50
+	// emptyBytes is the size below which a source that was large is as good as empty.
+	emptyBytes = 16 << 10
 )
 
 // MarkSuspect returns the copies of a new backup, with those marked that do not continue their last good copies in
@@ -68,6 +70,7 @@ func MarkSuspect(copies []state.BackupData, block string, earlier []state.Backup
 type history struct {
 	good       []map[string]*state.BackupData // of each backup, the newest first
 	copies     map[string][]pastCopy          // the same, by source
+	all        map[string][]pastCopy          // with the suspect ones
 	newest     *state.Backup
 	acceptedAt map[string]time.Time // see BackupData
 	// unaccepted are the newest copies that are suspect, and that nobody has accepted.
@@ -80,6 +83,7 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 	})
 	slices.SortStableFunc(list, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
 	hasNewer := map[string]bool{}
+	h.all = map[string][]pastCopy{}
 	h.unaccepted, h.copies, h.acceptedAt = map[string]*state.BackupData{}, map[string][]pastCopy{}, map[string]time.Time{}
 	for at := range list {
 		b := &list[at]
@@ -102,7 +106,7 @@ func historyOf(block string, earlier []state.Backup, accepted func(source string
 			} else if !hasNewer[id] {
 				h.unaccepted[id] = d
 			}
-			hasNewer[id] = true
+			hasNewer[id], h.all[id] = true, append(h.all[id], pastCopy{d, b})
 		}
 		h.good = append(h.good, good)
 	}
@@ -252,16 +256,20 @@ func sizesOf(last, d *state.BackupData) (was, now state.Lasting) {
 	switch {
 	case last.Lasting != nil && d.Lasting != nil && last.Lasting.Rule == d.Lasting.Rule:
 		return *last.Lasting, *d.Lasting
+	case d.Dump != nil: // its files are pieces
+		return state.Lasting{Bytes: last.Bytes}, state.Lasting{Bytes: d.Bytes}
 	case isByTool(d) && !isByTool(last): // it lacks the old log, which may be most of the files
 		return was, now
 	}
-	return state.Lasting{Bytes: last.Bytes}, state.Lasting{Bytes: d.Bytes}
+	return state.Lasting{Bytes: last.Bytes, Files: last.Files}, state.Lasting{Bytes: d.Bytes, Files: d.Files}
 }
 
-// lossWords says that a source has lost more than half of its bytes or files, and is empty where it has not.
-func lossWords(was, now state.Lasting, isReported bool) string {
+// lossWords describes a loss of more than half of a source's files or bytes, and is empty without one. With alarmsOnly
+// the bytes count only if most files are gone too, or are empty.
+func lossWords(was, now state.Lasting, isReported, alarmsOnly bool) string {
+	mayBeCompacted := alarmsOnly && !isReported && now.Files*2 >= was.Files && now.Bytes >= emptyBytes
 	switch {
-	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported):
+	case hasLost(was.Bytes, now.Bytes, leastBytesLost, isReported) && !mayBeCompacted:
 		return state.ShrunkWords(was.Bytes, now.Bytes)
 	case hasLost(was.Files, now.Files, leastFilesLost, isReported) && was.Bytes-now.Bytes >= min(was.Bytes/10, leastBytesLost): // else they were packed
 		return fmt.Sprintf("has shrunk from %d files to %d", was.Files, now.Files)

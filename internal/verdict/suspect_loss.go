@@ -15,7 +15,7 @@ import (
 const (
 	// comparedSpan is how far back good copies are compared, so that hourly backups notice a night's loss.
 	comparedSpan = 24 * time.Hour
-	// leastRowsLost is the smallest loss of a database that is an alarm.
+	// leastRowsLost is the smallest loss of a database that is reported.
 	leastRowsLost = 100
 	// A table with leastSteadyRows is taken for no queue once it has had rows for steadySpan.
 	leastSteadyRows = 10
@@ -24,23 +24,26 @@ const (
 	largeTableRows = 1000
 )
 
-// transientStore matches the names of services whose keys come and go, even without an expiry.
-var transientStore = regexp.MustCompile(`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*$`)
+// transientStore matches the names of services whose keys come and go, even without an expiry. Dokploy appends six characters.
+var transientStore = regexp.MustCompile(`(?i)(cache|queue|session|broker)s?([_.-](redis|valkey|\d+))*(-[a-z0-9]{6})?$`)
 
-// pastCopy is a good copy with its backup.
+// pastCopy is an earlier copy with its backup.
 type pastCopy struct {
 	*state.BackupData
 	backup *state.Backup
 }
 
 // comparedCopies returns the last good copy of a source, and then those of the last day, the fullest first. The newest
-// one with counted rows is always among them. None is from before an accepted loss.
+// one with counted rows is always among them. None is from before an accepted loss or a reported purge.
 func (h history) comparedCopies(d *state.BackupData) (list []pastCopy) {
 	hasRows := false
 	for _, c := range h.copies[d.ID()] {
 		isRecent := !d.TakenAt.IsZero() && d.TakenAt.Sub(c.backup.TakenAt) <= comparedSpan
 		isWanted := isRecent || !hasRows && len(c.Contents) > 0 && len(d.Contents) > 0
-		if len(list) == 0 || isWanted && !c.backup.TakenAt.Before(d.AcceptedAt) {
+		isPurgedSince := slices.ContainsFunc(h.newest.Changes, func(o state.DataChange) bool {
+			return o.Kind == state.RowsPurged && o.Source == d.ID() && o.SeenAt.After(c.backup.TakenAt)
+		})
+		if len(list) == 0 || isWanted && !isPurgedSince && !c.backup.TakenAt.Before(d.AcceptedAt) {
 			list, hasRows = append(list, c), hasRows || len(c.Contents) > 0
 		}
 	}
@@ -58,37 +61,50 @@ func rows(d *state.BackupData) (sum int64) {
 	return sum
 }
 
-// markLoss marks a copy that has lost rows, bytes or files. A reported loss is measured against the same copy until it ends.
+// markLoss marks a copy that has lost its rows or files. A reported loss is measured against the same copy until it
+// ends. A table that is emptied meanwhile is a further loss: its LostSince names a copy that has the earlier mark.
 func (h history) markLoss(d *state.BackupData) {
-	reported := cmp.Or(h.unaccepted[d.ID()], &state.BackupData{})
-	isReported := reported.LostSince != "" || reported.ShrunkFrom > 0
-	compared := lists.Filter(h.copies[d.ID()], func(c pastCopy) bool { return isReported && c.backup.ID == reported.LostSince })
-	if len(compared) == 0 {
-		compared = h.comparedCopies(d)
+	none, all := &state.BackupData{}, h.all[d.ID()]
+	reported := cmp.Or(h.unaccepted[d.ID()], none)
+	if reported.LostSince != "" && h.markLossSince(d, all[0], none) && len(d.LostTables) > 0 {
+		return
 	}
-	d.LostTables = slices.Clone(reported.LostTables)
-	for _, c := range compared {
-		isCounted := len(c.Contents) > 0
-		for _, was := range c.Contents {
-			now := d.ContentsLike(was)
-			isCounted = isCounted && now != nil && !now.Inexact
-			if now != nil {
-				d.Suspect = cmp.Or(d.Suspect, h.lostRows(d, c, was, *now, isReported))
-			} else if reported.HasLostRows() { // nothing shows that the rows are back
-				d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
-			}
+	for _, c := range all {
+		if reported.LostSince == "" || c.backup.ID != reported.LostSince {
+			continue
 		}
-		if d.Suspect == "" {
-			if d.Suspect = lostFiles(d, c.BackupData, reported, isCounted); d.Suspect != "" {
-				d.ShrunkFrom = max(c.Bytes, 1)
-			}
-		}
-		if d.Suspect != "" {
-			d.LostSince = c.backup.ID
+		if h.markLossSince(d, c, reported) || !hasOpenLoss(c, d) {
 			return
 		}
+		reported = c.BackupData
 	}
-	d.LostTables = nil
+	_ = slices.ContainsFunc(h.comparedCopies(d), func(c pastCopy) bool { return h.markLossSince(d, c, reported) })
+}
+
+// hasOpenLoss reports whether an earlier copy has a loss that nobody had accepted at the time of d.
+func hasOpenLoss(c pastCopy, d *state.BackupData) bool {
+	return c.LostSince != "" && c.backup.TakenAt.After(d.AcceptedAt)
+}
+
+// markLossSince replaces the marks of a copy by its loss since an earlier one, and reports whether there is any.
+func (h history) markLossSince(d *state.BackupData, c pastCopy, reported *state.BackupData) bool {
+	d.Suspect, d.ShrunkFrom, d.LostSince, d.LostTables = "", 0, c.backup.ID, slices.Clone(reported.LostTables)
+	for _, was := range c.Contents {
+		if now := d.ContentsLike(was); now != nil {
+			d.Suspect = cmp.Or(d.Suspect, h.lostRows(d, c, was, *now, reported))
+		} else if reported.HasLostRows() { // nothing shows that the rows are back
+			d.Suspect = cmp.Or(d.Suspect, reported.Suspect)
+		}
+	}
+	if d.Suspect == "" && !hasOpenLoss(c, d) {
+		if d.Suspect = lostFiles(d, c.BackupData, reported, true); d.Suspect != "" {
+			d.ShrunkFrom = max(c.Bytes, 1)
+		}
+	}
+	if d.Suspect == "" {
+		d.LostSince, d.LostTables = "", nil
+	}
+	return d.Suspect != ""
 }
 
 // hasLost reports whether less than half of an amount is left. A reported loss lasts until four fifths are back.
@@ -99,67 +115,52 @@ func hasLost(was, now, least int64, isReported bool) bool {
 	return now*2 < was && was-now >= least
 }
 
-// lostRows describes the rows that a database has lost since a good copy, and is empty where that is no alarm.
-// The text is for a manifest, so it names no table.
-func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Contents, isReported bool) string {
-	unit := "rows"
-	if database.Named(now.Kind).IsCache {
-		if unit = "keys"; transientStore.MatchString(now.Name) {
-			return ""
+// lostRows describes a database, or a table that only grew, that is as good as empty. It returns "" for neither.
+func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Contents, reported *state.BackupData) (text string) {
+	isReported, isCache := reported.HasLostRows(), database.Named(now.Kind).IsCache
+	after, trends := now.Index(), h.trends(d, good, was)
+	var had int64
+	for _, old := range lists.Filter(was.List(), func(t state.Table) bool { return !t.Transient && !t.Unknown && !trends[t.Mark].isDrained() }) {
+		if t, _ := after(old.Mark); t.Unknown && isReported {
+			return reported.Suspect
+		}
+		had += old.Rows
+	}
+	list := lists.Filter(drops(was, now, isReported), func(o Drop) bool { return !trends[o.Was.Mark].isDrained() })
+	for _, o := range list {
+		isEmptied := o.Left*100 <= o.Was.Rows && !o.IsGone && !isCache && trends[o.Was.Mark].hasOnlyGrown(o.Was) // the application writes on
+		if isEmptied || slices.Contains(reported.LostTables, o.Was.Mark) {
+			d.LostTables, text = lists.AppendNew(d.LostTables, o.Was.Mark), cmp.Or(text, o.text(now))
 		}
 	}
-	before, after, trends := was.Index(), now.Index(), h.trends(d, good, was)
-	added := lists.Filter(now.List(), func(t state.Table) bool { old, _ := before(t.Mark); return old.Rows == 0 && !isReported })
-	var had, has int64
-	emptied, about := "", ""
+	has, about, unit := had-rowsLost(list), "", "rows"
 	if was.Inexact {
 		about = "about "
 	}
-	for _, old := range was.List() {
-		trend := trends[old.Mark]
-		if old.Transient || old.Unknown || trend.isDrained() {
-			continue
-		}
-		t, isGone := after(old.Mark)
-		if reported := h.unaccepted[d.ID()]; t.Unknown && isReported && reported.HasLostRows() {
-			return reported.Suspect
-		}
-		left := remainingRows(old, t, isReported)
-		if at := slices.IndexFunc(added, func(o state.Table) bool { return mayBeRenamedTo(old, o) }); left*2 < old.Rows && at >= 0 {
-			left, added = old.Rows, slices.Delete(added, at, at+1)
-		}
-		had, has = had+old.Rows, has+left
-		isEmptied := left*100 <= old.Rows || isReported && hasLost(old.Rows, left, 0, true) // the application writes on
-		isExpired := isGone && old.Partition
-		isWatched := trend.hasOnlyGrown(old) && unit == "rows" || slices.Contains(d.LostTables, old.Mark)
-		if isEmptied && !isExpired && isWatched {
-			d.LostTables = lists.AppendNew(d.LostTables, old.Mark)
-			emptied = fmt.Sprintf("has %d of %s rows left in a table of %s", left, old.RowsWords(), now.Words())
-			if isGone {
-				emptied = fmt.Sprintf("has lost a table with %s rows in %s", old.RowsWords(), now.Words())
-			}
-		}
+	if isCache {
+		unit = "keys"
 	}
-	if hasLost(had, has, leastRowsLost, isReported) {
+	if hasLost(had, has, leastRowsLost, isReported) && (has*100 <= had || isReported && text == "") {
 		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
-	return emptied
+	return text
 }
 
-// LostTableNames returns the tables of an earlier copy that have lost most of their rows, as far as that copy has their names.
-func LostTableNames(d *state.BackupData, earlier *state.BackupData) (names []string) {
+// LostTableNames returns the tables for which a copy is suspect, as far as the copy from before has their names.
+func LostTableNames(d *state.BackupData, earlier *state.BackupData) []string {
+	marks := d.LostTables
 	for _, was := range cmp.Or(earlier, &state.BackupData{}).Contents {
-		now := d.ContentsLike(was)
-		if now == nil {
-			continue
+		if now := d.ContentsLike(was); now != nil && len(d.LostTables) == 0 {
+			marks = slices.Concat(marks, lists.Map(Drops(was, *now), func(o Drop) string { return o.Was.Mark }))
 		}
-		find := now.Index()
-		for _, old := range was.Tables {
-			t, isGone := find(old.Mark)
-			mayBeRenamed := isGone && len(d.LostTables) > 0
-			if slices.Contains(d.LostTables, old.Mark) || !old.Transient && !mayBeRenamed && RowsLeftOf(t, old)*2 < old.Rows {
-				names = append(names, old.Name)
-			}
+	}
+	return tableNames(earlier, marks)
+}
+
+func tableNames(d *state.BackupData, marks []string) (names []string) {
+	for _, c := range cmp.Or(d, &state.BackupData{}).Contents {
+		for _, t := range lists.Filter(c.Tables, func(t state.Table) bool { return slices.Contains(marks, t.Mark) }) {
+			names = append(names, t.Name)
 		}
 	}
 	return names

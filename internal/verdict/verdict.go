@@ -77,11 +77,17 @@ type Report struct {
 	unread  map[string]bool               // the blocks whose repositories can't be read
 	newest  map[string]time.Time          // of each block's newest good backup
 	changes map[string][]state.DataChange // in that backup
+	backupsByID
 }
 
 // Judge returns the verdict.
 func Judge(in Input) Report {
-	j := &judge{Input: in, applications: map[string]*Application{}, byBlock: map[string][]string{}}
+	j := &judge{Input: in, applications: map[string]*Application{}, byBlock: map[string][]string{}, backupsByID: backupsByID{}}
+	for _, r := range in.Cluster.Observed.Repositories {
+		for i, b := range r.Backups {
+			j.backupsByID[b.ID] = cmp.Or(j.backupsByID[b.ID], &r.Backups[i])
+		}
+	}
 	protections := in.Cluster.Protections(in.Needs)
 	j.Needs = lists.Map(in.Needs, j.acrossRecoveries)
 	j.listApplications()
@@ -96,6 +102,7 @@ func Judge(in Input) Report {
 
 type judge struct {
 	Input
+	backupsByID
 	applications map[string]*Application
 	byBlock      map[string][]string
 	flaws        []Flaw
@@ -146,7 +153,7 @@ func (j *judge) holds(names []string, source string, good *state.Backup) {
 	}
 	for _, name := range names {
 		if good != nil && good.Source(source) != nil {
-			held.bytes = bytesOf(good.Source(source), name)
+			held.bytes, held.takenAt = bytesOf(good.Source(source), name), cmp.Or(good.Source(source).TakenAt, good.TakenAt)
 		}
 		a := j.application(name)
 		a.isTaken = true
@@ -178,7 +185,7 @@ func (j *judge) report() (r Report) {
 		}
 	}
 	j.swarmObjects()
-	r.Flaws, r.byBlock = merged(j.flaws), j.byBlock
+	r.Flaws, r.byBlock, r.backupsByID = merged(j.flaws), j.byBlock, j.backupsByID
 	r.changes = map[string][]state.DataChange{}
 	r.unread, r.newest = map[string]bool{}, map[string]time.Time{}
 	for _, n := range j.Needs {

@@ -36,6 +36,7 @@ func (s Screen) Tables(b state.Backup) {
 type RowSpan struct {
 	state.Table
 	IsGone      bool
+	IsRenamed   bool   // it is gone without a loss, as an old partition is too
 	First, Last string // their IDs
 	Backups     int
 }
@@ -43,14 +44,15 @@ type RowSpan struct {
 // TableHistory is one table in all backups, the oldest first.
 type TableHistory struct {
 	Source   string
-	Database state.Contents // its kind and name
+	Database state.Contents // at its last count
 	Spans    []RowSpan
+	HasAlarm bool // the newest copy is suspect for it
 }
 
 // Loss returns the spans around the table's largest certain loss of rows. A loss whose rows are back gives way to any
 // later one. before is nil where there is none.
 func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
-	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown })
+	known := lists.Filter(h.Spans, func(s RowSpan) bool { return !s.Unknown && !s.IsRenamed })
 	for i := 1; i < len(known); i++ {
 		was, now := &known[i-1], &known[i]
 		hasFallen := now.IsExact() && now.Rows < was.LeastRows() || verdict.RowsLeftOf(now.Table, was.Table) < was.Rows
@@ -67,7 +69,9 @@ func (h *TableHistory) Loss() (before, after *RowSpan, isBack bool) {
 
 func (r RowSpan) cells() []string {
 	rows := r.RowsWords()
-	if r.IsGone {
+	if r.IsRenamed {
+		rows = "renamed or expired"
+	} else if r.IsGone {
 		rows = "gone"
 	}
 	if r.Backups == 1 {
@@ -96,6 +100,8 @@ func (s Screen) TableHistory(h *TableHistory) {
 	s.printf("  It lost rows between %s and %s.", words.Time(state.Backup{ID: before.Last}.Taken()), words.Time(state.Backup{ID: after.First}.Taken()))
 	if isBack {
 		s.printf(" It has about as many again.")
+	} else if h.HasAlarm {
+		s.printf(" That raised the alarm.")
 	}
 	s.printf("\n\n")
 }

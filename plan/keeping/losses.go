@@ -11,7 +11,7 @@ import (
 
 // retainBeforeLosses marks the backups from before a recent change of data, and from before a loss whose alarm lasts.
 func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget, misdated []string, now time.Time) {
-	reasons, hasNewer := map[string]string{}, map[string]bool{}
+	reasons, hasNewer, lostSince := map[string]string{}, map[string]bool{}, map[string]string{}
 	for _, b := range slices.SortedFunc(slices.Values(backups), func(a, b *state.Backup) int { return b.TakenAt.Compare(a.TakenAt) }) {
 		for _, c := range b.Changes {
 			if now.Before(c.RetainedUntil()) {
@@ -19,8 +19,9 @@ func retainBeforeLosses(items []retention.Item, backups []*state.Backup, forget,
 			}
 		}
 		for _, d := range b.Data {
-			if d.LostSince != "" && !hasNewer[d.ID()] && !slices.Contains(forget, d.ID()) {
-				reasons[d.LostSince] = "the last before " + d.ID() + " lost data"
+			isOpen := !hasNewer[d.ID()] || lostSince[d.ID()] == b.ID // the copy before one loss may have another
+			if d.LostSince != "" && isOpen && !slices.Contains(forget, d.ID()) {
+				reasons[d.LostSince], lostSince[d.ID()] = "the last before "+d.ID()+" lost data", d.LostSince
 			}
 			hasNewer[d.ID()] = hasNewer[d.ID()] || !d.Missing && !slices.Contains(misdated, b.ID)
 		}
