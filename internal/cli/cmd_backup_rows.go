@@ -17,7 +17,7 @@ command that restores the last backup before that. Redis's keys that don't expir
 
 Without TABLE it shows every table that lacks most of its former rows, except sessions, queues and caches.
 
-Counts below 10,000 are exact. Larger ones are estimates, and never count as a loss.
+Counts below 10,000 are exact. Larger ones are estimates, which have to fall by three quarters.
 The names of tables are encrypted, so this needs the identity.
 
 Exit status: 0 if the counts were read; 1 if no backup has the table, or a backup could not be decrypted.`,

@@ -21,6 +21,20 @@ var (
 	literal = []string{"gotify", "ntfy", "pushover", "smtp", "telegram", "twilio"}
 )
 
+// longestBody is how many bytes Telegram and ntfy take, with room for the title.
+const longestBody = 3500
+
+// parts splits a long message between its lines.
+func (m Message) parts() []Message {
+	size := 0
+	for i, line := range m.Lines {
+		if size += len(line) + 1; size > longestBody && i > 0 {
+			return append([]Message{{m.Title, m.Lines[:i]}}, Message{m.Title, m.Lines[i:]}.parts()...)
+		}
+	}
+	return []Message{m}
+}
+
 // format returns the message as a service is to get it. The title is empty where it takes none.
 func (m Message) format(scheme string) (title, body string) {
 	var lines []string

@@ -65,7 +65,7 @@ func TestNotifyFailureAndItsEnd(t *testing.T) {
 	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then: requeen apply\nCluster prod, backup state.", false)
 	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
 	n.ReportRun("state", n.Now(), nil) // it finds a fresh one
-	n.expect("shop is protected again\nOver now: shop is not backed up: on w1: The disk is full.", true)
+	n.expect("shop is protected again\nSolved: on w1: The disk is full.", true)
 	n.run(nil, n.backup())
 	n.expect("", true)
 	n.run(errors.New("old backups could not be deleted"), n.backup())

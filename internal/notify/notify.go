@@ -21,9 +21,10 @@ func To(url string, m Message) Delivery {
 			return err
 		}
 		send, err := locate(url)
-		if err == nil {
-			title, body := m.format(Scheme(url))
-			err = send(ctx, title, body)
+		for _, part := range m.parts() {
+			if title, body := part.format(Scheme(url)); err == nil {
+				err = send(ctx, title, body)
+			}
 		}
 		return cause(err)
 	}

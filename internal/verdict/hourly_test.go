@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/schema"
 )
@@ -23,21 +24,24 @@ func TestALossOver24RunsIsReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, shop, blog := shopAndBlog(t)
-			var news verdict.News
+			var warnings []state.Problem
 			for run := range 24 {
 				lose(shop.data(), blog.data())
-				if news = s.hour(); run < 12 && news.IsDue {
+				news := s.hour()
+				if warnings = append(warnings, news.Warnings...); run < 12 && news.IsDue || !news.IsWhole() {
 					t.Fatalf("run %d reports %+v", run, news.Flaws)
 				}
 			}
-			if news.IsWhole() {
-				t.Error("over half is lost, and the heartbeat is sent")
+			if len(warnings) != 1 {
+				t.Fatalf("the warnings are %+v", warnings)
 			}
-			for range 26 {
-				news = s.hour()
-			}
-			if news.IsWhole() {
-				t.Error("the alarm ends when the hourly backups expire")
+			for c, run := s.backups[0].Changes[0], 0; s.now.Before(c.RetainedUntil()); run++ {
+				if news := s.hour(); news.IsDue || !s.has(c.Before) {
+					t.Fatalf("at %s backup %s is gone, or a message is due: %+v", s.now, c.Before, news.Warnings)
+				}
+				if run > 26 { // the hourly backups of that day have expired
+					s.now = s.now.Add(23 * time.Hour)
+				}
 			}
 		})
 	}

@@ -25,7 +25,9 @@ type volume struct {
 	oldFiles                    int64
 	orders, customers, sessions int64  // rows
 	renamed                     string // the end of the name of orders
-	crashes                     bool
+	crashes, isLocked           bool
+	history                     int64 // rows of a table that is dropped at 0
+	purgedAt                    time.Time
 	// isIntact reports that these are the data that the application's owner wants.
 	isIntact bool
 }
@@ -48,6 +50,7 @@ type server struct {
 	base         []byte // the observation without applications
 	now          time.Time
 	applications []*application
+	proxy        string          // a service without data, if any
 	joined       []string        // workers beyond the observation's
 	isOff        map[string]bool // by node
 	backups      []state.Backup  // newest first
@@ -81,6 +84,10 @@ func (s *server) parsed() *state.State {
 		s.t.Fatal(err)
 	}
 	return st
+}
+
+func (s *server) has(id string) bool {
+	return slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == id })
 }
 
 func (s *server) newMark() string {
@@ -140,6 +147,9 @@ func (s *server) observe() *state.State {
 	for i := range st.Hosts {
 		st.Hosts[i].Storage, st.Hosts[i].SwarmDir.CertificateExpiry = &state.Storage{}, s.now.AddDate(0, 2, 0)
 	}
+	if s.proxy != "" {
+		st.Swarm.Applications = append(st.Swarm.Applications, state.Application{Name: s.proxy, Image: "proxy", Mode: state.ModeReplicated})
+	}
 	for _, a := range s.applications {
 		name, id := a.name+"_main", fmt.Sprintf("%025s", a.node)
 		if h := st.Host(a.node); h != nil {
@@ -198,10 +208,12 @@ func (s *server) read(id string, source plan.DataSource) state.BackupData {
 	}
 	if v.mark != "" && v == a.data() && !a.isDown && !v.crashes {
 		tables := []state.Table{state.NewTable("orders"+v.renamed, v.orders), state.NewTable("sessions", v.sessions)}
-		if v.customers > 0 {
-			tables = append(tables, state.NewTable("customers", v.customers))
+		if tables = append(tables, state.NewTable("customers", v.customers)); v.history > 0 {
+			tables = append(tables, state.NewTable("history", v.history))
 		}
-		d.Contents = []state.Contents{state.NewContents(state.PostgreSQL, a.name+"_main", tables).Public()}
+		if !v.isLocked {
+			d.Contents = []state.Contents{state.NewContents(state.PostgreSQL, a.name+"_main", tables).Public()}
+		}
 		d.Databases = []state.Database{{Kind: state.PostgreSQL, Name: a.name + "_main", Method: state.ByBaseBackup, Directory: "."}}
 	}
 	s.stored[id+d.ID()] = *v
@@ -237,6 +249,7 @@ func (s *server) backUpIn(block string, quick ...string) bool {
 	}
 	b.Data = verdict.MarkSuspect(b.Data, block, earlier, func(id string) bool { return slices.Contains(s.accepted, id) })
 	b.Changes = verdict.DataChanges(b.Data, block, earlier, s.now)
+	verdict.NoteApplications(&b, s.observe().Swarm.Applications, true, earlier)
 	b.Omitted = &state.BackupOmissions{NotChecked: p.NotChecked}
 	s.backups, s.accepted = append([]state.Backup{b}, s.backups...), nil
 	return true

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -19,7 +20,7 @@ func describedCopy(text string) state.BackupData {
 		name, value, _ := strings.Cut(field, "=")
 		number, _ := strconv.ParseInt(strings.TrimPrefix(value, "~"), 10, 64)
 		switch name {
-		case "ACCEPT":
+		case "ACCEPT", "RELEASED":
 		case "MIB":
 			d.Lasting.Bytes = number << 20
 		case "CRASHED":
@@ -46,31 +47,39 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 	const day, hour = 24 * time.Hour, time.Hour
 	for name, c := range map[string]struct {
 		interval time.Duration
-		copies   string // the oldest first; a suspect one begins with !
+		copies   string // the oldest first; a suspect one begins with !, and one with a message with +
 	}{
 		"truncated, and restored":     {day, "orders=~100000, !orders=0, !orders=6000, !orders=9 other=~100000, !DOWN, orders=~100000"},
-		"just over half again":        {day, "orders=1000, !orders=490, !orders=510, orders=950"},
-		"bytes just over half again":  {day, "MIB=59, !MIB=29, !MIB=31, MIB=58"},
-		"spread over hours":           {hour, "orders=1000, orders=800, orders=600, !orders=450, !orders=700, orders=1000"},
-		"bytes spread over hours":     {hour, "MIB=100, MIB=70, !MIB=45"},
+		"just over half again":        {day, "orders=1000, !orders=4, !orders=510, orders=950"},
+		"bytes just over half again":  {day, "MIB=59, !MIB=0, !MIB=31, MIB=58"},
+		"spread over hours":           {hour, "orders=1000, orders=800, orders=600, +orders=450, orders=440, orders=700, orders=1000"},
+		"bytes spread over hours":     {hour, "MIB=100, MIB=70, +MIB=45, MIB=44"},
 		"spread over days":            {day, "orders=1000, orders=800, orders=600, orders=450"},
-		"accepted":                    {hour, "orders=5000, !orders=900, ACCEPT orders=900, orders=900, orders=901, !orders=0"},
+		"accepted":                    {hour, "orders=5000, !orders=9, ACCEPT orders=9, orders=900, orders=901, !orders=0"},
 		"lost while it was down":      {day, "orders=5000, DOWN, DOWN, !orders=0"},
 		"a small table is emptied":    {day, "a=9000 users=20, a=9000 users=21, a=9000 users=21, a=9000 users=25, !a=9000 users=0, !a=9000 users=3"},
-		"a table is gone":             {day, "a=9000 orders=2000, !a=9000"},
+		"a table is gone":             {day, "a=9000 orders=2000, +a=9000, a=9000"},
 		"sessions hide no loss":       {day, "orders=500 sessions=9000, !orders=0 sessions=9000"},
 		"sessions":                    {day, "orders=50 sessions=9000, orders=50 sessions=0"},
-		"a burst in a queue":          {day, "a=9000 mail=0, a=9000 mail=2000, a=9000 mail=0"},
-		"a known queue":               {day, "mail=9, mail=0, mail=30, mail=2, mail=5000, mail=0"},
+		"a burst in a queue":          {day, "a=9000 mail=0, a=9000 mail=2000, +a=9000 mail=0"},
+		"a known queue":               {day, "mail=9, mail=0, mail=30, mail=2, mail=5000, +mail=0, mail=900, mail=3"},
 		"renamed":                     {hour, "orders=5000, purchases=5010, purchases=5020"},
 		"an old partition":            {day, "a=9000 events_2026_01=2000, a=9000"},
 		"compacted":                   {day, "orders=5000, orders=5000 MIB=20"},
 		"statistics are reset":        {day, "orders=~900000, orders=~10000, orders=~900000, orders=~400000"},
-		"most of a large table":       {day, "orders=~900000, !orders=~20000, !orders=~250000"},
+		"most of a large table":       {day, "orders=~900000, +orders=~20000, orders=~250000"},
 		"locked":                      {day, "orders=5000, orders=?, orders=5000, !orders=0, !orders=?"},
 		"flushed":                     {day, "REDIS=kv db0=5000, !REDIS=kv db0=0"},
 		"a flushed cache":             {day, "REDIS=shop_cache db0=5000, REDIS=shop_cache db0=0"},
 		"crashes, and is stopped":     {day, "a=1, !CRASHED DOWN, !CRASHED PAUSED, !DOWN, a=1, DOWN"},
+		"96 % of one table":           {day, "a=~200000 b=5000, a=~200000 b=5000, +a=~200000 b=200"},
+		"a purge recurs":              {hour, "a=50 b=9000, +a=50 b=500, a=50 b=8000, a=50 b=400, a=50 b=3000, +a=50 b=0"},
+		"a compaction recurs":         {hour, "MIB=9, +MIB=2, MIB=9, MIB=2, MIB=3"},
+		"a purge, then a truncation":  {hour, "a=5000 b=9000, +a=5000 b=500, a=5500 b=500, !a=0 b=500"},
+		"a purge during an alarm":     {hour, "a=5000 b=9000, !a=0 b=9000, !+a=0 b=500, !a=0 b=500"},
+		"no longer counted":           {hour, "a=5000, +PAUSED, PAUSED, !a=0"},
+		"a cache of Dokploy":          {day, "REDIS=shop-cache-x7k2qp db0=500, REDIS=shop-cache-x7k2qp db0=0"},
+		"a released alarm lasts":      {day, "a=9000 b=2000, !RELEASED a=9000, !a=9000, a=9000 b=2000"},
 		"has crashed once":            {day, "a=1, CRASHED a=1"},
 		"never ran":                   {day, "CRASHED DOWN, CRASHED DOWN"},
 		"an accepted crash, and more": {day, "a=1, !CRASHED DOWN, ACCEPT CRASHED DOWN, CRASHED DOWN, a=1, !CRASHED DOWN"},
@@ -78,13 +87,21 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 		var earlier []state.Backup
 		for i, text := range strings.Split(c.copies, ", ") {
 			text, want := strings.CutPrefix(text, "!")
+			text, wantsMessage := strings.CutPrefix(text, "+")
 			d := describedCopy(text)
 			d.TakenAt = time.Unix(0, 0).Add(time.Duration(i) * c.interval)
 			d = MarkSuspect([]state.BackupData{d}, "state", earlier, func(string) bool { return strings.Contains(text, "ACCEPT") })[0]
+			if strings.Contains(text, "RELEASED") {
+				d.Suspect, d.LostSince, d.LostTables = "has lost a table", "0", []string{state.NewTable("b", 0).Mark}
+			}
+			changes := DataChanges([]state.BackupData{d}, "state", earlier, d.TakenAt)
+			if slices.ContainsFunc(changes, func(c state.DataChange) bool { return c.At.Equal(d.TakenAt) }) != wantsMessage {
+				t.Errorf("%s: copy %d (%s) has the changes %+v", name, i, text, changes)
+			}
 			if d.IsSuspect() != want || strings.Contains(d.Suspect, "orders") {
 				t.Errorf("%s: copy %d (%s) has the doubt %q", name, i, text, d.Suspect)
 			}
-			earlier = append(earlier, state.Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Data: []state.BackupData{d.Public()}})
+			earlier = append(earlier, state.Backup{ID: fmt.Sprint(i), Backup: "state", TakenAt: d.TakenAt, Changes: changes, Data: []state.BackupData{d.Public()}})
 		}
 	}
 }

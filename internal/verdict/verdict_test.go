@@ -51,12 +51,12 @@ func TestATroubleIsRepeatedLessOftenAndItsEndIsReported(t *testing.T) {
 		t.Errorf("it is repeated in the nights %v, want %v", repeated, want)
 	}
 	s.isOff["w1"] = false
-	s.expect(s.night(), "shop is protected again\nOver now: shop is not backed up: w1 can't be reached (ssh timed out).")
+	s.expect(s.night(), "shop is protected again\nSolved: w1 can't be reached (ssh timed out).")
 }
 
 func TestAnApprovalCoversNoOtherSourceAndNoLaterLoss(t *testing.T) {
 	s, shop, blog := shopAndBlog(t)
-	blog.data().bytes = 10 << 20
+	blog.data().files, blog.data().bytes = 200, 10<<20
 	s.expect(s.night(), "blog is at risk: volume.blog_data has shrunk from 40.0 MiB to 10.0 MiB\n")
 	shop.volumes["w1"], blog.data().files, blog.data().bytes = s.start(shop), 21, 8<<20
 	s.accepted = []string{blog.source(), shop.source()}
@@ -67,6 +67,69 @@ func TestAnApprovalCoversNoOtherSourceAndNoLaterLoss(t *testing.T) {
 	s.accepted = []string{blog.source()}
 	if s.night(); s.stateOf("blog") != verdict.Protected || s.stateOf("shop") != verdict.AtRisk {
 		t.Errorf("blog is %s, and shop %s", s.stateOf("blog"), s.stateOf("shop"))
+	}
+}
+
+func TestASecondLossIsNewsWithItsOwnBackup(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	for range 4 {
+		s.night()
+	}
+	first := s.backups[0].ID
+	shop.data().customers = 0
+	s.night()
+	shop.data().orders += 500
+	s.night()
+	second := s.backups[0].ID
+	shop.data().orders = 0
+	news := s.night()
+	s.expect(news, "shop is at risk: volume.shop_data has 0 of 5500 rows left")
+	for range 40 {
+		news = s.night()
+	}
+	for i, id := range []string{second, first} {
+		if len(news.Flaws) != 2 || !strings.Contains(news.Flaws[i].Remedy(), "-restore="+id) || !s.has(id) {
+			t.Fatalf("backup %s is gone, or is not named: %+v", id, news.Flaws)
+		}
+	}
+	shop.data().orders = 5500
+	if news = s.night(); len(news.Flaws) != 1 || !strings.Contains(news.Flaws[0].Remedy(), first) {
+		t.Errorf("the first loss has ended with the second: %+v", news.Flaws)
+	}
+}
+
+func TestNewsIsNeverCut(t *testing.T) {
+	var night verdict.Night
+	add := func(age string) {
+		for _, n := range "12345" {
+			name := age + string(n)
+			night.Flaws, night.Warnings = append(night.Flaws, verdict.Other(name, "", name+" fails", "")), append(night.Warnings, state.Problem{Text: name + " shrinks"})
+		}
+	}
+	night.Now = time.Unix(1, 0)
+	add("Old")
+	before := night.News(verdict.History{}).After
+	add("New")
+	title, lines := night.News(night.News(before).Undelivered(before)).Message()
+	if text := strings.Join(lines, "\n"); title != "New1 fails" || strings.Count(text, "New") != 9 || !strings.Contains(text, "And 5 earlier troubles") {
+		t.Errorf("%s\n%s", title, text)
+	}
+}
+
+func TestARunWithoutABackupSendsNoOldLoss(t *testing.T) {
+	night := verdict.Night{Flaws: []verdict.Flaw{{Kind: verdict.Suspect, State: verdict.AtRisk}}, IsSkipped: true, Now: time.Unix(1, 0)}
+	skipped := night.News(verdict.History{})
+	if night.IsSkipped = false; skipped.IsDue || skipped.IsWhole() || !night.News(skipped.After).IsDue {
+		t.Errorf("%+v", skipped)
+	}
+}
+
+func TestAsOfIsWhenTheDataWereRead(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	d := s.backups[0].Source(shop.source())
+	d.TakenAt = d.TakenAt.Add(-10 * time.Minute)
+	if r, _ := s.verdict(); !r.AsOf([]string{"shop"}).Equal(d.TakenAt) {
+		t.Errorf("%+v", r.Applications)
 	}
 }
 

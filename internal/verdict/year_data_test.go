@@ -32,11 +32,66 @@ func inDatabase(name string, isHarm bool, change func(*volume)) event {
 
 var harmfulToRows = []event{
 	inDatabase("a database crashes at every start", true, func(v *volume) { v.crashes = true }),
-	inDatabase("most rows deleted", true, func(v *volume) { v.orders /= 20 }),
-	inDatabase("a small table is dropped", true, func(v *volume) { v.customers = 0 }),
+	inDatabase("a table is truncated", true, func(v *volume) { v.orders = 0 }),
+	inDatabase("a small table is emptied", true, func(v *volume) { v.customers = 0 }),
+}
+
+// isCounted reports whether the last backup has counted an application's rows, and the next one will.
+func (y *year) isCounted(a *application) bool {
+	d := y.backups[0].Source(a.source())
+	return d != nil && len(d.Contents) > 0 && !a.isDown && !a.data().isLocked && a.data().orders > 1000
+}
+
+// hasChange reports whether the newest manifest remembers a kind of change.
+func (y *year) hasChange(a *application, kind string) bool {
+	return slices.ContainsFunc(y.backups[0].Changes, func(c state.DataChange) bool { return c.Source == a.source() && c.Kind == kind })
+}
+
+var drops = []event{
+	{"a purge", func(y *year, a *application) bool {
+		if !y.isCounted(a) || a.data().history < 900 || y.hasChange(a, state.RowsPurged) {
+			return false
+		}
+		a.data().history, a.data().purgedAt = 36, y.now
+		return y.expectOnce(a.source() + " has 36 of 900 rows left")
+	}},
+	{"a purge recurs", func(y *year, a *application) bool {
+		if !y.isCounted(a) || a.data().history < 900 || y.now.Sub(a.data().purgedAt) > 40*24*time.Hour {
+			return false
+		}
+		a.data().history, a.data().purgedAt = 40, y.now
+		return true
+	}},
+	{"a table is dropped", func(y *year, a *application) bool {
+		if !y.isCounted(a) || a.data().history < 900 || y.hasChange(a, state.RowsPurged) {
+			return false
+		}
+		a.data().history = 0
+		return y.expectOnce(a.source() + " has lost a table")
+	}},
+	{"rows can't be counted", func(y *year, a *application) bool {
+		a.data().isLocked = y.isCounted(a) && !y.hasChange(a, state.RowsUncounted)
+		return a.data().isLocked && y.expectOnce(a.source()+" holds PostgreSQL")
+	}},
+	{"files are compacted", func(y *year, a *application) bool {
+		if a.isDatabase || a.data().bytes < 1<<30 || y.hasChange(a, state.SourceShrunk) {
+			return false
+		}
+		a.data().bytes /= 4
+		return y.expectOnce(a.source() + " has shrunk")
+	}},
 }
 
 var harmlessToData = []event{
+	{"a proxy is deployed or renamed", func(y *year, _ *application) bool {
+		y.proxy = "proxy-" + y.newMark()
+		return true
+	}},
+	{"a proxy is removed", func(y *year, _ *application) bool {
+		name := y.proxy
+		y.proxy = ""
+		return name != "" && y.expectOnce(name+" is gone.")
+	}},
 	inDatabase("sessions are purged", false, func(v *volume) { v.sessions = 9000 - v.sessions }),
 	inDatabase("a table is renamed", false, func(v *volume) { v.renamed += "x" }),
 	inDatabase("a database is compacted", false, func(v *volume) { v.bytes = max(v.bytes/3, 22<<20) }),

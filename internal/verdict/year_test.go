@@ -224,6 +224,7 @@ func (y *year) day() string {
 		case y.harms[a] == nil:
 			sound = append(sound, a)
 			a.data().logBytes += 8 << 20
+			a.data().isLocked = false
 		case y.random.IntN(12) == 0:
 			y.cure(a)
 		case a.data().orders > 0:
@@ -239,6 +240,12 @@ func (y *year) day() string {
 	e := pick(y, slices.Concat(harmless, harmlessToData))
 	if y.random.IntN(4) == 0 {
 		e, candidates = pick(y, slices.Concat(harmful, harmfulToRows)), sound
+	} else if y.random.IntN(5) == 0 {
+		e, candidates = pick(y, drops), sound
+	}
+	if a := lists.Find(sound, func(a *application) bool { return y.isCounted(a) && a.data().history < 900 }); a != nil {
+		a.data().history = 900
+		return "a table fills"
 	}
 	if !slices.ContainsFunc(candidates, func(a *application) bool { return e.happen(y, a) }) {
 		return "nothing"
@@ -339,7 +346,7 @@ func TestASimulatedYear(t *testing.T) {
 		}
 	}
 	wanted := []string{"restore", "approval", "node add", "the backup from before a change is deleted", "a quiet night", "a loss that outlasts keep's days"}
-	for _, name := range append(wanted, lists.Map(slices.Concat(harmless, harmlessToData, harmful, harmfulToRows), func(e event) string { return e.name })...) {
+	for _, name := range append(wanted, lists.Map(slices.Concat(harmless, harmlessToData, drops, harmful, harmfulToRows), func(e event) string { return e.name })...) {
 		if counts[name] == 0 {
 			t.Errorf("never drawn: %s", name)
 		}

@@ -62,7 +62,7 @@ func TestNotifications(t *testing.T) {
 	s.arrives(0, " not backed up: ")
 	s.on("m1", "ln -sfn /var/lib/docker/repository "+shared)
 	s.scheduledRun()
-	s.arrives(1, "Over now: ")
+	s.arrives(1, "Solved: ")
 
 	s.outdated("m1")
 	s.on("m1", fmt.Sprintf(`systemctl start --no-block %[1]s
@@ -73,7 +73,7 @@ func TestNotifications(t *testing.T) {
 		return s.on("m1", "systemctl list-units --no-legend --state=active 'requeen-after-*'") == "", nil
 	})
 	s.scheduledRun()
-	s.arrives(1, "Over now: ")
+	s.arrives(1, "Solved: ")
 	s.allBack()
 
 	s.on("m3", "systemctl stop docker.socket docker")

@@ -55,6 +55,6 @@ func (s *swarm) backupsVanish(node, shared string) {
 	s.says(2, "status", "RQ189", "1 backup has vanished")
 	s.does("apply", "-backup", "-target=backup.state", "-approve=RQ189", "-auto-approve") // the timer stays stopped
 	s.does("backup", "remove", first.ID, "-auto-approve")
-	run("Over now: ", true)
+	run("Solved: ", true)
 	s.edit(notified, "")
 }

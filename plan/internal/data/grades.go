@@ -43,7 +43,8 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	}
 	better := p.builder.NewestUsable(func(b *state.Backup) bool {
 		isBeforeLoss := held.LostSince == "" || b.ID <= held.LostSince
-		return b.HoldsAny(id) && b.Grade(id).IsGood() && (isDamaged || b.Grade(id) > grade) && isBeforeLoss
+		hasOnlyEarlierLoss := b.ID == held.LostSince && b.Grade(id) == state.GradeSuspect
+		return hasOnlyEarlierLoss || b.HoldsAny(id) && b.Grade(id).IsGood() && (isDamaged || b.Grade(id) > grade) && isBeforeLoss
 	})
 	offer, subject := "", fmt.Sprintf("The copy of %s in backup %s", id, holder.Backup.ID)
 	if better != nil {
