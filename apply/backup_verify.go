@@ -186,6 +186,10 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		DataRoots: dataRoots(t.seen), Data: t.DataOf(t.sequence), Emptied: slices.Contains(t.req.Approval.Codes, diag.SuspectBackup), Drill: t.step.Drill,
 		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.seen), Omitted: omissions(t.plan), Containers: t.step.StoredContainers, Excluded: t.step.Excluded,
 		Homeless: t.step.Homeless, TaskImages: t.step.TaskImages, Only: t.step.Only, Quick: t.step.Quick}
+	if t.seen.Swarm != nil {
+		req.Services = t.seen.Swarm.Applications
+	}
+	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
 	req.Accepted = lists.Filter(lists.Map(req.Data, func(d StoredData) string { return d.Data.ID() }), t.req.Approval.Accepts)
 	h := t.seen.Host(t.step.Node)
 	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
@@ -195,6 +199,16 @@ func (t *task) storeRequest(st state.HostRun) StoreRequest {
 		req.EngineVersion, req.Address = h.Engine.Version, cmp.Or(h.Engine.NodeAddr, h.Address)
 	}
 	return req
+}
+
+// isReplacedImage reports whether a deployment removed a planned image, so that its successor was stored.
+func (t *task) isReplacedImage(id string, stored []StoredData) bool {
+	return slices.ContainsFunc(t.plan.Steps, func(step plan.Step) bool {
+		return step.Data != nil && slices.ContainsFunc(step.Data.Sources, func(s plan.DataSource) bool {
+			isOther := func(d StoredData) bool { return d.Data.Image != nil && d.Data.ID() == s.ID() && d.Data.Image.ID != id }
+			return s.Image != nil && s.Image.ID == id && slices.ContainsFunc(stored, isOther)
+		})
+	})
 }
 
 // backupNodes returns the declared nodes with their entries in the swarm. A host that can't be reached

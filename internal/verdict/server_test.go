@@ -86,10 +86,6 @@ func (s *server) parsed() *state.State {
 	return st
 }
 
-func (s *server) has(id string) bool {
-	return slices.ContainsFunc(s.backups, func(b state.Backup) bool { return b.ID == id })
-}
-
 func (s *server) newMark() string {
 	s.drawn++
 	return fmt.Sprint("mark", s.drawn)
