@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
@@ -109,7 +110,7 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource) {
 			return
 		}
 		results := r.read(ctx, group)
-		r.notePauses(group, results)
+		r.notePauses(results)
 		for i, result := range results {
 			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
 				return
@@ -179,7 +180,9 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 			r.t.note(r.t.step, "%s", diag.Hide(text))
 		}
 		for _, db := range stored.Data.Databases {
-			r.t.note(r.t.step, "%s in %s was copied %s", db.Words(), s.ID(), db.MethodWords())
+			step, routine := r.t.step, &ports.Routine{}
+			r.t.runner.emit(Event{Type: Note, Step: step.ID, Kind: string(step.Kind), Node: step.Node, Routine: routine,
+				Text: routine.Mark(db.Words() + " in " + s.ID() + " was copied " + db.MethodWords())})
 		}
 		stored.Data.Apart = stored.Apart
 		if lacking := lists.Filter(stored.Apart, func(dir string) bool { return !r.t.readsDirectory(dir) }); len(lacking) > 0 {

@@ -3,8 +3,8 @@ package apply
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -134,17 +134,17 @@ func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) 
 	return call, moves, func() { stalled.Stop(); end(nil) }
 }
 
-// notePauses says how long containers were paused, and for which sources.
-func (r *reading) notePauses(batch []plan.DataSource, results []ports.DataResult) {
-	names := map[time.Duration][]string{}
-	for i, result := range results {
-		if took := result.Stored.Paused; took > 0 {
-			names[took] = append(names[took], batch[i].ID())
+// notePauses says in one note which containers were paused, and for how long.
+func (r *reading) notePauses(results []ports.DataResult) {
+	var pauses []string
+	for _, result := range results {
+		if s := result.Stored; s.Paused > 0 {
+			pauses = lists.AppendNew(pauses, fmt.Sprintf("%s for %.1f s", words.Few(s.PausedContainers, 4), s.Paused.Seconds()))
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, took := range slices.Sorted(maps.Keys(names)) {
-		r.t.note(r.t.step, "a pause of %.1f s for %s", took.Seconds(), words.Few(names[took], 4))
+	if len(pauses) > 0 {
+		r.t.note(r.t.step, "paused %s", strings.Join(pauses, "; "))
 	}
 }

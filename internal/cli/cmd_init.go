@@ -322,8 +322,8 @@ func (a *app) saidInit(ctx context.Context, made adopt.Adopted, in adopt.Input, 
 		_, _ = fmt.Fprintf(a.Out, "%s\n\n", note)
 	}
 	fmt.Fprintln(a.Out, "Next:")
-	if f.newIdentity != "" {
-		next("keep a copy of %s off the swarm, as in a password manager: without it no backup can be opened", f.newIdentity)
+	if f.identity != "" {
+		next("keep a copy of %s off the swarm, as in a password manager: without it no backup can be opened", f.identity)
 	}
 	for _, name := range []string{f.notify, f.heartbeat} {
 		if name != "" && os.Getenv(name) == "" {

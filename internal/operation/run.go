@@ -276,6 +276,9 @@ func (s *Session) Sink(p *plan.Plan) apply.Sink {
 		_ = terminal.WriteLines(s.Out, view.NewVersionLine("apply", s.Version, s.Now()))
 		return SinkFunc(func(e apply.Event) { _ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, e}) })
 	}
+	if s.scheduledOn != "" && !s.Verbose {
+		return SinkFunc(view.RunLog(terminal.ScreenOf(s.Out), p))
+	}
 	if !s.Verbose {
 		return SinkFunc(view.NewShortRun(terminal.ScreenOf(s.Out), p).Event)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
@@ -182,7 +183,7 @@ func (s *Runner) isExpendable(opts BackupRunOptions) bool {
 }
 
 // tryBackup makes the backup unless it need not be made.
-func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) error {
+func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err error) {
 	if s.isExpendable(opts) {
 		defer process.SetOOMScore(os.Getpid(), process.OOMRun)()
 	}
@@ -211,7 +212,8 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 			return err
 		}
 		if !operation.Makes(p, opts.Name) { // else it is due for data that the newest one does not hold
-			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\n", opts.Name, age.Round(time.Second), opts.Fresh)
+			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old, and this run makes none within %s of another. To make one now, where the configuration is:\n  requeen backup run %[1]s\n",
+				opts.Name, words.ShortSpan(age), words.ShortSpan(opts.Fresh))
 		}
 	}
 	p.Summary = strings.TrimPrefix(p.Summary, "partial, ") // it would read as if the backup lacked data
@@ -219,7 +221,14 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) error {
 	if err != nil {
 		return err
 	}
-	if err := s.PrintPlan(p, digest); err != nil {
+	if opts.On != "" && !s.Verbose { // a schedule's log has the plan only where it explains a failure
+		defer func() {
+			if isWait := errors.As(err, new(*operation.WaitError)); err != nil && !isWait {
+				s.Printf("The run has failed. This was its plan:\n")
+				_ = s.PrintPlan(p, digest) // only JSON can fail
+			}
+		}()
+	} else if err := s.PrintPlan(p, digest); err != nil {
 		return err
 	}
 	if err := operation.BackupOnly(p); err != nil {

@@ -57,8 +57,9 @@ func (b *batch) settle(ctx context.Context) {
 // moment is trees that share a pause.
 type moment struct {
 	*batch
-	items  []*item // without those that have failed, or can't be of that moment
-	moving []*item // those that the last step has found changed
+	items  []*item           // without those that have failed, or can't be of that moment
+	moving []*item           // those that the last step has found changed
+	names  map[string]string // of the writers, by their IDs
 }
 
 func (m *moment) limit() time.Duration {
@@ -144,7 +145,7 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 // container unhealthy from a pause until its next probe. The swarm keeps such a task, but a proxy drops the route of
 // any other container, so only a database or a busy store is worth that.
 func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared []string, err error) {
-	names := map[string]string{}
+	m.names = map[string]string{}
 	for _, it := range m.items {
 		err := m.doors.OnEngine(ctx, m.node, askLimit, func(ctx context.Context, c *engine.Client) error {
 			writers, err := c.Writers(ctx, it.req.Source.Volume, it.place.path, m.beside(it.req))
@@ -152,7 +153,7 @@ func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared
 				writers = it.busyAmong(writers)
 			}
 			for _, w := range writers {
-				if names[w.ID] = w.Name; it.hasDatabase || w.IsTask || !w.HasHealthCheck {
+				if m.names[w.ID] = w.Name; it.hasDatabase || w.IsTask || !w.HasHealthCheck {
 					containers = lists.AppendNew(containers, w.ID)
 				}
 			}
@@ -162,9 +163,9 @@ func (m *moment) writers(ctx context.Context, onlyBusy bool) (containers, spared
 			return nil, nil, err
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(names)) {
+	for _, id := range slices.Sorted(maps.Keys(m.names)) {
 		if !slices.Contains(containers, id) {
-			spared = append(spared, names[id])
+			spared = append(spared, m.names[id])
 		}
 	}
 	return containers, spared, nil
@@ -184,7 +185,7 @@ func (m *moment) pause(ctx context.Context, containers []string, aside settleReq
 	if len(containers) > 0 && !began.IsZero() {
 		took := min(time.Since(began), aside.Limit)
 		for _, it := range all {
-			it.out.Paused = took
+			it.out.Paused, it.out.PausedContainers = took, lists.Map(containers, func(id string) string { return m.names[id] })
 		}
 	}
 	if err != nil {

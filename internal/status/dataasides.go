@@ -32,7 +32,7 @@ func judgeData(a *Aside, cfg *schema.Config, st *state.State) {
 			of = "the database " + name
 		}
 		keep("it holds the data that the restore replaced or removed in "+of+", and may not be a full copy. Anything written after the last backup exists only here. Removing a volume also removes the data set aside for it",
-			"If you need nothing from it, delete it: requeen host cleanup -without-copy")
+			"If you need none of it: requeen host cleanup -without-copy")
 	}
 }
 

@@ -3,8 +3,11 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -48,6 +51,34 @@ func (j *judge) drills(f plan.Freshness, b *Backup) {
 		j.find(NeedsHand, "", d.On, fmt.Sprintf("The last test restore (drill) of a %q backup was %s; one is due every %s.", b.Name, ago(j.in.Now, b.BootedAt), words.ShortSpan(d.Every)),
 			"To run one: requeen backup drill -on "+d.On)
 	}
+}
+
+// DrillSummary counts the results of the applications' last drills, and names the failures. It is empty before the first drill.
+func (r *Report) DrillSummary() string {
+	const onlyStarted = "only started"
+	names, oldest := map[string][]string{}, r.ObservedAt
+	for _, a := range lists.Filter(r.Protection, func(a verdict.Application) bool { return a.Drills.Result != "" }) {
+		result := a.Drills.Result
+		if result == state.Proved && a.Drills.Checked == "" {
+			result = onlyStarted
+		}
+		if names[result] = append(names[result], a.Name); a.Drills.At.Before(oldest) {
+			oldest = a.Drills.At
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("Drills: %d of %d proved", len(names[state.Proved]), lists.Count(r.Protection, func(a verdict.Application) bool { return a.State != verdict.LeftOut }))
+	for _, result := range []string{onlyStarted, state.NotJudged} {
+		if n := len(names[result]); n > 0 {
+			text += fmt.Sprintf(", %d %s", n, strings.ReplaceAll(result, "_", " "))
+		}
+	}
+	if failed := names[state.ProofFailed]; len(failed) > 0 {
+		text += ", " + words.Few(failed, mostNamed) + " failed"
+	}
+	return text + " (oldest " + ago(r.ObservedAt, oldest) + ")"
 }
 
 // expectations reports the expect blocks that name no application.

@@ -258,8 +258,8 @@ func (j *judge) lock(which string, l *state.Lock) {
 	if age > j.in.Thresholds.LockAge {
 		severity = NeedsHand
 	}
-	j.find(severity, diag.LockHeld, "", fmt.Sprintf("%s has been held by %s for %s.", which, l.Owner, words.ShortSpan(age)),
-		fmt.Sprintf("Wait for that run to end. If its machine is gone for good: requeen force-unlock %d", l.Number))
+	j.add(Finding{Severity: severity, Code: diag.LockHeld, lockOwner: l.Owner, Text: fmt.Sprintf("%s has been held by %s for %s.", which, l.Owner, words.ShortSpan(age)),
+		Remedy: fmt.Sprintf("Wait for that run to end. If its machine is gone for good: requeen force-unlock %d", l.Number)})
 }
 
 func (j *judge) repositories() {

@@ -72,7 +72,9 @@ func (j *judge) aside(a Aside) {
 		what = "a whole cluster with its keys and secrets"
 	}
 	details := []string{words.RoundSize(a.Bytes)}
+	f := Finding{Severity: Note, Node: a.Node}
 	if a.DataOf != "" {
+		f.data = &a
 		if what = "an application's data"; a.Bytes == 0 { // not counted
 			details = nil
 		}
@@ -84,12 +86,11 @@ func (j *judge) aside(a Aside) {
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, ", ") + ")"
 	}
-	text += "."
+	f.Text, f.Remedy = text+". It is kept: "+a.Why+".", a.Remedy
 	if a.Superfluous {
-		j.find(Note, "", a.Node, text+" "+words.Capital(a.Why)+".", "To delete it: requeen host cleanup")
-		return
+		f.Text, f.Remedy = text+". "+words.Capital(a.Why)+".", "To delete it: requeen host cleanup"
 	}
-	j.find(Note, "", a.Node, text+" It is kept: "+a.Why+".", a.Remedy)
+	j.add(f)
 }
 
 // phaseWords say what a phase has done to a host.

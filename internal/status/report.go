@@ -199,4 +199,7 @@ type Finding struct {
 	// see judge.toldOnce.
 	because cluster.Cause
 	alone   bool
+	// Items merges findings by these.
+	data      *Aside
+	lockOwner string
 }

@@ -21,14 +21,15 @@ const manyNodes = 12
 // Backups and nodes get their tables where one has a problem, or with all.
 // It fits 80 columns; a screen of 110 and more gets further columns. Colours repeat what the words say.
 func (s Screen) Status(r *status.Report, all bool) {
-	s.statusVerdict(r.ObservedAt, r.Protection, all)
+	s.statusVerdict(r, all)
+	s.statusDrills(r, all)
 	s.statusApplications(r.Applications, all)
-	s.statusStorage(r)
+	s.statusStorage(r, all)
 	if all || slices.ContainsFunc(r.Backups, needsDetails) {
 		s.printf("\n")
 		s.statusBackups(r, all)
 	}
-	showsNodes := all || r.Condition.Name != plan.Healthy || slices.ContainsFunc(r.Nodes, func(n status.Node) bool { return !n.Fine || n.Unseen() })
+	showsNodes := all || r.Condition.Name != plan.Healthy || len(r.Nodes) > 1 && slices.ContainsFunc(r.Nodes, func(n status.Node) bool { return !n.Fine || n.Unseen() })
 	s.statusHead(r, showsNodes)
 	if showsNodes {
 		s.statusNodes(r, all)
@@ -68,7 +69,7 @@ func (s Screen) statusHead(r *status.Report, inDetail bool) {
 	}
 	s.printf("%s: %s; %s\n", s.paint(st, head), margin, leader)
 	if !inDetail {
-		s.printf("%s\n\n", s.paint(dim, "Checked "+stamp(r.ObservedAt)+"; to see nodes and backups: -all"))
+		s.printf("%s\n\n", s.paint(dim, "Checked "+stamp(r.ObservedAt)+"; for sizes, paths, drills and nodes: -all"))
 		return
 	}
 	lock := "not auto-locked"
@@ -190,7 +191,8 @@ func backupMark(b status.Backup) string {
 func needsDetails(b status.Backup) bool {
 	lacksCopy := slices.ContainsFunc(b.Copies, func(c status.Copy) bool { return !c.Holds })
 	hasUntried := slices.ContainsFunc(b.Databases, func(d status.Database) bool { return d.Untried != "" })
-	return backupMark(b) != "ok" || b.NoUse > 0 || lacksCopy || hasUntried
+	lacksData := slices.ContainsFunc(b.Sources, func(source status.Source) bool { return source.Late || source.Missing })
+	return !b.Looked || b.Due || lacksData || b.NoUse > 0 || lacksCopy || hasUntried
 }
 
 func (s Screen) statusBackups(r *status.Report, all bool) {

@@ -9,10 +9,10 @@ import (
 )
 
 // statusStorage writes a line for each repository, and one for each backup block.
-func (s Screen) statusStorage(r *status.Report) {
+func (s Screen) statusStorage(r *status.Report, all bool) {
 	for _, repository := range r.Repositories {
 		s.hanging("", fmt.Sprintf("Repository %q: %s", repository.Name, usageWords(repository)))
-		if repository.Safety != nil {
+		if repository.Safety != nil && (all || r.Verdict != status.Attention) { // advice waits until the problems are solved
 			s.hanging("", status.SafetyLine(repository.Name, *repository.Safety, ""))
 		}
 	}
@@ -41,7 +41,7 @@ func keptWords(r *status.Report, b status.Backup) string {
 	}
 	text := fmt.Sprintf("%d kept", b.Stored)
 	if b.NewestID != "" {
-		text += ", newest " + b.NewestID + " (" + words.ShortSpan(r.ObservedAt.Sub(b.TakenAt)) + " ago)"
+		text += ", newest " + words.ShortSpan(r.ObservedAt.Sub(b.TakenAt)) + " ago"
 	}
 	if b.InClear {
 		text += ", unencrypted"

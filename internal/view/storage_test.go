@@ -32,8 +32,8 @@ func TestAGoodServerFitsOnOneScreen(t *testing.T) {
 	r.Schedules = []status.Schedule{{Backup: "state", Node: "m1", Next: "03:10 (Europe/Amsterdam)"}}
 	text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, false) })
 	fits(t, "status", text, 80)
-	if strings.Count(text, "\n") >= 24 || strings.Count(text, "customer-portal-") != 20 || !strings.HasPrefix(text, "Protected as of") {
-		t.Errorf("it does not open with 20 applications on one screen:\n%s", text)
+	if strings.Count(text, "\n") > 15 || !strings.HasPrefix(text, "Protected as of") {
+		t.Errorf("it does not open with the applications on one screen:\n%s", text)
 	}
 	golden(t, filepath.Join("testdata", "applications", "status-good.txt"), text)
 	all := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) })

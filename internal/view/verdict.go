@@ -1,14 +1,14 @@
 package view
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -32,70 +32,55 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	}
 }
 
-// statusVerdict writes a row for each application that is not protected, and the others side by side. all gives each a row.
-func (s Screen) statusVerdict(now time.Time, list []verdict.Application, all bool) {
-	if len(list) == 0 {
-		return
-	}
-	isFlawed := func(a verdict.Application) bool {
-		return !a.IsExpected && (a.State == verdict.AtRisk || a.State == verdict.NotProtected)
-	}
-	rows := [][]string{{"", "APPLICATION", "VERDICT", "AS OF", "SIZE", "WHY"}}
-	list = slices.Clone(list)
+// statusVerdict names the applications by their verdicts, the gravest first. The findings have the reasons.
+func (s Screen) statusVerdict(r *status.Report, all bool) {
+	list := slices.Clone(r.Protection)
 	slices.SortStableFunc(list, func(a, b verdict.Application) int {
 		return slices.Index(verdict.States, a.State) - slices.Index(verdict.States, b.State)
 	})
-	shown, rest := lists.Filter(list, func(a verdict.Application) bool { return all || isFlawed(a) }), ""
-	if !all && len(shown) > mostRows+1 {
-		shown, rest = shown[:mostRows], fmt.Sprintf("and %d more", len(shown)-mostRows)
+	if all && len(list) > 0 {
+		s.verdictTable(r.ObservedAt, list)
+		return
 	}
-	for _, a := range shown {
+	for _, group := range words.Alike(list, func(a verdict.Application) string { // an hourly block's stand apart from a nightly one's
+		isNewer := func(b status.Backup) bool { return state.Backup{ID: b.NewestID}.Taken().After(a.AsOf) }
+		return fmt.Sprint(a.State, len(r.Backups) > 1 && a.State == verdict.Protected && slices.ContainsFunc(r.Backups, isNewer))
+	}) {
+		oldest := slices.MinFunc(group, func(a, b verdict.Application) int { return a.AsOf.Compare(b.AsOf) })
+		heading := words.Capital(stateWords(oldest.State))
+		if oldest.State == verdict.Protected {
+			heading += " as of " + words.ShortSpan(r.ObservedAt.Sub(oldest.AsOf)) + " ago"
+		}
+		s.hanging("", fittedNames(heading+": ", group, 3))
+	}
+}
+
+// fittedNames returns a heading with as many names as fit so many lines of 80 columns, and counts the rest.
+func fittedNames(heading string, list []verdict.Application, lines int) string {
+	names := lists.Map(list, func(a verdict.Application) string { return plain(a.Name) })
+	most := len(names)
+	for most > 1 && len(wrap(heading+words.Few(names, most), 76)) > lines {
+		most--
+	}
+	return heading + words.Few(names, most)
+}
+
+func (s Screen) verdictTable(now time.Time, list []verdict.Application) {
+	rows := [][]string{{"", "APPLICATION", "VERDICT", "AS OF", "SIZE", "WHY"}}
+	for _, a := range list {
 		mark, age := "ok", "-"
-		if isFlawed(a) {
-			mark = "!"
-		} else if a.IsExpected {
+		if a.IsExpected {
 			mark = "-"
+		} else if a.State == verdict.AtRisk || a.State == verdict.NotProtected {
+			mark = "!"
 		}
 		if !a.AsOf.IsZero() {
 			age = words.ShortSpan(now.Sub(a.AsOf)) + " ago"
 		}
 		rows = append(rows, []string{mark, plain(a.Name), stateWords(a.State), age, dash(applicationSize(a)), plain(a.Reason)})
 	}
-	if len(shown) > 0 {
-		s.fittedTable("", rows)
-		s.more("", rest, "-all")
-	}
-	others := lists.Filter(list, func(a verdict.Application) bool { return !all && !isFlawed(a) })
-	heading := func(a verdict.Application) string {
-		if a.State == verdict.Protected {
-			return "Protected as of " + words.ShortSpan(now.Sub(a.AsOf)) + " ago:"
-		}
-		return words.Capital(stateWords(a.State)) + ":"
-	}
-	for _, group := range words.Alike(others, heading) {
-		s.printf("%s\n", s.paint(bold, heading(group[0])))
-		s.applicationColumns(group)
-	}
+	s.fittedTable("", rows)
 	s.printf("\n")
-	s.statusDrills(now, list, all)
-}
-
-// applicationColumns writes names and sizes side by side, in as many columns as fit.
-func (s Screen) applicationColumns(list []verdict.Application) {
-	const indent, gap = "  ", "    "
-	list, rest := largestBy(list, 3*mostRows, func(a verdict.Application) int64 { return a.Bytes })
-	nameWidth, sizeWidth := 0, 0
-	for _, a := range list {
-		nameWidth, sizeWidth = max(nameWidth, utf8.RuneCountInString(plain(a.Name))), max(sizeWidth, len(applicationSize(a)))
-	}
-	cells := lists.Map(list, func(a verdict.Application) string {
-		return fmt.Sprintf("%-*s  %*s", nameWidth, plain(a.Name), sizeWidth, applicationSize(a))
-	})
-	columns := (cmp.Or(s.Width, 80) - len(indent) + len(gap)) / (utf8.RuneCountInString(cells[0]) + len(gap))
-	for row := range slices.Chunk(cells, max(columns, 1)) {
-		s.printf("%s%s\n", indent, strings.TrimRight(strings.Join(row, gap), " "))
-	}
-	s.more(indent, rest, "-all")
 }
 
 // applicationSize is empty for an application of which no backup holds data.

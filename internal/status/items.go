@@ -1,0 +1,109 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// Items returns the findings as the screen and the page show them: one item for each fact. With all, only the
+// findings that differ in nothing but their node are merged.
+func (r *Report) Items(all bool) (problems, notes []Finding) {
+	shown := lists.Filter(r.Findings, func(f Finding) bool {
+		isDetail := f.Severity == Note && (f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention)
+		return !f.InCondition && (all || !isDetail)
+	})
+	for _, group := range words.Alike(shown, func(f Finding) string {
+		switch {
+		case !all && r.isOfActiveRun(f):
+			return "run"
+		case !all && f.data != nil:
+			return "data " + f.Remedy
+		}
+		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
+	}) {
+		f := group[0] // the gravest
+		switch {
+		case !all && r.isOfActiveRun(f) && f.Severity == Note:
+			f = Finding{Severity: Note, Text: fmt.Sprintf("A run has been at work for %s (%s).", words.ShortSpan(r.ObservedAt.Sub(r.Lock.CreatedAt)), r.Lock.Owner)}
+		case !all && r.isOfActiveRun(f):
+		case !all && f.data != nil:
+			f.Text = setAsideText(group)
+		default:
+			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
+		}
+		if f.Severity == Note {
+			notes = append(notes, f)
+		} else {
+			problems = append(problems, f)
+		}
+	}
+	return problems, notes
+}
+
+// isOfActiveRun reports whether a finding is only a trace of the run that holds the cluster's lock.
+func (r *Report) isOfActiveRun(f Finding) bool {
+	isRestoring := f.data != nil && !f.data.Superseded
+	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
+	return r.Lock != nil && (isRestoring || isRunning || f.lockOwner == r.Lock.Owner && f.Code == diag.LockHeld)
+}
+
+// setAsideText sums up the directories that restores have left for one reason.
+func setAsideText(group []Finding) string {
+	var bytes int64
+	for _, f := range group {
+		bytes += f.data.Bytes
+	}
+	text := "Restores left " + words.Count(len(group), "directory", "directories")
+	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
+		text += " (" + words.RoundSize(bytes) + ")"
+	}
+	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), mostNamed)
+	switch a := group[0].data; {
+	case a.Superseded:
+		return text + " with the replaced data, which may be in no backup."
+	case a.Superfluous:
+		return text + " with data that they only fetched."
+	default:
+		return text + ": " + a.Why + "."
+	}
+}
+
+// Headline counts the problems of Items. Without any, it names the gravest reservation, and isClear is set if there is none.
+func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
+	certain := lists.Count(problems, func(f Finding) bool { return f.Severity == NeedsHand })
+	open := len(problems) - certain
+	found, unknown := words.Count(certain, "problem", "problems"), words.Count(open, "thing", "things")+" could not be checked"
+	switch {
+	case certain > 0 && open > 0:
+		return found + ", and " + unknown, false
+	case certain > 0:
+		return found, false
+	case open > 0:
+		return "No problems found, but " + unknown, false
+	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == diag.SourcesDamaged }):
+		return "The newest backup is good, but earlier backups are damaged", false
+	case reservation(r.Applications) != "":
+		return "No problems found, but " + reservation(r.Applications), false
+	}
+	return "No problems found", true
+}
+
+// reservation returns what must be said of the applications' data beside "no problems", "" for nothing.
+func reservation(a *Applications) string {
+	switch {
+	case a == nil:
+	case len(a.Unprotected) > 0:
+		return "some application data are in no backup"
+	case len(a.Pending) > 0:
+		return "some application data are in no backup yet"
+	case len(a.NotChecked) > 0:
+		return "the application data of some nodes were not checked"
+	case len(a.Unused) > 0:
+		return "some data of the last backup are no longer in use"
+	}
+	return ""
+}
