@@ -42,10 +42,17 @@ func (p *page) headline() {
 		return
 	}
 	class := map[status.Verdict]string{status.Fine: "good", status.Unsure: "warn", status.Attention: "bad"}[p.Report.Verdict]
-	text := map[status.Verdict]string{status.Fine: "No problems", status.Unsure: "Not all could be checked", status.Attention: "Needs attention"}[p.Report.Verdict]
+	problems, _ := p.Report.Items(false)
+	text, isClear := p.Report.Headline(problems)
+	if !isClear && p.Report.Verdict == status.Fine {
+		class = "warn"
+	}
 	protected := lists.Filter(p.Report.Protection, func(a verdict.Application) bool { return a.State == verdict.Protected })
 	p.put(`<h1>{} <span class="badge {}">{}</span></h1><p class="soft">{} of {} protected. The swarm is {}. Checked {}.</p>`, name, class, text, strconv.Itoa(len(protected)),
 		words.Count(len(p.Report.Protection), "application", "applications"), string(p.Report.Condition.Name), p.when(p.Report.ObservedAt)+p.Now.Format(" MST"))
+	if drills := p.Report.DrillSummary(); drills != "" && !p.isPublic {
+		p.put(`<p class="soft">{}</p>`, drills)
+	}
 	for _, r := range p.Report.Repositories {
 		if r.Safety != nil && !p.isPublic { // strangers are not to learn that a break-in would pay
 			p.put(`<p class="soft">{}</p>`, status.SafetyLine(r.Name, *r.Safety, ""))
@@ -63,19 +70,16 @@ func (p *page) findings() {
 	if p.Report == nil {
 		return
 	}
-	var shown []string
-	for _, f := range p.Report.Findings {
-		class := map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity]
-		if f.Code == diag.SourcesDamaged {
-			class = cmp.Or(class, "warn")
-		}
+	problems, notes := p.Report.Items(false)
+	if p.isPublic {
+		notes = nil
+	}
+	for _, f := range slices.Concat(problems, notes) {
 		if p.isPublic {
 			f.Text, f.Remedy = titleOf(f.Code)+".", "For details: requeen status"
 		}
-		if class != "" && !slices.Contains(shown, f.Text) {
-			shown = append(shown, f.Text)
-			p.put(`<p class="note {}">{} <span class="soft">{}</span></p>`, class, f.Text, f.Remedy)
-		}
+		p.put(`<div class="note {}">{}`, map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity], f.Text)
+		p.put(` <span class="soft">{}</span></div>`, f.Remedy)
 	}
 }
 
