@@ -57,14 +57,14 @@ func setAsideText(group []Finding) string {
 	for _, f := range group {
 		bytes += f.data.Bytes
 	}
-	text := "Restores left " + words.Count(len(group), "directory", "directories")
+	text := "Restores set aside " + words.Count(len(group), "directory", "directories")
 	if isMeasured := !slices.ContainsFunc(group, func(f Finding) bool { return f.data.Bytes == 0 }); isMeasured {
 		text += " (" + words.RoundSize(bytes) + ")"
 	}
 	text += " on " + words.Few(lists.Set(lists.Map(group, func(f Finding) string { return f.Node })), mostNamed)
 	switch a := group[0].data; {
 	case a.Superseded:
-		return text + " with the replaced data, which may be in no backup."
+		return text + " that may be in no backup."
 	case a.Superfluous:
 		return text + " with data that they only fetched."
 	default:

@@ -72,7 +72,7 @@ func (p *page) findings() {
 	}
 	problems, notes := p.Report.Items(false)
 	if p.isPublic {
-		notes = nil
+		notes = lists.Filter(notes, func(f status.Finding) bool { return f.Code == diag.SourcesDamaged })
 	}
 	for _, f := range slices.Concat(problems, notes) {
 		if p.isPublic {

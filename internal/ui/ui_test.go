@@ -163,7 +163,7 @@ func TestEarlyFailureOfADownloadIsShown(t *testing.T) {
 
 func TestPublicPageNamesNoPlace(t *testing.T) {
 	text := Public(fakeStore{}.Overview(t.Context(), false))
-	if strings.Contains(text, "secret-place") || strings.Contains(text, "<a ") || !strings.Contains(text, "<td>shop</td>") || !strings.Contains(text, "Needs attention") {
+	if strings.Contains(text, "secret-place") || strings.Contains(text, "<a ") || !strings.Contains(text, "<td>shop</td>") || !strings.Contains(text, ">1 problem<") {
 		t.Error(text)
 	}
 }

@@ -48,7 +48,7 @@ func TestStatusOfApplications(t *testing.T) {
 		text := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, false) })
 		fits(t, "status", text, 80)
 		golden(t, filepath.Join("testdata", "applications", fmt.Sprintf("status-%d.txt", count)), text)
-		if all := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) }); strings.Count(all, "\n  volume.app") != count {
+		if all := shown(view.Screen{Width: 80}, func(s view.Screen) { s.Status(r, true) }); strings.Count(all, "_data  w1 ") != count {
 			t.Errorf("-all does not list %d volumes:\n%s", count, all)
 		}
 	}

@@ -1,8 +1,6 @@
 package view
 
 import (
-	"strings"
-
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/words"
 )
@@ -37,8 +35,11 @@ func (s Screen) finding(mark string, f status.Finding) {
 	if f.Code != "" {
 		f.Text += " [" + f.Code + "]"
 	}
-	for _, line := range wrap(strings.TrimSpace(f.Text+" "+f.Remedy), s.Width-2) {
+	for _, line := range wrap(f.Text, s.Width-2) {
 		s.printf("%s %s\n", mark, line)
 		mark = " "
+	}
+	if f.Remedy != "" {
+		s.paragraph("  ", f.Remedy)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/status"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
@@ -29,7 +30,10 @@ func (s Screen) Status(r *status.Report, all bool) {
 		s.printf("\n")
 		s.statusBackups(r, all)
 	}
-	showsNodes := all || r.Condition.Name != plan.Healthy || len(r.Nodes) > 1 && slices.ContainsFunc(r.Nodes, func(n status.Node) bool { return !n.Fine || n.Unseen() })
+	isOfNode := func(f status.Finding) bool {
+		return f.Node != "" && f.Severity != status.Note && f.Code != diag.DataShrunk
+	}
+	showsNodes := all || r.Condition.Name != plan.Healthy || slices.ContainsFunc(r.Nodes, status.Node.Unseen) || len(r.Nodes) > 1 && slices.ContainsFunc(r.Findings, isOfNode)
 	s.statusHead(r, showsNodes)
 	if showsNodes {
 		s.statusNodes(r, all)

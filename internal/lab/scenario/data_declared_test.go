@@ -49,7 +49,7 @@ func TestData(t *testing.T) {
 			s.killedInRestore(n, false, before, after, digest)
 		}
 	}
-	if r := s.run("status"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), "requeen-") {
+	if r := s.run("status", "-all"); !strings.Contains(strings.Join(strings.Fields(r.stdout), ""), "requeen-") {
 		t.Errorf("status lists nothing that was set aside:\n%s", r.stdout)
 	}
 

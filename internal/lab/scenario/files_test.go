@@ -54,7 +54,7 @@ func TestOneFile(t *testing.T) {
 	s.putsBackWhatWasFound()
 	s.refusesFiles()
 
-	s.prints(s.run("status"), "uploads/_data.requeen-")
+	s.prints(s.run("status", "-all"), "uploads/_data.requeen-")
 	s.does("host", "cleanup", "-without-copy", "-auto-approve")
 	s.shows("ls -A "+uploadsDir+"/.. /srv/disk /var/lib/requeen/restores | grep -c single-files || true", "0")
 	s.shows("docker ps -qf name=gallery", task)

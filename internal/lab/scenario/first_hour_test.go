@@ -46,7 +46,10 @@ func TestFirstHour(t *testing.T) {
 	s.on("m1", startNight)
 	night := s.on("m1", "journalctl --sync; journalctl -o cat -u 'requeen-schedule-*'")
 	t.Log(night)
-	s.reportsByPhase(night, "Back up:", "reading the data of notes and shop", "the backup "+s.backups()[0].ID+" is in")
+	s.reportsByPhase(night, "the backup "+s.backups()[0].ID+" is in")
+	if strings.Contains(night, "Digest:") || strings.Contains(night, "was copied by") {
+		t.Errorf("an uneventful run has logged its plan or its routine:\n%s", night)
+	}
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.prints(s.does("backup", "verify", "latest"), "restic")
 	s.does("status")

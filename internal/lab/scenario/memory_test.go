@@ -98,5 +98,5 @@ systemd-run --quiet --wait /bin/sh /run/grow $restic`)
 		t.Errorf("the backup after the boot has restored %s, want %s", got, want)
 	}
 	s.does("backup", "verify", "latest") // the backup that was test-decrypted is removed
-	s.prints(s.does("status"), "an application's data (95 MiB")
+	s.prints(s.does("status", "-all"), "an application's data (95 MiB")
 }

@@ -176,7 +176,7 @@ func (c *counter) pausesOnlyForADatabaseWhenLive() {
 	c.t.Helper()
 	c.on("m1", `rm /run/slow && printf 'SQLite format 3\0%4080s' '' >/home/app/main.db`)
 	c.edit(`pause_max = "5s"`, `consistency = "live"`)
-	c.prints(c.does("apply", "-auto-approve", "-backup"), " s for directory./home/app ", "SQLite of counter in directory./home/app was copied in a short pause")
+	c.prints(c.does("apply", "-auto-approve", "-backup"), "paused counter.1.", "SQLite of counter in directory./home/app was copied in a short pause")
 	c.countsOn()
 }
 

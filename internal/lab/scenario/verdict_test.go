@@ -20,7 +20,7 @@ type watchedServer struct {
 func TestVerdicts(t *testing.T) {
 	s := newWatchedServer(t, "data_mariadb data_redis data_queue data_sqlite")
 	s.night(0, 1)
-	s.prints(s.does("status"), "Protected as of", " blog ", " data ")
+	s.prints(s.does("status"), "Protected as of", " blog", " data")
 
 	s.on("m1", ": >/srv/blog/access.log")
 	s.night(0, 1)
