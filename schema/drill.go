@@ -29,7 +29,7 @@ var drillSpec = &blockSpec{
 	effect: "With `every`, a second Docker starts on the host. It has no network and no images, and writes only to memory. It makes a cluster from the backup, and every service, secret, config, network and node has to be there. The data of volumes and directories is unpacked below /var/tmp, and the commands in their own drill blocks check it. If there is not enough space, the data is only read. This needs the repository's identity.\n\n" +
 		"If something is missing, the backup is stored as suspect, and satisfies no max_age. If the drill can't run, because the host is down for example, the backup is stored all the same, and `status` says so. To run a drill by hand, type `requeen backup drill`.",
 	attrs: []attrSpec{
-		{name: "time_per_day", typ: "duration", doc: "How long the schedule may drill applications in a calendar day. It does so after the backup is stored, the longest unproved first, and needs no identity.",
+		{name: "time_per_day", typ: "duration", doc: "How long the schedule may drill applications in a calendar day. One drill may take a week's time and gigabytes, which the next days then lack. The schedule drills after the backup is stored, the longest unproved first, and needs no identity.",
 			misuse: []string{"less than a minute, or more than 6 hours"}},
 		{name: "gigabytes_per_day", typ: "number", def: fmt.Sprint(DefaultDrillGigabytes), doc: "How much data and images those drills may restore in a day.",
 			misuse: []string{"less than 1, or without time_per_day"}},

@@ -15,8 +15,8 @@ latest backup.
 
 With -only it starts an application, and those that it depends on, in a sandbox on a
 node. The sandbox has its own Docker, no route out, and no access to the host's data.
-The application is proved if it runs steadily, passes its health checks, listens on its
-ports, and has its tables. Otherwise it has failed, or is not judged: it needs
+The application must run steadily, pass its health checks, and listen on its ports. It is
+proved if its content is found too. It is not judged if it needs
 privileges, the internet, or more room.
 
 Without -only it starts no application. A second Docker without a network creates a
@@ -33,7 +33,7 @@ SQLite files are checked in the same way, if their application's image has a pro
 
 requeen status and requeen backup show tell when the last test was and how long it took.
 
-Exit status: 0 if everything was proved or there; 1 if not, or if the test could not run.`,
+Exit status: 0 if everything started or was there; 1 if not, or if the test could not run.`,
 		Example:           "  requeen backup drill -only=application.shop\n  requeen backup drill 3d -only=application.wiki -keep\n  requeen backup drill -on w1",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeLatest,

@@ -29,47 +29,78 @@ type applicationDrill struct {
 	Path, Text              string // a page that it must serve, and a text on that page
 	// keep is called after the judgement, while the application still runs. It may be nil.
 	keep func(*drillRun)
+	// A schedule sets these. Its budget ends no drill once the data are restored, or none could wait for a health check.
+	budget    *time.Timer
+	mostBytes int64
 }
 
 // drillRun is a drill under way.
 type drillRun struct {
 	applicationDrill
-	outer   *Driller
-	subject *effects.DrillSubject
-	sandbox *host.Sandbox
-	world   *effects.World // reaches only the sandbox
-	proof   state.Proof
+	outer    *Driller
+	contents *effects.DrillContents
+	lacks    map[string]string // of each database that was counted
+	subject  *effects.DrillSubject
+	sandbox  *host.Sandbox
+	world    *effects.World // reaches only the sandbox
+	proof    state.Proof
 }
 
 // drillApplication restores an application into a sandbox and judges it. It records nothing. Its only error is the context's.
 func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (state.Proof, error) {
 	d := &drillRun{applicationDrill: q, outer: s, proof: state.Proof{Application: q.Application, Backup: q.Backup.ID, At: s.Now().UTC()}}
-	contents, err := s.drillContents(ctx, q.Repository, q.Backup)
-	if err != nil {
+	var err error
+	if d.contents, err = s.drillContents(ctx, q.Repository, q.Backup); err != nil {
 		d.conclude(unopened(err))
 		return d.proof, ctx.Err()
 	}
-	d.subject = contents.Subject(q.Application)
+	// Upstreams start only after a failure: most proxies need none, and name every application of the server.
+	for upstreams := d.try(ctx, nil); upstreams != nil; {
+		d.proof.At = s.Now().UTC()
+		upstreams = d.try(ctx, upstreams)
+	}
+	return d.proof, ctx.Err()
+}
+
+// try concludes the drill in a new sandbox, or returns a longer list of upstreams for the next try.
+func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
+	d.subject, d.lacks = d.contents.Subject(d.Application, upstreams...), map[string]string{}
 	if obstacle := d.obstacle(); obstacle != nil {
 		d.conclude(obstacle)
-		return d.proof, nil
+		return nil
 	}
 	if err := d.begin(ctx); err != nil {
 		d.conclude(notJudged("%s", operation.Describe(err)))
-		return d.proof, ctx.Err()
+		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has reported why it ended early
 	found := d.restore(ctx)
 	if found == nil {
-		found = d.awaitChecks(ctx)
+		found = d.await(ctx, d.patience(), func() *objection { return d.check(ctx) })
 	}
 	if ctx.Err() != nil {
-		return d.proof, ctx.Err()
+		return nil
 	}
-	if d.conclude(d.weigh(ctx, found)); q.keep != nil {
-		q.keep(d)
+	found = d.weigh(ctx, found)
+	if more := lists.AppendNew(upstreams, d.absentUpstreams(ctx, found)...); len(more) > len(upstreams) {
+		return more
 	}
-	return d.proof, nil
+	if d.conclude(found); d.keep != nil {
+		d.keep(d)
+	}
+	return nil
+}
+
+// absentUpstreams returns the applications that failed workloads name, and that were not started. One that
+// lacks the Docker socket would fail again.
+func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names []string) {
+	if found == nil || found.isCertain {
+		return nil
+	}
+	for _, w := range lists.Filter(found.culprits, func(w effects.DrillWorkload) bool { return len(w.Without) == 0 }) {
+		names = append(names, d.world.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
+	}
+	return lists.Filter(names, func(name string) bool { return !slices.Contains(d.applications(), name) })
 }
 
 func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*effects.DrillContents, error) {
@@ -102,6 +133,9 @@ func (d *drillRun) node() string {
 	return cmp.Or(d.On, best)
 }
 
+// slowStart is the time after which a failed start of the sandbox is tried again. dockerd gives containerd only 15 s.
+const slowStart = 10 * time.Second
+
 // begin starts the sandbox.
 func (d *drillRun) begin(ctx context.Context) (err error) {
 	b := d.subject.Backup
@@ -115,6 +149,9 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	for _, held := range b.Data {
 		bytes += held.SizeOnDisk()
 	}
+	if d.mostBytes > 0 && bytes > d.mostBytes {
+		return fmt.Errorf("its %s are more than a week of gigabytes_per_day", words.DecimalSize(bytes))
+	}
 	d.progress("Starting %s from backup %s (%s) in a sandbox on %s …", words.List(d.applications()), b.ID, words.DecimalSize(bytes), d.proof.Node)
 	for _, note := range d.subject.Without {
 		d.progress("  %s", note)
@@ -122,10 +159,16 @@ func (d *drillRun) begin(ctx context.Context) (err error) {
 	origin := lists.Find(b.Nodes, func(n state.BackupNode) bool { // a volume's name may have the hostname in it
 		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return held.Kind == state.DataVolume && held.Node == n.Name })
 	})
-	d.sandbox, err = h.BeginSandbox(ctx, host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
-		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })})
+	options := host.SandboxOptions{Service: declared.Engine.Service, Hostname: origin.Hostname, Bytes: bytes,
+		Restic: slices.ContainsFunc(b.Stored, func(o state.StoredObject) bool { return o.InRestic() })}
+	began := time.Now()
+	if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil && time.Since(began) > slowStart {
+		if d.sandbox, err = h.BeginSandbox(ctx, options); err != nil {
+			return fmt.Errorf("%s may be too slow or too busy, since two tries have failed: %w", d.proof.Node, err)
+		}
+	}
 	if err == nil {
-		d.proof.Bytes = bytes
+		d.proof.Bytes += bytes
 	}
 	return err
 }
@@ -186,7 +229,11 @@ func (d *drillRun) restore(ctx context.Context) *objection {
 		return notJudged("%s", operation.Describe(err))
 	}
 	defer func() { _ = journal.Close() }()
-	if err := s.RunIsolated(ctx, p, journal.Dir(), d.sink(p)); err != nil {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if err := s.RunIsolated(ctx, p, journal.Dir(), d.databasesFirst(ctx, p, abort)); ctx.Err() != nil {
+		return notJudged("the sandbox does not answer: %s", operation.Describe(context.Cause(ctx)))
+	} else if err != nil {
 		return d.unrestored(ctx, err)
 	}
 	return nil
@@ -198,6 +245,8 @@ func (d *drillRun) sink(p *plan.Plan) apply.Sink {
 	return operation.SinkFunc(func(e apply.Event) {
 		switch kind := plan.Kind(e.Kind); {
 		case e.Type == apply.RunStarted:
+		case e.Type == apply.StepStarted && kind == plan.AwaitServices && d.budget != nil:
+			d.budget.Stop()
 		case e.Type == apply.StepDone && (kind == plan.LoadImage || kind == plan.RestoreVolume):
 			source := p.Steps[e.Step-1].DataRestore
 			d.progress("  restored %s.%s", source.Kind, source.Name)

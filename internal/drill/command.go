@@ -111,7 +111,11 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 
 // showProof prints a result, and returns its exit status.
 func (s *Driller) showProof(p DrillLine) (status error) {
-	text := fmt.Sprintf("%s is proved: it came back from backup %s in %s.", p.Application, p.Backup, words.Span(p.Took.Round(time.Second)))
+	text := "starts; its content was not checked"
+	if p.Checked != "" {
+		text = "is proved: " + p.Checked
+	}
+	text = fmt.Sprintf("%s %s.\nIt came back from backup %s in %s.", p.Application, text, p.Backup, words.Span(p.Took.Round(time.Second)))
 	if p.Result != state.Proved {
 		verb := map[string]string{state.ProofFailed: "failed", state.NotJudged: "is not judged by"}[p.Result]
 		text, status = fmt.Sprintf("%s %s the drill of backup %s: %s", p.Application, verb, p.Backup, words.Sentence(p.Reason)), terminal.ExitStatus(diag.ExitError)
@@ -121,7 +125,7 @@ func (s *Driller) showProof(p DrillLine) (status error) {
 	}
 	text = strings.Join(append([]string{text}, p.Log...), "\n  ")
 	if p.Result == state.ProofFailed {
-		text += "\nFix that and make a new backup. To try an older one: requeen backup drill ID -only=application." + p.Application
+		text += "\nIf it fails in production too, fix that and make a new backup.\nTo try an older backup:\n  requeen backup drill ID -only=application." + p.Application
 	}
 	if len(p.Ports) > 0 {
 		text += "\n\nThe test copy runs until you press Ctrl-C. Changes in it are thrown away."

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,7 @@ import (
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/terminal"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
 
 // objection is the reason why an application is not proved.
@@ -127,19 +129,19 @@ func (d *drillRun) verifyStored(ctx context.Context) error {
 // checkPatience is how long an application that runs may take to listen and answer.
 const checkPatience = 2 * time.Minute
 
-// awaitChecks repeats the checks until all pass at once.
-func (d *drillRun) awaitChecks(ctx context.Context) *objection {
-	patience := checkPatience
-	if r := d.outer.Config().Recovery; r != nil && r.ServiceTimeout > 0 {
-		patience = r.ServiceTimeout
-	}
+func (d *drillRun) patience() time.Duration {
+	return cmp.Or(cmp.Or(d.outer.Config().Recovery, &schema.Recovery{}).ServiceTimeout, checkPatience)
+}
+
+// await repeats a check until it passes, or no more waiting helps.
+func (d *drillRun) await(ctx context.Context, patience time.Duration, check func() *objection) *objection {
 	for deadline, shown := time.Now().Add(patience), ""; ; {
-		found := d.check(ctx)
+		found := check()
 		isFinal := found == nil || found.result == state.ProofFailed && len(found.culprits) == 0
 		if isFinal || time.Now().After(deadline) {
 			return found
 		}
-		if found.reason != shown {
+		if found.reason != shown && time.Until(deadline) < patience-10*time.Second {
 			shown = found.reason
 			d.progress("  waiting up to %s: %s", words.Span(time.Until(deadline).Round(time.Second)), shown)
 		}
@@ -169,12 +171,8 @@ func (d *drillRun) check(ctx context.Context) *objection {
 			}
 		}
 	}
-	for _, held := range d.subject.Backup.Data {
-		if lack, err := d.world.CheckContents(ctx, d.proof.Node, held); err != nil {
-			return &objection{result: state.NotJudged, reason: "the tables of " + held.ID() + " can't be counted", log: []string{operation.Describe(err)}}
-		} else if lack != "" {
-			return failureOf(lack) // not certain: the application may have cleaned up
-		}
+	if found := d.checkRows(ctx, ""); found != nil {
+		return found
 	}
 	return d.checkPage(ctx, listening)
 }
@@ -264,7 +262,7 @@ func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
 	return weighed(found, logs, d.subject.NotStarted)
 }
 
-var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|server misbehaving|could not resolve host|UnknownHostException|bad address '`)
+var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|server misbehaving|could not resolve (host|address)|host not found in|(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
 
 func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
 	if found == nil && len(notStarted) > 0 {
@@ -296,7 +294,7 @@ func weighed(found *objection, logs map[string][]string, notStarted []string) *o
 func (d *drillRun) conclude(found *objection) {
 	p := &d.proof
 	if found == nil {
-		p.Result, p.Took = state.Proved, d.outer.Now().Sub(p.At).Round(time.Millisecond)
+		p.Result, p.Checked, p.Took = state.Proved, d.checked(), d.outer.Now().Sub(p.At).Round(time.Millisecond)
 		return
 	}
 	p.Result, p.Reason, p.Certain, p.Incomplete = found.result, diag.Hide(found.reason), found.isCertain, found.isIncomplete

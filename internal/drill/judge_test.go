@@ -97,3 +97,26 @@ func TestFailedRestoreIsJudgedWhateverItsWords(t *testing.T) {
 		t.Errorf("%s because of %q", found.result, ids)
 	}
 }
+
+func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
+	for line, want := range map[string]bool{"socket.gaierror: [Errno -3] Try again": true, "getaddrinfo failed: Try again": true,
+		`host not found in upstream "git"`: true, "wrong password: try again": false} {
+		if offline.MatchString(line) != want {
+			t.Error(line)
+		}
+	}
+}
+
+func TestAProofNamesOnlyComparedContent(t *testing.T) {
+	source := func(application, kind string, tables ...state.Table) state.BackupData {
+		return state.BackupData{Application: application, Contents: []state.Contents{state.NewContents(kind, "db", tables).Public()}}
+	}
+	b := state.Backup{Data: []state.BackupData{source("carts", "redis", state.NewTable("db0", 500)), source("empty", state.PostgreSQL, state.NewTable("orders", 0)),
+		source("shop", state.PostgreSQL, state.NewTable("orders", 9), state.NewTable("sessions", 9))}}
+	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
+		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &effects.DrillSubject{Backup: b, Own: own}}
+		if got := d.checked(); got != want {
+			t.Errorf("%v: %q", own, got)
+		}
+	}
+}

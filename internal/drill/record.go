@@ -2,6 +2,7 @@ package drill
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/requeen/requeen/internal/repository"
@@ -20,7 +21,9 @@ func (s *Driller) recordProof(ctx context.Context, repo *repository.Repository, 
 		isNewer := b.ID > p.Backup && b.UploadedAt.Before(p.At.Add(-p.Took))
 		return isGood && isNewer && state.Includes(b.Only, p.Application)
 	})
-	if p.Spent = 0; err == nil && !isOutdated {
+	if p.Spent = 0; isOutdated {
+		_, _ = fmt.Fprintln(s.Err, "status will not show this result, because there is a newer backup.")
+	} else if err == nil {
 		err = repo.RecordProof(ctx, p)
 	}
 	if err != nil {

@@ -2,7 +2,7 @@
 //
 //  1. command.go takes the applications that a user names. turns.go takes those whose turn it is in a scheduled run.
 //  2. application.go starts a sandbox on a node, and runs an ordinary restore of one application in it.
-//  3. judge.go checks tasks, ports, rows and a page: proved, failed, or not judged.
+//  3. judge.go checks tasks, ports and a page, and rows.go the databases: proved, failed, or not judged.
 //  4. record.go stores that proof in the repository, where package verdict reads it.
 //
 // Without -only, backup.go starts the swarm of a backup in a second engine, and unpacks its data.

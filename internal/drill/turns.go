@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,15 +59,28 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 	}
 	closed := whyClosed(ctx, repo, b)
 	sizes = driller.drillSizes(ctx, repo.Name(), b)
+	var good []string
+	defer func() {
+		if len(good) > 0 {
+			s.Printf("Drills: %s.\n", strings.Join(good, ", "))
+		}
+	}()
 	for turn, found := next(); found; turn, found = next() {
-		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged, Reason: cmp.Or(turn.Refusal, closed)}
+		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged, Reason: closed}
 		if p.Reason == "" {
-			if p, err = driller.drillTurn(ctx, repo, b, turn, p); err != nil {
+			if p, err = driller.drillTurn(ctx, repo, b, turn, p, end); err != nil {
 				return true, err
 			}
 		}
 		seen.Proofs = append(seen.Proofs, p)
-		s.Printf("Drill of %s: %s\n", p.Application, strings.TrimSuffix(strings.ReplaceAll(p.Result, "_", " ")+": "+p.Reason, ": "))
+		switch {
+		case p.Checked != "":
+			good = append(good, p.Application+" is proved")
+		case p.Result == state.Proved:
+			good = append(good, p.Application+" starts")
+		default:
+			s.Printf("Drill of %s: %s: %s\n", p.Application, strings.ReplaceAll(p.Result, "_", " "), p.Reason)
+		}
 		if err := repo.RecordProof(ctx, p); err != nil {
 			return true, err
 		}
@@ -91,17 +103,20 @@ func (s *Driller) drillSizes(ctx context.Context, repo string, b state.Backup) m
 	return sizes
 }
 
-// drillTurn runs one drill. It first records begun with the whole limit: a drill that kills its run has had its turn.
-func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn, begun state.Proof) (state.Proof, error) {
-	begun.Reason, begun.Spent, begun.Bytes = "its drill is still running, or was interrupted", turn.Limit, turn.Bytes
+// drillTurn runs one drill. It first records begun with a day's time: a drill that kills its run has had its turn.
+func (s *Driller) drillTurn(ctx context.Context, repo *repository.Repository, b state.Backup, turn verdict.Turn, begun state.Proof, end time.Time) (state.Proof, error) {
+	block := s.Config().Backup(b.Backup)
+	begun.Reason, begun.Spent, begun.Bytes = "its drill is still running, or was interrupted", block.DrillBudget.Time, min(turn.Bytes, turn.MostBytes)
 	if err := repo.RecordProof(ctx, begun); err != nil {
 		return begun, err
 	}
-	limited, cancel := context.WithTimeout(ctx, turn.Limit)
+	limited, cancel := context.WithTimeout(ctx, end.Sub(s.Now()))
 	defer cancel()
-	page := s.Config().Backup(b.Backup).Expectation(turn.Application)
-	p, err := s.drillApplication(limited, applicationDrill{Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text})
-	if cmp.Or(err, limited.Err()) != nil && p.Result != state.Proved {
+	page, budget := block.Expectation(turn.Application), time.AfterFunc(turn.Limit, cancel)
+	defer budget.Stop()
+	p, err := s.drillApplication(limited, applicationDrill{Backup: b, Repository: repo.Name(), Application: turn.Application, Path: page.Path, Text: page.Text,
+		budget: budget, mostBytes: turn.MostBytes})
+	if err != nil && p.Result != state.Proved {
 		p = begun
 		p.Reason, p.Postponed = turn.Timeout, turn.Postpones
 	}

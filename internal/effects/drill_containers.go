@@ -2,8 +2,14 @@ package effects
 
 import (
 	"context"
+	"slices"
+	"strings"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host/ssh"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 )
 
 // RunningContainers returns the IDs of a node's running containers, by the name of their service or their own.
@@ -27,4 +33,51 @@ func (w *World) LastLines(ctx context.Context, node, name string) (lines []strin
 		return err
 	})
 	return lines
+}
+
+// Clients returns the names of the workloads that wait until the database servers are counted.
+func (s *DrillSubject) Clients() []string {
+	servers := lists.Filter(s.Workloads, func(w DrillWorkload) bool { return w.IsDatabase })
+	if len(servers) == 0 || slices.ContainsFunc(servers, func(w DrillWorkload) bool { return w.needsContainer }) {
+		return nil
+	}
+	return lists.Map(lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase }), func(w DrillWorkload) string { return w.Name })
+}
+
+// HoldServices keeps exactly these services of a sandbox from starting, and then starts some containers.
+func (w *World) HoldServices(ctx context.Context, node string, services, containers []string) error {
+	labels := map[string]string{}
+	for _, name := range services {
+		labels[engine.HoldLabel+name] = "true"
+	}
+	return w.onEngineFor(ctx, node, containersTimeout, func(ctx context.Context, c *engine.Client) error {
+		info, err := c.Info(ctx)
+		if err == nil {
+			err = c.UpdateNode(ctx, info.NodeID, engine.NodeChange{Labels: labels})
+		}
+		if err == nil {
+			_, err = c.StartContainers(ctx, containers) // the restore reports each that does not run
+		}
+		return err
+	})
+}
+
+// smallFilesScript prints the small files in directories, and in the volumes of a sandbox.
+const smallFilesScript = `cd /var/lib/docker/volumes && for place; do find "$place" -maxdepth 5 -type f -size -128 -exec cat {} + | head -c 1000000; done`
+
+// Upstreams returns the applications that a workload in a sandbox names as hosts: in its mounted files,
+// or by any word of some lines of its log.
+func (w *World) Upstreams(ctx context.Context, node string, c *DrillContents, of DrillWorkload, log []string) []string {
+	texts := []string{"//" + strings.NewReplacer(" ", " //", `"`, " //", "'", " //").Replace(strings.Join(log, " "))}
+	if h, err := w.host(node); err == nil {
+		places := lists.Map(lists.Filter(of.Mounts, isDataMount), func(m state.DataMount) string { return m.Source })
+		files, _ := h.Output(ctx, ssh.Command{Script: smallFilesScript, Args: places}) // the log may be enough
+		texts = append(texts, files)
+	}
+	return applications.Dependencies(lists.Map(c.peers, func(peer applications.Workload) applications.Workload {
+		if peer.Application == of.Owner {
+			peer.Env = texts
+		}
+		return peer
+	}))[of.Owner]
 }

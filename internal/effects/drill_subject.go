@@ -11,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/panels"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
 )
@@ -19,9 +20,10 @@ import (
 type DrillWorkload struct {
 	state.Application
 	engine.Restriction
-	Kind, Owner string // "service" or "container", and the name of its application
-	IsDatabase  bool
-	networks    []string // of the swarm, that a container joins
+	Kind, Owner    string // "service" or "container", and the name of its application
+	IsDatabase     bool
+	networks       []string // of the swarm, that a container joins
+	needsContainer bool     // it shares the namespaces or volumes of another
 }
 
 // ID returns the workload's key in state.Listening.
@@ -33,6 +35,7 @@ type DrillContents struct {
 	divided   state.Backup // its Data are the shared directories, with their Owned measured
 	workloads []DrillWorkload
 	uses      map[string][]string
+	peers     []applications.Workload
 }
 
 // DrillSubject is the part of a backup that the drill of one application restores.
@@ -40,6 +43,7 @@ type DrillSubject struct {
 	Backup    state.Backup    // the manifest, without the data and containers of other applications
 	Workloads []DrillWorkload // that are started, and must stay up
 	Parts     []string        // for -only
+	Own       []string        // the application, and those that its definitions name
 	// The rest are clauses. With the first two nothing is started.
 	Missing    []string // parts that the backup should hold
 	Unstored   []string // images that only a registry has
@@ -100,16 +104,18 @@ func (w *World) DrillContents(ctx context.Context, repository string, b state.Ba
 }
 
 func newDrillContents(b state.Backup, objects *swarmobjects.Objects, definitions map[string]engine.Definition) *DrillContents {
-	c := &DrillContents{backup: b, uses: applications.Dependencies(engine.Workloads(objects, definitions))}
+	c := &DrillContents{backup: b, peers: engine.Workloads(objects, definitions)}
+	c.uses = applications.Dependencies(c.peers)
 	_, restrictions := engine.IsolateObjects(objects)
 	for _, a := range swarmobjects.Applications(objects.Services, nil) {
 		a.Tasks, a.Finished = objects.Tasks[a.Name], objects.Finished[a.Name]
+		c.uses[a.Name] = append(c.uses[a.Name], panels.Databases[a.Name]...)
 		c.workloads = append(c.workloads, DrillWorkload{Application: a, Restriction: restrictions[a.Name], Kind: "service", Owner: cmp.Or(a.Stack, a.Name)})
 	}
 	for _, held := range b.Containers {
 		_, restriction := definitions[held.ID()].Isolated()
 		a := state.Application{Name: held.Name, Image: held.Image, Mounts: held.Mounts, Tasks: []state.PlannedTask{{NodeID: held.NodeID}}, Finished: !held.Running && !held.Restarting}
-		w := DrillWorkload{Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application}
+		w := DrillWorkload{Application: a, Restriction: restriction, Kind: state.ContainerPart, Owner: held.Application, needsContainer: len(definitions[held.ID()].Owners) > 0}
 		for _, joined := range engine.Workloads(&swarmobjects.Objects{}, map[string]engine.Definition{held.ID(): definitions[held.ID()]}) {
 			for _, n := range objects.Networks {
 				if joined.Names[n.Name] != nil {
@@ -128,11 +134,11 @@ func (c *DrillContents) Applications() []string {
 	return lists.Filter(names, func(name string) bool { return state.Includes(c.backup.Only, name) })
 }
 
-// Subject selects an application and those that it depends on.
-func (c *DrillContents) Subject(application string) *DrillSubject {
-	s := &DrillSubject{Backup: c.backup}
+// Subject selects an application, its upstreams, and the applications that they depend on.
+func (c *DrillContents) Subject(application string, upstreams ...string) *DrillSubject {
+	s := &DrillSubject{Backup: c.backup, Own: append([]string{application}, applications.Required(c.uses, application)...)}
 	s.Backup.Data, s.Backup.Containers = nil, nil
-	names := append(applications.Required(c.uses, application), application)
+	names := slices.Concat(s.Own, upstreams, applications.Required(c.uses, upstreams...))
 	backup := c.backupFor(names)
 	for _, w := range c.workloads {
 		switch {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/requeen/requeen/internal/applications"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/swarmobjects"
@@ -18,6 +20,7 @@ func TestDrillSubject(t *testing.T) {
 	if err := json.Unmarshal([]byte("["+
 		service("web", "box:1", `,"Env":["DB_HOST=db"],"Mounts":[{"Type":"bind","Source":"/etc/panel/web"},{"Type":"volume","Source":"cache"}]`)+
 		service("db", "box:1", `,"Mounts":[{"Type":"volume","Source":"rows"}]`)+
+		service("dokploy", "box:1", "")+service("dokploy-postgres", "box:1", `,"Mounts":[{"Type":"volume","Source":"rows"}]`)+
 		service("agent", "box:1", `,"Mounts":[{"Type":"bind","Source":"/"}]`)+
 		service("unread", "box:1", `,"Mounts":[{"Type":"volume","Source":"unread"}]`)+
 		service("vpn", "box:1", `,"CapabilityAdd":["CAP_NET_ADMIN"]`)+
@@ -32,13 +35,14 @@ func TestDrillSubject(t *testing.T) {
 		{Kind: state.DataVolume, Name: "unread", Missing: true},
 	}}, &objects, nil)
 	for name, want := range map[string]string{
-		"web":    "[image.box:1 volume.declared directory./etc/panel] [] [] [] [web runs without the content of cache]",
-		"agent":  "[image.box:1] [] [] [] [agent runs without /]",
-		"unread": "[image.box:1] [volume.unread] [] [] [unread runs without the content of unread]",
-		"vpn":    "[] [] [] [vpn needs the capability NET_ADMIN] []",
-		"pulled": "[] [] [nginx:1] [] []",
-		"lost":   "[] [the image lost:1] [] [] []",
-		"built":  "[] [the image localhost/built:1] [] [] []",
+		"web":     "[image.box:1 volume.declared directory./etc/panel] [] [] [] [web runs without the content of cache]",
+		"dokploy": "[image.box:1 volume.declared] [] [] [] []",
+		"agent":   "[image.box:1] [] [] [] [agent runs without /]",
+		"unread":  "[image.box:1] [volume.unread] [] [] [unread runs without the content of unread]",
+		"vpn":     "[] [] [] [vpn needs the capability NET_ADMIN] []",
+		"pulled":  "[] [] [nginx:1] [] []",
+		"lost":    "[] [the image lost:1] [] [] []",
+		"built":   "[] [the image localhost/built:1] [] [] []",
 	} {
 		s := contents.Subject(name)
 		if got := fmt.Sprint(lists.Map(s.Backup.Data, state.BackupData.ID), s.Missing, s.Unstored, s.NotStarted, s.Without); got != want {
@@ -59,5 +63,16 @@ func TestADrillIgnoresANeighboursDatabase(t *testing.T) {
 		if isCounted := len(s.Backup.Data[0].Contents) > 0; isCounted != want || s.Workloads[0].IsDatabase != want {
 			t.Errorf("%s: %+v", name, s)
 		}
+	}
+}
+
+func TestALogNamesUpstreams(t *testing.T) {
+	var c DrillContents
+	for name, network := range map[string]string{"proxy": "edge", "git": "edge", "wiki": "edge", "shop": "edge", "hidden": "other"} {
+		c.peers = append(c.peers, applications.Workload{Application: name, Names: map[string][]string{network: {name + "_web"}}})
+	}
+	proxy := DrillWorkload{Owner: "proxy"}
+	if got := New(Options{Pool: new(host.Pool)}).Upstreams(t.Context(), "m1", &c, proxy, []string{`host not found in upstream "git_web:3000"`, "bad address 'wiki_web'", "bad address 'hidden_web'"}); fmt.Sprint(got) != "[git wiki]" {
+		t.Error(got)
 	}
 }

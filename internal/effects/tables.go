@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
@@ -37,12 +38,9 @@ func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Ba
 	return b, nil
 }
 
-// CheckContents counts the databases that run on a restored source, and says what they lack of the backup's record. lack
-// names no table, and is "" where all is there. An error means that a database could not be counted, or not yet.
-func (w *World) CheckContents(ctx context.Context, node string, held state.BackupData) (lack string, err error) {
-	if len(held.Contents) == 0 {
-		return "", nil
-	}
+// CheckContents counts a database that runs on a restored source, and says what it lacks of the backup's record. lack
+// names no table, and is "" where all is there. An error means that it could not be counted, or not yet.
+func (w *World) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (lack string, err error) {
 	h, err := w.host(node)
 	if err != nil {
 		return "", err
@@ -58,16 +56,30 @@ func (w *World) CheckContents(ctx context.Context, node string, held state.Backu
 		now.Path = cmp.Or(held.Path, held.Subject())
 	}
 	now.Contents, err = w.sources.CountRunning(ctx, ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}})
-	for _, recorded := range held.Contents {
-		restored := now.ContentsLike(recorded)
-		if restored == nil {
-			return "", cmp.Or(err, fmt.Errorf("%s does not run on %s", recorded.Words(), held.ID()))
-		}
-		if lack := lackOf(*restored, recorded); lack != "" {
-			return lack, nil
+	if restored := now.ContentsLike(recorded); restored != nil {
+		return lackOf(*restored, recorded), nil
+	}
+	return "", cmp.Or(err, fmt.Errorf("%s does not run on %s", recorded.Words(), held.ID()))
+}
+
+func isCompared(t state.Table) bool { return t.Rows > 0 && !t.Transient }
+
+// ComparedContents describes all that CheckContents compares in some sources, such as "14 tables" and "500 keys".
+func ComparedContents(data []state.BackupData) []string {
+	counts := map[string]int{}
+	for _, d := range data {
+		for _, db := range d.Contents {
+			for _, t := range lists.Filter(db.List(), isCompared) {
+				if database.Named(db.Kind).IsInMemory() {
+					counts["key"] += int(t.Rows)
+				} else {
+					counts["table"]++
+				}
+			}
 		}
 	}
-	return "", nil
+	units := lists.Filter([]string{"table", "key"}, func(unit string) bool { return counts[unit] > 0 })
+	return lists.Map(units, func(unit string) string { return words.Count(counts[unit], unit, unit+"s") })
 }
 
 // lackOf allows for the writes between a copy and its count, and for those of the restored application: sessions and
@@ -75,7 +87,7 @@ func (w *World) CheckContents(ctx context.Context, node string, held state.Backu
 func lackOf(restored, recorded state.Contents) string {
 	const fewRows = 100
 	find := restored.Index()
-	filled := lists.Filter(recorded.List(), func(t state.Table) bool { return t.Rows > 0 && !t.Transient })
+	filled := lists.Filter(recorded.List(), isCompared)
 	lost := lists.Filter(filled, func(was state.Table) bool {
 		now, _ := find(was.Mark)
 		return now.HasLostMost(was)

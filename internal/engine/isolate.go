@@ -24,6 +24,8 @@ import (
 const (
 	drillLogDriver = "json-file"
 	drillOOMScore  = 1000
+	// HoldLabel and a service's name are a label of the sandbox's node. While it is "true", that service does not start.
+	HoldLabel = "hold."
 )
 
 // plainCapabilities are those that Docker gives every container. optionalCapabilities are dropped: servers start without them.
@@ -119,6 +121,7 @@ func (r *Restriction) service(was swarm.ServiceSpec, objects *swarmobjects.Objec
 		Init: c.Init, StopSignal: c.StopSignal, TTY: c.TTY, OpenStdin: c.OpenStdin, ReadOnly: c.ReadOnly, Healthcheck: c.Healthcheck, Hosts: c.Hosts,
 		Secrets: c.Secrets, Configs: c.Configs, Sysctls: c.Sysctls, Ulimits: c.Ulimits, CapabilityDrop: c.CapabilityDrop,
 		CapabilityAdd: r.capabilities(c.CapabilityAdd), Mounts: r.mounts(c.Mounts), OomScoreAdj: drillOOMScore}}
+	task.Placement = &swarm.Placement{Constraints: []string{"node.labels." + HoldLabel + was.Name + "!=true"}}
 	if o := was.TaskTemplate.Resources; o != nil && o.Limits != nil { // programs size their heaps by it
 		task.Resources = &swarm.ResourceRequirements{Limits: &swarm.Limit{MemoryBytes: o.Limits.MemoryBytes}}
 	}
@@ -163,6 +166,9 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	}
 	if len(h.Devices)+len(h.DeviceRequests) > 0 {
 		r.Without = append(r.Without, "its devices")
+	}
+	if slices.ContainsFunc(h.SecurityOpt, func(o string) bool { return strings.HasSuffix(o, "unconfined") }) {
+		r.Without = append(r.Without, "its security_opt")
 	}
 	switch {
 	case h.Privileged:

@@ -63,6 +63,9 @@ var Table = []Panel{{
 	Deleted:  "A stack that was deleted there runs, but Portainer has limited control of it, and refuses a new stack of that name.",
 }}
 
+// Databases has, by a panel's service, the servers that it reaches by built-in names.
+var Databases = map[string][]string{"dokploy": {"dokploy-postgres", "dokploy-redis"}}
+
 // IsSelfManaged reports whether a panel may redefine a service when the panel starts.
 func IsSelfManaged(service string) bool {
 	return slices.ContainsFunc(Table, func(p Panel) bool {

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,48 +14,49 @@ import (
 // shortestDrill is the time with less of which no drill begins.
 const shortestDrill = 15 * time.Second
 
+// budgetDays is the number of days whose budget one drill may take.
+const budgetDays = 7
+
 // Turn is the next drill of a schedule.
 type Turn struct {
 	Application string
 	Bytes       int64
+	MostBytes   int64 // with more it is not judged
 	Limit       time.Duration
-	Refusal     string // why it can't be judged within any day's budget; then nothing is started
 	Timeout     string // the reason to record if Limit ends it
 	Postpones   bool   // the application keeps its turn if Limit ends it
 }
 
-// NextTurn returns the application that a block's schedule drills now, within the budget of now's calendar day and
-// before end. Each is tried once a day at most. Any result ends its turn, so none can hold up the others.
+// NextTurn returns the application that a block's schedule drills now, if now's calendar day has budget left. The next
+// days pay for a drill that takes more. Each is tried once a day at most, and any result ends its turn.
 func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time) (_ Turn, found bool) {
 	all, budget := proofsIn(c.Observed, now), c.Declared.Backup(block).DrillBudget
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
-	timeLeft, bytesLeft := budget.Time, budget.Gigabytes*1e9
-	for _, p := range all {
-		if p.Spent > 0 && !p.At.Before(midnight) {
-			timeLeft, bytesLeft = timeLeft-p.Spent, bytesLeft-p.Bytes
+	dayBytes := budget.Gigabytes * 1e9
+	timeLeft, bytesLeft, isFirst := budget.Time, dayBytes, true
+	for day := -budgetDays; day <= 0; day++ {
+		timeLeft, bytesLeft, isFirst = min(timeLeft, 0)+budget.Time, min(bytesLeft, 0)+dayBytes, true
+		for _, p := range all {
+			isOfDay := !p.At.Before(midnight.AddDate(0, 0, day)) && p.At.Before(midnight.AddDate(0, 0, day+1))
+			if p.Spent > 0 && isOfDay {
+				timeLeft, bytesLeft, isFirst = timeLeft-p.Spent, bytesLeft-p.Bytes, false
+			}
 		}
 	}
 	waiting := lists.Filter(r.Applications, func(a Application) bool {
 		isInBackup := a.isDeployed && slices.Contains(r.byBlock[block], a.Name) && (a.State == Protected || a.State == AtRisk)
 		return isInBackup && !isDrillExcluded(c, a.Name) && a.Drills.At.Before(midnight)
 	})
-	limit := min(timeLeft, end.Sub(now))
-	if len(waiting) == 0 || limit < shortestDrill {
+	limit := min(budgetDays*budget.Time, end.Sub(now))
+	if len(waiting) == 0 || min(timeLeft, limit) < shortestDrill {
 		return Turn{}, false
 	}
 	a := slices.MinFunc(waiting, func(a, b Application) int {
 		return cmp.Or(recordOf(all, a.Name).waitsSince().Compare(recordOf(all, b.Name).waitsSince()), cmp.Compare(a.Bytes, b.Bytes))
 	})
-	t := Turn{Application: a.Name, Bytes: a.Bytes, Limit: limit, Timeout: "the day's time for drills was over", Postpones: true}
-	switch {
-	case a.Bytes > budget.Gigabytes*1e9:
-		t.Refusal = fmt.Sprintf("its %s are more than gigabytes_per_day", words.DecimalSize(a.Bytes))
-	case timeLeft == budget.Time:
-		t.Postpones, t.Timeout = false, "it needs more than the "+words.Span(limit)+" that time_per_day and the next backup leave"
-	case a.Bytes > bytesLeft || recordOf(all, a.Name).last.Spent > limit:
-		return Turn{}, false // it is the first tomorrow
-	}
-	return t, true
+	t := Turn{Application: a.Name, Bytes: a.Bytes, MostBytes: budgetDays * dayBytes, Limit: limit, Postpones: !isFirst && limit < budgetDays*budget.Time,
+		Timeout: "it needs more than the " + words.Span(limit) + " that a week of time_per_day and the next backup leave"}
+	return t, a.Bytes > t.MostBytes || min(a.Bytes, dayBytes) <= bytesLeft // else it is the first on another day
 }
 
 // waitsSince orders the turns. A first failure that is or may become an alarm is repeated before all others.

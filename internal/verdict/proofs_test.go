@@ -63,12 +63,12 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 			s.deploy(fmt.Sprintf("app%02d", i), "m1", false, 10, int64(i+1)*10e6)
 		}
 		s.deploy("archive", "m1", false, 10, 2e9) // in the order of their names, as they are observed
-		for _, name := range []string{"broken", "privileged", "slow"} {
+		for _, name := range []string{"broken", "large", "privileged", "slow"} {
 			s.deploy(name, "m1", false, 10, 1e6)
 		}
 		var proofs []state.Proof
-		spent, bytes, proved := map[int]time.Duration{}, map[int]int64{}, map[string]bool{}
-		for range 7 {
+		spent, bytes, proved, began := time.Duration(0), int64(0), map[string]bool{}, s.now.AddDate(0, 0, -1)
+		for range 21 {
 			s.night()
 			for run := range runsPerDay {
 				for now := s.now.Add(time.Duration(run) * time.Hour); ; now = now.Add(time.Second) {
@@ -78,19 +78,18 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 						break
 					}
 					p := playDrill(turn, now)
-					spent[now.YearDay()] += p.Spent
-					bytes[now.YearDay()] += p.Bytes
 					if proofs = append(proofs, p); p.Result == state.Proved {
 						proved[p.Application] = true
 					}
-					if spent[now.YearDay()] > 5*time.Minute || bytes[now.YearDay()] > 1e9 || len(proofs) > 200 {
-						t.Fatalf("%d drills took %v and %v bytes", len(proofs), spent, bytes)
+					if days := now.Sub(began) / (24 * time.Hour); spent >= days*5*time.Minute || bytes > int64(days)*1e9 || len(proofs) > 400 {
+						t.Fatalf("drill %d begins on day %d, after %v and %d bytes", len(proofs), days, spent, bytes)
 					}
+					spent, bytes = spent+p.Spent, bytes+p.Bytes
 				}
 			}
 		}
-		if len(proved) != 20 {
-			t.Errorf("a week with %d runs a day proved %v", runsPerDay, proved)
+		if len(proved) != 22 || !proved["archive"] || !proved["large"] {
+			t.Errorf("three weeks with %d runs a day proved %v", runsPerDay, proved)
 		}
 	}
 }
@@ -98,9 +97,9 @@ func TestNoApplicationHoldsUpTheDrillsOfOthers(t *testing.T) {
 func playDrill(turn verdict.Turn, now time.Time) state.Proof {
 	p := state.Proof{Application: turn.Application, At: now, Result: state.Proved, Spent: 45 * time.Second, Bytes: turn.Bytes}
 	switch {
-	case turn.Refusal != "":
-		p.Result, p.Spent, p.Bytes = state.NotJudged, 0, 0
-	case p.Application == "slow" || p.Spent > turn.Limit:
+	case p.Application == "large" && turn.Limit > 8*time.Minute:
+		p.Spent = 8 * time.Minute
+	case p.Application == "slow" || p.Application == "large" || p.Spent > turn.Limit:
 		p.Result, p.Reason, p.Spent, p.Postponed = state.NotJudged, turn.Timeout, turn.Limit, turn.Postpones
 	case p.Application == "privileged":
 		p.Result = state.NotJudged

@@ -22,5 +22,5 @@ exec systemd-run --quiet --collect --wait --pipe --unit=requeen-sandbox.service 
 	--setenv=PATH="$path" --setenv=LC_ALL=C --property=PrivateNetwork=yes --property=RuntimeDirectory=requeen-sandbox \
 	--property=Delegate=yes --property=MemoryMax="${memory}M" --property=MemorySwapMax=0 --property=OOMScoreAdjust=900 \
 	--property=CPUWeight=20 --property=IOSchedulingPriority=7 --property=LimitNOFILE=524288 --property=LimitCORE=0 \
-	--property=TimeoutStopSec=10 --property=KillSignal=SIGKILL \
+	--property=TasksMax=infinity --property=TimeoutStopSec=10 --property=KillSignal=SIGKILL \
 	"$(command -v unshare)" --mount --ipc --uts /bin/sh -c "$script" requeen "$program" "$place" "$memory" "$((disk < ample ? disk : ample))" "$reserve" "$@"

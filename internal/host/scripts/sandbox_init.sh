@@ -57,7 +57,7 @@ while kill -0 "$engine" 2>/dev/null; do
 		pid=''
 		sleep 0.5
 	else
-		sleep 0.1
+		sleep 0.25
 	fi
 done
 observe

@@ -55,15 +55,27 @@ func newRealHost(t *testing.T, name string, images ...string) realHost {
 	return h
 }
 
-// TestRealPrograms rolls twelve applications back, restores them after a deletion, and recovers them on a host of
-// another name. Each is judged by its own client.
 func TestRealPrograms(t *testing.T) {
-	h := newRealHost(t, "real", strings.Fields("mysql valkey gitea postgres mongodb rabbitmq prometheus nginx traefik meilisearch minio etcd")...)
+	t.Run("restores", restoreRealPrograms)
+	t.Run("drills", drillRealPrograms)
+}
+
+// deployRealPrograms returns a host whose twelve applications have one round of records.
+func deployRealPrograms(t *testing.T, name string) realHost {
+	t.Helper()
+	h := newRealHost(t, name, strings.Fields("mysql valkey gitea postgres mongodb rabbitmq prometheus nginx traefik meilisearch minio etcd")...)
 	compose, err := lab.ComposeProgram(h.ctx)
 	must(t, err)
 	h.installFile(h.manager, compose, "/usr/local/bin/docker-compose")
 	h.on(h.manager, realDeployScript)
 	h.addRound(1)
+	return h
+}
+
+// restoreRealPrograms rolls twelve applications back, restores them after a deletion, and recovers them on a host of
+// another name. Each is judged by its own client.
+func restoreRealPrograms(t *testing.T) {
+	h := deployRealPrograms(t, "real")
 	h.on(h.manager, realClientsScript+`sql "create table coupons(n serial); insert into coupons values $(yes '()' | head -n 2000 | paste -sd,)"`)
 	first := h.firstBackup()
 

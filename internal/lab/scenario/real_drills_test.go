@@ -1,0 +1,23 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"regexp"
+	"testing"
+
+	"github.com/requeen/requeen/internal/state"
+)
+
+// drillRealPrograms lets the schedule of init drill the twelve applications. All start, and only databases are proved.
+func drillRealPrograms(t *testing.T) {
+	h := deployRealPrograms(t, "reald")
+	h.initsSchedule()
+	results := h.scheduledProofs(len(realApplications))
+	checked := map[string]string{"shop": `\d tables and 700 keys`, "git": `\d+ tables`, "chat": `\d tables`, "cron": `\d+ tables of git`}
+	for _, a := range realApplications {
+		if p := results[a.name]; p.Result != state.Proved || !regexp.MustCompile("^"+checked[a.name]+"$").MatchString(p.Checked) {
+			t.Errorf("%s: %+v, want the content %q", a.name, p, checked[a.name])
+		}
+	}
+}
