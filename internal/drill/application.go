@@ -111,7 +111,7 @@ func (s *Driller) drillContents(ctx context.Context, repository string, b state.
 }
 
 func (d *drillRun) progress(format string, args ...any) {
-	if !d.outer.JSON {
+	if isByHand := d.budget == nil; !d.outer.JSON && (isByHand || d.outer.Verbose) {
 		_, _ = fmt.Fprintf(d.outer.Err, format+"\n", args...)
 	}
 }

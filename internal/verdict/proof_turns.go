@@ -34,7 +34,7 @@ func (r Report) NextTurn(c *cluster.Cluster, block string, now, end time.Time) (
 	midnight := time.Date(now.Year(), now.Month(), now.Day(), 0, 0, 0, 0, now.Location())
 	dayBytes := budget.Gigabytes * 1e9
 	timeLeft, bytesLeft, isFirst := budget.Time, dayBytes, true
-	for day := -budgetDays; day <= 0; day++ {
+	for day := -4 * budgetDays; day <= 0; day++ {
 		timeLeft, bytesLeft, isFirst = min(timeLeft, 0)+budget.Time, min(bytesLeft, 0)+dayBytes, true
 		for _, p := range all {
 			isOfDay := !p.At.Before(midnight.AddDate(0, 0, day)) && p.At.Before(midnight.AddDate(0, 0, day+1))

@@ -94,10 +94,10 @@ func restoreRealPrograms(t *testing.T) {
 	}
 	h.judge("deletion", 1, h.restoreEach())
 
-	// The alarm for the obsolete table stays unanswered. It must not cost the orders that came after it.
+	// Dropping the obsolete table must not cost the orders that came after it.
 	h.on(h.manager, realClientsScript+"sql 'drop table coupons'")
 	h.addRound(2)
-	h.prints(h.run("apply", "-auto-approve", "-backup"), "RQ191")
+	h.prints(h.run("apply", "-auto-approve", "-backup"), "has lost a table")
 	h.replaceHost()
 	if !h.tryApply() {
 		t.Error("the recovery has failed")
