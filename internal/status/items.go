@@ -6,32 +6,39 @@ import (
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
 // Items returns the findings as the screen and the page show them: one item for each fact. With all, only the
 // findings that differ in nothing but their node are merged.
 func (r *Report) Items(all bool) (problems, notes []Finding) {
+	run := r.activeRun()
 	shown := lists.Filter(r.Findings, func(f Finding) bool {
 		isDetail := f.Severity == Note && (f.Code == diag.SingleManager || f.Code == diag.IdentityOnNode && r.Verdict == Attention)
 		return !f.InCondition && (all || !isDetail)
 	})
 	for _, group := range words.Alike(shown, func(f Finding) string {
 		switch {
-		case !all && r.isOfActiveRun(f):
+		case !all && f.isTraceOf(run):
 			return "run"
 		case !all && f.data != nil:
 			return "data " + f.Remedy
+		case !all && f.Code == diag.DataChanged: // each stays for a month
+			return f.Code
 		}
 		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
 	}) {
 		f := group[0] // the gravest
 		switch {
-		case !all && r.isOfActiveRun(f) && f.Severity == Note:
-			f = Finding{Severity: Note, Text: fmt.Sprintf("A run has been at work for %s (%s).", words.ShortSpan(r.ObservedAt.Sub(r.Lock.CreatedAt)), r.Lock.Owner)}
-		case !all && r.isOfActiveRun(f):
+		case !all && f.isTraceOf(run) && f.Severity == Note:
+			f = Finding{Severity: Note, Text: fmt.Sprintf("A run has been at work for %s (%s).", words.ShortSpan(r.ObservedAt.Sub(run.CreatedAt)), run.Owner)}
+		case !all && f.isTraceOf(run):
 		case !all && f.data != nil:
 			f.Text = setAsideText(group)
+		case !all && f.Code == diag.DataChanged && len(group) > 1:
+			f = group[len(group)-1] // the newest
+			f.Text += fmt.Sprintf(" With -all, status lists %d such changes.", len(group))
 		default:
 			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
 		}
@@ -44,11 +51,19 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 	return problems, notes
 }
 
-// isOfActiveRun reports whether a finding is only a trace of the run that holds the cluster's lock.
-func (r *Report) isOfActiveRun(f Finding) bool {
+// activeRun returns the run that is at work, or nil. At its start and end a run on this machine has no cluster lock.
+func (r *Report) activeRun() *state.Lock {
+	if here := lists.Pointer(r.Unfinished, func(u *Run) bool { return u.Running }); here != nil && r.Lock == nil {
+		return &state.Lock{Owner: "on this machine", Run: here.Digest, CreatedAt: here.BeganAt}
+	}
+	return r.Lock
+}
+
+// isTraceOf reports whether a finding only shows that a run is at work.
+func (f Finding) isTraceOf(run *state.Lock) bool {
 	isRestoring := f.data != nil && !f.data.Superseded
 	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
-	return r.Lock != nil && (isRestoring || isRunning || f.lockOwner == r.Lock.Owner && f.Code == diag.LockHeld)
+	return run != nil && (isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run)
 }
 
 // setAsideText sums up the directories that restores have left for one reason.

@@ -197,11 +197,11 @@ func (j *judge) runs() {
 		}
 		j.find(NeedsHand, diag.UnfinishedRun, "", fmt.Sprintf("A requeen run started %s and did not finish (journal %s).", ago(j.in.Now, u.BeganAt), u.Dir), remedy)
 	}
-	atWork := j.clusterLock()
+	j.clusterLock()
 	for _, h := range j.in.State.Hosts {
 		for _, run := range h.Runs {
 			switch {
-			case run.UnitActive || atWork != nil:
+			case run.UnitActive || j.r.activeRun() != nil:
 				j.find(Note, diag.RunInProgress, h.Name, fmt.Sprintf("Run %s is active on %s (%s).", run.ID, h.Name, run.Phase), "")
 			default:
 				text := fmt.Sprintf("Run %s did not finish and left files on %s (%s).", run.ID, h.Name, run.Phase)
@@ -240,15 +240,12 @@ func (j *judge) settle() {
 	}
 }
 
-// clusterLock tells of the run that is at work on the cluster, nil where none is.
-func (j *judge) clusterLock() *state.Lock {
-	sw := j.in.State.Swarm
-	if sw == nil || !sw.Lock.Alive(j.in.State.ObservedAt) {
-		return nil
+// clusterLock reports the run that is at work on the cluster.
+func (j *judge) clusterLock() {
+	if sw := j.in.State.Swarm; sw != nil && sw.Lock.Alive(j.in.State.ObservedAt) {
+		j.r.Lock = sw.Lock
+		j.lock("The cluster's lock", sw.Lock)
 	}
-	j.r.Lock = sw.Lock
-	j.lock("The cluster's lock", sw.Lock)
-	return sw.Lock
 }
 
 // lock tells who holds a lock; one that is old needs a look.
@@ -258,7 +255,7 @@ func (j *judge) lock(which string, l *state.Lock) {
 	if age > j.in.Thresholds.LockAge {
 		severity = NeedsHand
 	}
-	j.add(Finding{Severity: severity, Code: diag.LockHeld, lockOwner: l.Owner, Text: fmt.Sprintf("%s has been held by %s for %s.", which, l.Owner, words.ShortSpan(age)),
+	j.add(Finding{Severity: severity, Code: diag.LockHeld, lock: l, Text: fmt.Sprintf("%s has been held by %s for %s.", which, l.Owner, words.ShortSpan(age)),
 		Remedy: fmt.Sprintf("Wait for that run to end. If its machine is gone for good: requeen force-unlock %d", l.Number)})
 }
 

@@ -200,6 +200,6 @@ type Finding struct {
 	because cluster.Cause
 	alone   bool
 	// Items merges findings by these.
-	data      *Aside
-	lockOwner string
+	data *Aside
+	lock *state.Lock
 }

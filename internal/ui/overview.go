@@ -79,7 +79,14 @@ func (p *page) findings() {
 			f.Text, f.Remedy = titleOf(f.Code)+".", "For details: requeen status"
 		}
 		p.put(`<div class="note {}">{}`, map[status.Severity]string{status.NeedsHand: "bad", status.CannotTell: "warn"}[f.Severity], f.Text)
-		p.put(` <span class="soft">{}</span></div>`, f.Remedy)
+		purpose, command, rest := words.CutCommand(f.Remedy)
+		for ; command != ""; purpose, command, rest = words.CutCommand(rest) {
+			if arguments, isOwn := strings.CutPrefix(command, "requeen "); isOwn && !p.isPublic {
+				command = p.Program + " " + arguments
+			}
+			p.line(purpose, command)
+		}
+		p.put(` <span class="soft">{}</span></div>`, purpose)
 	}
 }
 

@@ -49,7 +49,8 @@ func badDay(st *state.State) {
 		st.Host("w1").SetAsides = append(st.Host("w1").SetAsides, state.SetAside{Path: place + ".requeen-r", DataOf: place, Bytes: 5 << 20, Unfinished: i == 3})
 	}
 	repository.Lock = &state.Lock{Owner: "ops@laptop pid 4711", CreatedAt: st.ObservedAt.Add(-3 * time.Minute), AliveAt: st.ObservedAt, Cluster: true}
-	st.Swarm.Lock = repository.Lock
+	held := *repository.Lock
+	st.Swarm.Lock, repository.Lock.Owner = &held, "ops@laptop 4711"
 }
 
 func TestStatusIsShort(t *testing.T) {
@@ -73,7 +74,7 @@ func TestOnlyAYoungLockOfTheActiveRunIsRoutine(t *testing.T) {
 	for name, change := range map[string]func(*state.State){
 		"old":       func(st *state.State) { st.Swarm.Lock.CreatedAt = st.ObservedAt.Add(-3 * time.Hour) },
 		"dead":      func(st *state.State) { st.Swarm.Lock = nil },
-		"another's": func(st *state.State) { st.Repositories[0].Lock = &state.Lock{Owner: "ci", CreatedAt: st.ObservedAt} },
+		"another's": func(st *state.State) { st.Repositories[0].Lock = &state.Lock{Owner: "ci", Run: "another plan", CreatedAt: st.ObservedAt} },
 	} {
 		r := drilledServer(t, func(st *state.State) { badDay(st); change(st) })
 		if text := shown(view.Screen{}, func(s view.Screen) { s.Status(r, false) }); strings.Count(text, "force-unlock") != 1 {

@@ -28,7 +28,7 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	}
 	for _, f := range flaws {
 		s.hanging("  ", plain(f.Text()+"."))
-		s.printf("    %s\n", plain(f.Remedy()))
+		s.paragraph("    ", plain(f.Remedy()))
 	}
 }
 
