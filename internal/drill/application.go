@@ -39,7 +39,7 @@ type drillRun struct {
 	applicationDrill
 	outer    *Driller
 	contents *effects.DrillContents
-	lacks    map[string]string // of each database that was counted
+	compared map[databaseKey]effects.Comparison
 	subject  *effects.DrillSubject
 	sandbox  *host.Sandbox
 	world    *effects.World // reaches only the sandbox
@@ -64,7 +64,7 @@ func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (sta
 
 // try concludes the drill in a new sandbox, or returns a longer list of upstreams for the next try.
 func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
-	d.subject, d.lacks = d.contents.Subject(d.Application, upstreams...), map[string]string{}
+	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]effects.Comparison{}
 	if obstacle := d.obstacle(); obstacle != nil {
 		d.conclude(obstacle)
 		return nil
@@ -138,16 +138,12 @@ const slowStart = 10 * time.Second
 
 // begin starts the sandbox.
 func (d *drillRun) begin(ctx context.Context) (err error) {
-	b := d.subject.Backup
+	b, bytes := d.subject.Backup, d.subject.Bytes
 	d.proof.Node = d.node()
 	h, isKnown := d.outer.Host(d.proof.Node)
 	declared := d.outer.Config().Node(d.proof.Node)
 	if !isKnown || declared == nil {
 		return errors.New("the configuration has no connection to a node for it")
-	}
-	var bytes int64
-	for _, held := range b.Data {
-		bytes += held.SizeOnDisk()
 	}
 	if d.mostBytes > 0 && bytes > d.mostBytes {
 		return fmt.Errorf("its %s are more than a week of gigabytes_per_day", words.DecimalSize(bytes))

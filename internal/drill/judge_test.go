@@ -108,13 +108,9 @@ func TestOnlyFailedLookupsCountAsOffline(t *testing.T) {
 }
 
 func TestAProofNamesOnlyComparedContent(t *testing.T) {
-	source := func(application, kind string, tables ...state.Table) state.BackupData {
-		return state.BackupData{Application: application, Contents: []state.Contents{state.NewContents(kind, "db", tables).Public()}}
-	}
-	b := state.Backup{Data: []state.BackupData{source("carts", "redis", state.NewTable("db0", 500)), source("empty", state.PostgreSQL, state.NewTable("orders", 0)),
-		source("shop", state.PostgreSQL, state.NewTable("orders", 9), state.NewTable("sessions", 9))}}
+	compared := map[databaseKey]effects.Comparison{{application: "carts"}: {Keys: 500}, {application: "empty"}: {}, {application: "shop"}: {Tables: 1}}
 	for want, own := range map[string][]string{"": {"empty"}, "1 table and 500 keys of carts": {"shop", "carts"}} {
-		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &effects.DrillSubject{Backup: b, Own: own}}
+		d := drillRun{applicationDrill: applicationDrill{Application: own[0], Path: "/"}, subject: &effects.DrillSubject{Own: own}, compared: compared}
 		if got := d.checked(); got != want {
 			t.Errorf("%v: %q", own, got)
 		}

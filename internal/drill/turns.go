@@ -29,7 +29,7 @@ func (s *Driller) DrillingFile(block string) string {
 
 // DrillInTurn drills applications from b until the budget is spent. It adds the results to the session's observation.
 func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state.Backup, end time.Time) (hasDrilled bool, _ error) {
-	var sizes map[string]int64
+	sizes := map[string]int64{}
 	next := func() (verdict.Turn, bool) {
 		v := s.Outcome().Verdict()
 		for i, a := range v.Applications {
@@ -58,13 +58,12 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 		return false, err
 	}
 	closed := whyClosed(ctx, repo, b)
-	sizes = driller.drillSizes(ctx, repo.Name(), b)
-	var good []string
-	defer func() {
-		if len(good) > 0 {
-			s.Printf("Drills: %s.\n", strings.Join(good, ", "))
+	if contents, err := driller.drillContents(ctx, repo.Name(), b); err == nil { // each drill reports an error
+		for _, name := range contents.Applications() {
+			sizes[name] = contents.Subject(name).Bytes
 		}
-	}()
+	}
+	var good []string
 	for turn, found := next(); found; turn, found = next() {
 		p := state.Proof{Application: turn.Application, Backup: b.ID, At: s.Now(), Result: state.NotJudged, Reason: closed}
 		if p.Reason == "" {
@@ -85,22 +84,10 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 			return true, err
 		}
 	}
+	if len(good) > 0 {
+		s.Printf("Drills: %s.\n", strings.Join(good, ", "))
+	}
 	return true, nil
-}
-
-// drillSizes returns the bytes of each application in b, with those of the applications that it depends on.
-func (s *Driller) drillSizes(ctx context.Context, repo string, b state.Backup) map[string]int64 {
-	contents, err := s.drillContents(ctx, repo, b)
-	if err != nil { // each drill reports it
-		return nil
-	}
-	sizes := map[string]int64{}
-	for _, name := range contents.Applications() {
-		for _, held := range contents.Subject(name).Backup.Data {
-			sizes[name] += held.SizeOnDisk()
-		}
-	}
-	return sizes
 }
 
 // drillTurn runs one drill. It first records begun with a day's time: a drill that kills its run has had its turn.

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -44,19 +46,16 @@ func (s *DrillSubject) Clients() []string {
 	return lists.Map(lists.Filter(s.Workloads, func(w DrillWorkload) bool { return !w.IsDatabase }), func(w DrillWorkload) string { return w.Name })
 }
 
-// HoldServices keeps exactly these services of a sandbox from starting, and then starts some containers.
-func (w *World) HoldServices(ctx context.Context, node string, services, containers []string) error {
+// HoldServices keeps exactly these services of a sandbox from starting.
+func (w *World) HoldServices(ctx context.Context, sandbox ports.Shape, services []string) error {
 	labels := map[string]string{}
 	for _, name := range services {
 		labels[engine.HoldLabel+name] = "true"
 	}
-	return w.onEngineFor(ctx, node, containersTimeout, func(ctx context.Context, c *engine.Client) error {
+	return w.guardedEngine(ctx, sandbox.Node, host.Guard{Cluster: sandbox.Cluster, MachineID: sandbox.Host.MachineID}, func(ctx context.Context, c *engine.Client) error {
 		info, err := c.Info(ctx)
 		if err == nil {
 			err = c.UpdateNode(ctx, info.NodeID, engine.NodeChange{Labels: labels})
-		}
-		if err == nil {
-			_, err = c.StartContainers(ctx, containers) // the restore reports each that does not run
 		}
 		return err
 	})

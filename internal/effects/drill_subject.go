@@ -43,6 +43,7 @@ type DrillSubject struct {
 	Backup    state.Backup    // the manifest, without the data and containers of other applications
 	Workloads []DrillWorkload // that are started, and must stay up
 	Parts     []string        // for -only
+	Bytes     int64           // on disk
 	Own       []string        // the application, and those that its definitions name
 	// The rest are clauses. With the first two nothing is started.
 	Missing    []string // parts that the backup should hold
@@ -185,7 +186,7 @@ func (s *DrillSubject) add(b *state.Backup, w DrillWorkload) {
 			s.Without = lists.AppendNew(s.Without, w.Name+" runs without "+d.ID()+", on the copy of another node")
 		default:
 			d.Application, d.OtherApplications = w.Owner, nil // no directory is left to other applications
-			s.Backup.Data = append(s.Backup.Data, plainData(d))
+			s.Backup.Data, s.Bytes = append(s.Backup.Data, plainData(d)), s.Bytes+plainData(d).SizeOnDisk()
 		}
 	}
 	s.addDefinition(b, w)

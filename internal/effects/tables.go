@@ -38,16 +38,21 @@ func WithTableNames(ctx context.Context, repo *repository.Repository, b state.Ba
 	return b, nil
 }
 
-// CheckContents counts a database that runs on a restored source, and says what it lacks of the backup's record. lack
-// names no table, and is "" where all is there. An error means that it could not be counted, or not yet.
-func (w *World) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (lack string, err error) {
+// Comparison is the result of counting a restored database.
+type Comparison struct {
+	Lack         string // names no table, and is "" where all is there
+	Tables, Keys int    // of the backup's record, that were found
+}
+
+// CheckContents counts a database that runs on a restored source. An error means that this is not possible, or not yet.
+func (w *World) CheckContents(ctx context.Context, node string, held state.BackupData, recorded state.Contents) (c Comparison, err error) {
 	h, err := w.host(node)
 	if err != nil {
-		return "", err
+		return c, err
 	}
 	machineID, err := h.Output(ctx, ssh.Command{Script: "cat /etc/machine-id"})
 	if err != nil {
-		return "", err
+		return c, err
 	}
 	now := held
 	if now.Node = node; held.Kind == state.DataVolume {
@@ -57,49 +62,36 @@ func (w *World) CheckContents(ctx context.Context, node string, held state.Backu
 	}
 	now.Contents, err = w.sources.CountRunning(ctx, ports.DataRequest{Source: now, Host: state.Host{MachineID: words.LastLine(machineID)}})
 	if restored := now.ContentsLike(recorded); restored != nil {
-		return lackOf(*restored, recorded), nil
+		return compareRows(*restored, recorded), nil
 	}
-	return "", cmp.Or(err, fmt.Errorf("%s does not run on %s", recorded.Words(), held.ID()))
+	return c, cmp.Or(err, fmt.Errorf("%s does not run on %s", recorded.Words(), held.ID()))
 }
 
-func isCompared(t state.Table) bool { return t.Rows > 0 && !t.Transient }
-
-// ComparedContents describes all that CheckContents compares in some sources, such as "14 tables" and "500 keys".
-func ComparedContents(data []state.BackupData) []string {
-	counts := map[string]int{}
-	for _, d := range data {
-		for _, db := range d.Contents {
-			for _, t := range lists.Filter(db.List(), isCompared) {
-				if database.Named(db.Kind).IsInMemory() {
-					counts["key"] += int(t.Rows)
-				} else {
-					counts["table"]++
-				}
-			}
-		}
-	}
-	units := lists.Filter([]string{"table", "key"}, func(unit string) bool { return counts[unit] > 0 })
-	return lists.Map(units, func(unit string) string { return words.Count(counts[unit], unit, unit+"s") })
-}
-
-// lackOf allows for the writes between a copy and its count, and for those of the restored application: sessions and
-// queues are not compared, and a few small tables may have lost their rows.
-func lackOf(restored, recorded state.Contents) string {
+// compareRows allows for the writes between a copy and its count: sessions and queues are not compared, and a few small
+// tables may have lost their rows. Statistics have no part in it, since a restore resets them.
+func compareRows(restored, recorded state.Contents) (c Comparison) {
 	const fewRows = 100
 	find := restored.Index()
-	filled := lists.Filter(recorded.List(), isCompared)
-	lost := lists.Filter(filled, func(was state.Table) bool {
-		now, _ := find(was.Mark)
-		return now.HasLostMost(was)
-	})
+	filled := lists.Filter(recorded.List(), func(t state.Table) bool { return t.Rows > 0 && !t.Transient })
+	var lost []state.Table
+	for _, was := range filled {
+		switch now, _ := find(was.Mark); {
+		case now.HasLostMost(was):
+			lost = append(lost, was)
+		case database.Named(recorded.Kind).IsInMemory():
+			c.Keys += int(now.Rows)
+		case !now.Unknown:
+			c.Tables++
+		}
+	}
 	switch isMost := len(lost) > max(1, len(filled)/2); {
 	case restored.Count == 0 && recorded.Count > 0:
-		return fmt.Sprintf("%s has no tables, and had %d at the backup", recorded.Words(), recorded.Count)
+		c.Lack = fmt.Sprintf("%s has no tables, and had %d at the backup", recorded.Words(), recorded.Count)
 	case isMost || len(lost) > 0 && lost[0].Rows > fewRows:
 		now, _ := find(lost[0].Mark)
-		return fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d", recorded.Words(), words.Count(len(lost), "table", "tables"), now.Rows, lost[0].Rows)
+		c.Lack = fmt.Sprintf("%s lacks most rows of %s: the largest has %d of %d", recorded.Words(), words.Count(len(lost), "table", "tables"), now.Rows, lost[0].Rows)
 	}
-	return ""
+	return c
 }
 
 // Listening returns the ports of the services and containers that run on a node.

@@ -17,11 +17,14 @@ func TestARestoredDatabaseIsComparedWithItsRecord(t *testing.T) {
 		}
 		return state.NewContents(state.PostgreSQL, "db", tables)
 	}
+	if c := compareRows(contents(480, 0, 9, 70), contents(500, 3, 8, 70)); c.Tables != 2 {
+		t.Errorf("an empty table or the sessions count as found: %+v", c)
+	}
 	for _, c := range []struct {
 		restored  state.Contents
 		isLacking bool
 	}{{contents(480, 0, 9, 0), false}, {contents(0, 3, 8, 9000), true}, {contents(500), true}, {contents(), true}} {
-		if lack := lackOf(c.restored, contents(500, 3, 8, 9000).Public()); (lack != "") != c.isLacking || strings.Contains(lack, "orders") {
+		if lack := compareRows(c.restored, contents(500, 3, 8, 9000).Public()).Lack; (lack != "") != c.isLacking || strings.Contains(lack, "orders") {
 			t.Errorf("%v: %q", c.restored.Tables, lack)
 		}
 	}

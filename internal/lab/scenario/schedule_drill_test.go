@@ -57,7 +57,7 @@ func TestScheduleProves(t *testing.T) {
 			{ systemctl status 'requeen-*.service' >&2; exit 1; }`, "", "was interrupted")
 	night("echo broken"+page+"; "+start, "", "; failed")
 	night(start, "notes is at risk: it was proved before", "failed its last two drills")
-	night("echo teapot"+page+"; "+start, "notes is protected again", "its content was not checked")
+	night("echo teapot"+page+"; "+start, "notes is protected again", "1 only started")
 
 	must(t, s.lab.ImportDatabaseImages(s.ctx, "m1"))
 	s.on("m1", hardApplications)
