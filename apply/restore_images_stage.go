@@ -57,7 +57,7 @@ func (t *task) stage(ctx context.Context, stager ports.ImageStager) error {
 	switch s := t.step; {
 	case t.journal.Intended(s.ID) || t.journal.Done(s.ID) || t.isGivenUp(s):
 	case s.Kind == plan.LoadImage && !state.NamedBy(t.req.LeaveOut, sourceOf(s)):
-		t.emit(Event{Type: Note, Text: "loads " + sourceOf(s) + " before anything is stopped"})
+		t.emit(Event{Type: Note, Text: t.routine.Mark("loads " + sourceOf(s) + " before anything is stopped"), Routine: t.routine})
 		if err := t.loadOnNodes(ctx, stager.StageImage); err != nil {
 			return notStaged(sourceOf(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+sourceOf(s), err)
 		}

@@ -43,13 +43,13 @@ func (t *task) stageData(ctx context.Context) error {
 	when := " of backup " + t.step.DataRestore.Backup + " before anything is stopped"
 	stager, canStage := t.Recoverer.(ports.Stager)
 	if !canStage || t.step.DataRestore.Dump != nil || t.mayLieInAnother(t.step) {
-		t.runner.emit(Event{Type: Note, Text: "checks " + source + when})
+		t.runner.emit(Event{Type: Note, Text: t.routine.Mark("checks " + source + when), Routine: t.routine})
 		return t.Recoverer.ReadyData(ctx, t.dataRestore())
 	}
 	if err := t.mayAct(); err != nil {
 		return err
 	}
-	t.runner.emit(Event{Type: Note, Text: "prepares " + source + when})
+	t.runner.emit(Event{Type: Note, Text: t.routine.Mark("prepares " + source + when), Routine: t.routine})
 	_, err := unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
 		call, cancel := context.WithCancel(call)
 		defer cancel()

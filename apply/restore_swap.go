@@ -111,6 +111,9 @@ func (t *task) tellRestore(what string, m *meter) func(StoreProgress) {
 func waitRestored(_ context.Context, t *task) (string, error) {
 	r, d := t.restored, t.step.DataRestore
 	aside := asideWords(r, d.Dump != nil)
+	if t.plan.Rollback != nil { // the last lines have the undo, and status has the paths
+		t.routine.Mark(strings.TrimPrefix(aside, "; "))
+	}
 	switch {
 	case r.Kept:
 		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil

@@ -49,3 +49,18 @@ func TestDatabaseInAnonymousVolume(t *testing.T) {
 		}
 	}
 }
+
+func TestAnAnonymousVolumeWithOnlyFoldersIsPassedOver(t *testing.T) {
+	for _, logBytes := range []int64{0, 1} {
+		text := allWords(badRelease(t, "application.shop", "", func(in *plan.Input) {
+			b := &in.State.Repositories[0].Backups[0]
+			d := b.Data[0]
+			d.Name, d.Anonymous = "shop_web:/var/lib/postgresql", strings.Repeat("5e", 32)
+			d.Files, d.Bytes, d.Lasting = 3, 3*state.EntryBytes+logBytes, &state.Lasting{}
+			b.Data = append(b.Data, d)
+		}))
+		if strings.Contains(text, "/var/lib/postgresql") != (logBytes > 0) {
+			t.Errorf("with %d bytes of logs:\n%s", logBytes, text)
+		}
+	}
+}

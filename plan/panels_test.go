@@ -44,6 +44,13 @@ func TestPanelsAndDependencies(t *testing.T) {
 	uses := func(in *plan.Input) {
 		in.State.Parts[0].HeldUses, in.State.Parts[0].LiveUses = map[string][]string{"shop": {"blog"}}, map[string][]string{"shop": {"blog"}, "crm": {"blog"}}
 	}
+	undo := func(in *plan.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		b.Pinned, in.Restore = &state.Pin{Undoes: "r1"}, b.ID
+	}
+	ownMount := func(in *plan.Input) {
+		in.State.Parts[0].Live[1].Fields["mounts"] = state.SpecField{Value: "volume " + state.ServiceVolume{Service: "shop_web", Target: "/data"}.Named() + " -> /data"}
+	}
 	for name, c := range map[string]struct {
 		only      string
 		edits     edits
@@ -56,6 +63,8 @@ func TestPanelsAndDependencies(t *testing.T) {
 		"Dokploy, record":       {"application.blog", edits{dokployDB, dokploy, deleted("blog")}, "-only=application.dokploy-postgres", "CapRover"},
 		"Portainer, rollback":   {"application.shop", edits{portainer}, "UTC (set back replicas)", "with the image shop:1"},
 		"Dokploy, rollback":     {"application.shop", edits{dokploy, project}, "; shop-app-1 (set back env.MODE).", "shop-db-1 with"},
+		"Dokploy, undo":         {"application.shop", edits{dokploy, undo}, "change it back", "revert the commit"},
+		"requeen's own mount":   {"application.shop", edits{dokploy, ownMount}, "(set back replicas)", "back mounts"},
 		"Dokploy, Reload":       {"application.shop", edits{dokploy}, "Reload or the next deployment", "middlewares"},
 		"Portainer, deleted":    {"application.shop", edits{portainer, deleted("shop")}, "-only=application.ui", "editor"},
 		"Portainer, a service":  {"application.blog", edits{portainer}, "roll it back", "RQ157"},

@@ -138,6 +138,7 @@ func TestRollback(t *testing.T) {
 		"the image stays":  {exclude: "image.*", steps: "quiesce, " + volume + specs + end, says: "not in the backup: the image shop:1."},
 		"specs alone":      {exclude: "image.* volume.*", steps: "quiesce, " + specs + end, says: "services to 0 (shop_web)."},
 		"an addition runs": {exclude: "service.shop_worker", steps: "quiesce, " + image + volume + "update-service, " + end},
+		"part of a name":   {only: "application.ho", says: "Did you mean -only=application.shop?"},
 		"an unknown name":  {only: "application.shopp", says: "It has blog and shop."},
 		"a pattern and a partial backup": {only: "application.*", steps: whole, says: "back up shop, then",
 			edit: func(in *plan.Input) {
@@ -160,7 +161,7 @@ func TestRollback(t *testing.T) {
 			parts := &in.State.Parts[0]
 			parts.Held, parts.Live = append(parts.Held, shop()[0]), append(parts.Live, shop()[0])
 		}, says: "-only=application.shop"},
-		"later writes":                            {steps: whole, says: "What is written in between is in no backup"},
+		"later writes":                            {steps: whole, says: "Later writes are only in the data that are moved aside"},
 		"an unknown image":                        {edit: fromRegistry, steps: "quiesce, " + volume + specs + end, says: "does not say which image was behind shop:1"},
 		"only an unknown image":                   {exclude: "volume.*", edit: sameSpecs, says: "To keep the current image, add -exclude=image.shop:1"},
 		"an unknown image is excluded":            {exclude: "volume.* image.shop:1", edit: sameSpecs, says: "all that you ask for is as in backup"},

@@ -83,8 +83,8 @@ func (p *planner) scheduleWaits(goal cluster.Goal, backup string, n *cluster.Nod
 	case id != "":
 		u.Reason = fmt.Sprintf("Recovery %s is not finished on %s. The schedule is not changed until it is.", id, host)
 	case slices.ContainsFunc(p.in.Schedules, func(l LaterSchedule) bool { return l.Backup == backup && l.LacksData }):
-		u.Reason = "Not all data are back. A scheduled run would make what is there now the latest backup."
-		u.Remedy = "Restore the data, unless you can do without them. Then make a backup and install the schedule: requeen apply"
+		u.Reason = "The recovery has not brought everything back. A scheduled run would make what is there now the latest backup."
+		u.Remedy = "Bring the rest back, unless you can do without it. Then make a backup and install the schedule: requeen apply"
 	case p.in.NoLock:
 		u.Reason = "Installing a schedule needs the repository's lock, which -lock=false does not take."
 		u.Remedy = "Once the repository can be used: requeen apply"

@@ -100,7 +100,7 @@ func (c *Client) fail(ctx context.Context, what string, err error) error {
 	}
 	var broken *url.Error
 	cut := errors.As(err, &broken) && !errors.Is(err, context.DeadlineExceeded)
-	if cut {
+	if broken != nil {
 		err = broken.Err // without the address, which says nothing of a socket
 	}
 	if cut || client.IsErrConnectionFailed(err) {

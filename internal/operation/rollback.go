@@ -159,21 +159,10 @@ func (s *Session) showUndo() {
 		}
 	}
 	command := view.Typed(s.Chdir, "apply -restore="+b.ID+" "+strings.Join(lists.Map(flags, words.Argument), " "))
-	limit := "holds the state of " + words.Time(firstRead(b)) + ". Later writes are only in the data that were moved aside"
+	limit := "holds the state of " + words.Time(b.FirstRead()) + ". Later writes are only in the data that were moved aside"
 	if s.JSON {
 		_ = terminal.WriteReviewed(s.Out, EventLine{view.LinesVersion, apply.Event{Type: apply.Note, At: s.Now().UTC(), Backup: b.ID, Text: "this backup undoes the rollback. It " + limit, Remedy: command}})
 		return
 	}
 	s.Printf("\nBackup %s %s.\nTo undo the rollback:\n  %s\n", b.ID, limit, command)
-}
-
-// firstRead returns when a backup began to read.
-func firstRead(b *state.Backup) time.Time {
-	first := b.TakenAt
-	for _, d := range b.Data {
-		if !d.TakenAt.IsZero() && d.TakenAt.Before(first) {
-			first = d.TakenAt
-		}
-	}
-	return first
 }

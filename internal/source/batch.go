@@ -205,7 +205,7 @@ func (b *batch) hold(ctx context.Context, it *item) error {
 }
 
 // entrySize is what an entry adds to a tar archive on average: its headers, and half a block of padding.
-const entrySize = 1792
+const entrySize = state.EntryBytes
 
 // observe makes an item a tree, whose changes the helper knows from now on.
 func (b *batch) observe(ctx context.Context, it *item, files host.DataSource) (observed, error) {

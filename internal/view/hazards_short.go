@@ -30,6 +30,10 @@ func (s Screen) shortHazards(heading string, p *plan.Plan, list []plan.Hazard) {
 				entry.steps = lists.AppendNew(entry.steps, h.Step)
 			}
 		}
+		if entry.Text = strings.Join(texts, " "); s.showsOutcome(p) && (entry.asked || !s.Compact) {
+			s.briefHazard(entry)
+			continue
+		}
 		entry.Text = strings.Join(texts, "\n")
 		s.hazard(entry)
 	}

@@ -3,6 +3,7 @@ package view
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -14,16 +15,27 @@ import (
 
 // Plan writes a plan as a person reviews it. The digest to approve is the last line.
 func (s Screen) Plan(p *plan.Plan, digest string) {
-	s.printf("%s %s\n", s.paint(bold, "Cluster "+p.Cluster), s.paint(dim, "planned "+stamp(p.PlannedAt)))
-	s.labelled("", "Condition:", fmt.Sprintf("%s. %s", p.Condition.Name, p.Condition.Reason))
+	isOutcome, planned := s.showsOutcome(p), "planned "+stamp(p.PlannedAt)
+	if isOutcome && !p.BegunUntil().IsZero() {
+		planned += ", valid for " + words.Span(p.BegunUntil().Sub(p.PlannedAt))
+	}
+	s.printf("%s %s\n", s.paint(bold, "Cluster "+p.Cluster), s.paint(dim, planned))
+	if isOutcome {
+		s.outcome(p)
+	}
+	if !isOutcome || p.Rollback != nil && p.Condition.Name != plan.Healthy {
+		s.labelled("", "Condition:", s.withoutSoleQuorum(fmt.Sprintf("%s. %s", p.Condition.Name, p.Condition.Reason)))
+	}
 	if !p.UndecidedUntil.IsZero() {
 		s.labelled("", "Undecided:", "requeen can't tell before "+stamp(p.UndecidedUntil)+" if the quorum is lost; plan waits until then")
 	}
-	s.recovery(p.Recovery)
+	if !isOutcome {
+		s.recovery(p.Recovery)
+	}
 	if s.Traffic != "" {
 		s.labelled("", "Traffic:", s.Traffic)
 	}
-	if !p.Expires.IsZero() {
+	if !p.Expires.IsZero() && !isOutcome {
 		why := "brings back what was deleted"
 		if slices.ContainsFunc(p.Steps, plan.Step.Destroys) {
 			why = "replaces data"
@@ -32,7 +44,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		}
 		s.labelled("", "Expires:", "valid until "+stamp(p.Expires)+", for one run, because it "+why)
 	}
-	s.printf("\n")
+	s.gap(p)
 	s.partial(p)
 	if s.Verbose {
 		s.verbosePlan(p)
@@ -41,6 +53,23 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 	}
 	s.printf("Digest: %s\n", digest)
 }
+
+// gap writes an empty line, unless the plan is short enough without.
+func (s Screen) gap(p *plan.Plan) {
+	if !s.showsOutcome(p) {
+		s.printf("\n")
+	}
+}
+
+// withoutSoleQuorum removes the clauses that only count a single manager.
+func (s Screen) withoutSoleQuorum(text string) string {
+	if s.Verbose {
+		return text
+	}
+	return soleQuorum.ReplaceAllString(text, "")
+}
+
+var soleQuorum = regexp.MustCompile(`; (then )?1 of 1 manager( is reachable)?, quorum 1`)
 
 // verbosePlan writes every step with its reason, its risk and the quorum's margin after it, and every hazard.
 func (s Screen) verbosePlan(p *plan.Plan) {

@@ -36,12 +36,12 @@ func (s Screen) restoredApplications(p *plan.Plan, group []plan.Step) {
 	var backups []string
 	sources := lists.Map(group, func(step plan.Step) plannedSource {
 		r := step.DataRestore
-		backups = lists.AppendNew(backups, fmt.Sprintf("%s (%s old%s)", r.Backup, words.Span(p.PlannedAt.Sub(step.Origin.TakenAt)), newerFor(p, r.Backup)))
+		backups = lists.AppendNew(backups, fmt.Sprintf("%s (%s old)", r.Backup, words.Span(p.PlannedAt.Sub(step.Origin.TakenAt))))
 		return plannedSource{application: cmp.Or(step.Origin.Application, sourceID(step)), kind: r.Kind,
 			nodes: append([]string{step.Node}, step.With...), bytes: r.Bytes}
 	})
 	s.entry(group, "restore "+kindCounts(sources), group[0].Risk, "From "+words.Plural(len(backups), "backup ", "backups ")+words.List(backups)+".")
-	s.applicationTable(sources, max(mostApplications-2*(len(backups)-1), 1)) // each further backup takes the lines of two rows
+	s.applicationTable(sources)
 	s.remarks(group, func(step plan.Step) string {
 		if step.Origin.Node == "" {
 			return ""
@@ -53,22 +53,6 @@ func (s Screen) restoredApplications(p *plan.Plan, group []plan.Step) {
 		_, rest, _ := strings.Cut(step.Reason, ". ")
 		return rest
 	})
-}
-
-// newerFor returns a clause that names the applications which come from a newer backup than the swarm, or "".
-func newerFor(p *plan.Plan, backup string) string {
-	var names []string
-	for _, step := range lists.Filter(p.Steps, plan.Step.RestoresData) {
-		for name, id := range step.DataRestore.Newer {
-			if id == backup {
-				names = append(names, name)
-			}
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return ", for " + words.Few(lists.Set(names), mostNames)
 }
 
 // remarks writes each remark about steps that restore sources once, with those sources or their number.
@@ -91,11 +75,11 @@ func (s Screen) readApplications(step plan.Step) {
 			sources = append(sources, plannedSource{application: cmp.Or(d.Application, d.ID()), kind: d.Kind, nodes: []string{d.Node}, bytes: d.Bytes, isUnmeasured: d.Bytes == 0})
 		}
 	}
-	s.applicationTable(sources, mostApplications)
+	s.applicationTable(sources)
 }
 
 // applicationTable writes a row for each of the largest applications, and the names of the others.
-func (s Screen) applicationTable(sources []plannedSource, most int) {
+func (s Screen) applicationTable(sources []plannedSource) {
 	name := func(own []plannedSource) string { return own[0].application }
 	size := func(own []plannedSource) (sum int64) {
 		for _, source := range own {
@@ -105,7 +89,7 @@ func (s Screen) applicationTable(sources []plannedSource, most int) {
 	}
 	all := words.Alike(sources, func(source plannedSource) string { return source.application })
 	slices.SortFunc(all, func(a, b []plannedSource) int { return cmp.Compare(name(a), name(b)) })
-	shown, _ := largestBy(all, most, size)
+	shown, _ := largestBy(all, mostApplications, size)
 	rows := [][]string{{"APPLICATION", "NODE", "SIZE", "DATA"}}
 	for _, own := range shown {
 		var nodes []string

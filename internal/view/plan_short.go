@@ -51,26 +51,31 @@ func phasesOf(steps []plan.Step) (list []phase) {
 // shortPlan writes the body of a plan by phase and application. The things to decide come last.
 func (s Screen) shortPlan(p *plan.Plan) {
 	s.noSteps(p)
-	s.Steps(p)
+	if !s.showsOutcome(p) {
+		s.Steps(p)
+	}
 	s.forecast(p)
 	// A suspect copy is a choice too, but an unattended recovery does not wait for it.
 	isChoice := func(h plan.Hazard) bool { return approvalNeeded(p, h) || h.Code == diag.DataShrunk }
-	// requeen init names the pause once.
+	// Standing advice belongs to init and status.
 	isNote := func(h plan.Hazard) bool {
-		isInSteps := h.Code == diag.NewerBackupUsed && lists.Count(p.Steps, isSourceStep) > fewSteps
-		return !isChoice(h) && h.Code != diag.ContainersPaused && !isInSteps
+		isStanding := h.Code == diag.ContainersPaused || h.Code == diag.IdentityOnNode
+		isInOutcome := h.Code == diag.NewerBackupUsed && s.showsOutcome(p) && lists.Count(p.Steps, isSourceStep) > fewSteps
+		return !isChoice(h) && !isStanding && !isInOutcome
 	}
 	if notes := lists.Filter(p.Hazards, isNote); len(notes) > 0 {
 		s.shortHazards("Hazards:", p, notes)
-		s.printf("\n")
+		s.gap(p)
 	}
 	if len(p.Steps)+len(p.Unmet) > longPlan {
 		s.partial(p)
 	}
-	s.labelled("", "Summary:", p.Summary)
+	if !s.showsOutcome(p) {
+		s.labelled("", "Summary:", s.withoutSoleQuorum(p.Summary))
+	}
 	asked := lists.Filter(p.Hazards, isChoice)
 	if len(asked)+len(p.Unmet) > 0 {
-		s.printf("\n")
+		s.gap(p)
 	}
 	s.unmet(p)
 	if len(asked) > 0 {
@@ -145,7 +150,7 @@ func stepGroups(steps []plan.Step, changesQuorum map[int]bool) (groups [][]plan.
 func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
 	step := group[0]
 	text := words.AlsoTrue(step.Reason, words.Others(group, onNode))
-	if changesQuorum {
+	if changesQuorum && (step.Margin.Managers > 1 || len(p.Fingerprint.Hosts) > 1 || len(p.Fingerprint.Managers) > 1) {
 		text += " Then " + Margin(step.Margin) + "."
 	}
 	risk := step.Risk

@@ -28,12 +28,12 @@ func planText(s view.Screen, p *plan.Plan) string {
 	return shown(s, func(s view.Screen) { s.Plan(p, "sha256:0") })
 }
 
-func TestServerRecoveryFitsFiftyLines(t *testing.T) {
+func TestServerRecoveryFits35Lines(t *testing.T) {
 	p := serverRecovery(t)
 	text := planText(view.Screen{Width: 80}, p)
 	fits(t, "server", text, 80)
 	golden(t, filepath.Join("testdata", "plan", "server-recovery-80.txt"), text)
-	if n := strings.Count(text, "\n"); n > 50 {
+	if n := strings.Count(text, "\n"); n > 35 {
 		t.Errorf("the plan has %d lines", n)
 	}
 	for i := 1; i <= 20; i++ {
@@ -41,8 +41,8 @@ func TestServerRecoveryFitsFiftyLines(t *testing.T) {
 			t.Errorf("%s is not named", name)
 		}
 	}
-	if strings.Contains(text, "destructive") || strings.Count(text, "to spare") != 1 {
-		t.Errorf("an empty host loses nothing, and only init changes the quorum:\n%s", text)
+	if strings.Contains(text, "destructive") || strings.Contains(text, "quorum") || strings.Contains(text, "stops its engine") {
+		t.Errorf("an empty host loses nothing, and a single server has no quorum to keep:\n%s", text)
 	}
 	verbose := planText(view.Screen{Verbose: true}, p)
 	for _, step := range p.Steps {
@@ -52,7 +52,7 @@ func TestServerRecoveryFitsFiftyLines(t *testing.T) {
 	}
 }
 
-func TestServerRecoveryWithAnHourlyBackupFitsFiftyLines(t *testing.T) {
+func TestServerRecoveryWithAnHourlyBackupFits35Lines(t *testing.T) {
 	const hourly = "20261228T082800Z-aaaaaa"
 	p, newer := serverRecovery(t), map[string]string{"app01": hourly, "app17": hourly}
 	for _, step := range p.Steps {
@@ -64,7 +64,7 @@ func TestServerRecoveryWithAnHourlyBackupFitsFiftyLines(t *testing.T) {
 	}
 	p.Hazards = append(p.Hazards, plan.Hazard{Code: "RQ153", Text: "app01 and app17 come from backup " + hourly + "."})
 	text := planText(view.Screen{Width: 80}, p)
-	if strings.Count(text, "\n") > 50 || !strings.Contains(strings.Join(strings.Fields(text), " "), hourly+" (3 min old, for app01 and app17)") {
+	if strings.Count(text, "\n") > 35 || !strings.Contains(strings.Join(strings.Fields(text), " "), "app01 and app17 as of 2026-12-28 08:25 UTC (3 min ago), from backup "+hourly) {
 		t.Errorf("the plan is too long, or does not name the hourly backup:\n%s", text)
 	}
 }
@@ -72,6 +72,7 @@ func TestServerRecoveryWithAnHourlyBackupFitsFiftyLines(t *testing.T) {
 // A group hides nothing that sets one of its sources apart.
 func TestGroupedSourcesKeepTheirDifferences(t *testing.T) {
 	p := serverRecovery(t)
+	p.Fingerprint.Hosts = append(p.Fingerprint.Hosts, plan.HostPrint{Name: "m2"})
 	for i := range p.Steps {
 		step := &p.Steps[i]
 		if step.Kind != plan.RestoreVolume || step.DataRestore.Volume == "" {

@@ -37,6 +37,9 @@ func (r *ShortRun) Event(e ports.Event) {
 		r.run.Screen.printf("\n")
 	case e.Type == ports.RunResumed:
 		r.write("", "The run "+e.Text+".")
+	case e.Type == ports.Note && e.Routine.Has(e.Text) && r.phase == "":
+		r.announce("preparing the data before anything is stopped", e)
+	case e.Type == ports.StepProgress && e.Stage != "" && e.Total == 0 && e.Overall == nil && e.Bytes < 1<<20 && !r.run.Screen.Live: // says nothing in a log
 	case step == nil:
 		r.run.Event(e)
 	case e.Type == ports.StepStarted:
@@ -66,13 +69,18 @@ func (r *ShortRun) begin(step plan.Step, e ports.Event) {
 			r.write("", r.run.Screen.paint(bold, ph.title+":"))
 		}
 	}
-	if text := activityOf(step, e.Node); text != r.activity {
-		r.activity, r.run.started, r.run.lastPlain = text, e.At, e.At
-		r.write("  ", text)
-	}
+	verify := lists.Find(r.steps, func(s plan.Step) bool { return s.Kind == plan.Verify && s.Backup == step.Backup })
+	r.announce(activityOf(step, e.Node, verify.Only), e)
 	r.outcome, r.run.stage = "", ""
 	if isSourceStep(step) && r.run.Screen.Live {
 		r.run.line(e, sourceID(step))
+	}
+}
+
+func (r *ShortRun) announce(activity string, e ports.Event) {
+	if activity != r.activity {
+		r.activity, r.run.started, r.run.lastPlain = activity, e.At, e.At
+		r.write("  ", activity)
 	}
 }
 

@@ -119,3 +119,12 @@ func TestShortRunShowsProgressAcrossQuickSteps(t *testing.T) {
 		t.Errorf("no bar in %q", text)
 	}
 }
+
+func TestPreparationsShareALine(t *testing.T) {
+	r := new(ports.Routine)
+	prepares := ports.Event{Type: ports.Note, Text: r.Mark("prepares a volume"), Routine: r}
+	text := runText(view.Screen{}, volumesOfShop("a"), prepares, prepares, ports.Event{Type: ports.Note, Text: "a warning"})
+	if text != "  preparing the data before anything is stopped\n  a warning\n" {
+		t.Errorf("have %q", text)
+	}
+}

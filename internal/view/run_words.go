@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
@@ -34,7 +35,8 @@ var activities = map[plan.Kind]string{
 }
 
 // activityOf returns the line with which a step begins. node is the run's name for the step's node or repository.
-func activityOf(step plan.Step, node string) string {
+// A shared source counts under one of the applications in only.
+func activityOf(step plan.Step, node string, only []string) string {
 	subjects := append([]string{node}, step.With...)
 	switch scales := step.Kind == plan.Quiesce || step.Kind == plan.Resume; {
 	case isSourceStep(step) && step.Kind != plan.RestoreFiles:
@@ -53,7 +55,9 @@ func activityOf(step plan.Step, node string) string {
 		subjects = step.Data.Services
 	case step.Kind == plan.ArchiveData:
 		read := lists.Filter(step.Data.Sources, func(d plan.DataSource) bool { return d.LeftOut == "" })
-		subjects = lists.Set(lists.Map(read, func(d plan.DataSource) string { return cmp.Or(d.Application, d.ID()) }))
+		subjects = lists.Set(lists.Map(read, func(d plan.DataSource) string {
+			return cmp.Or(lists.Find(append([]string{d.Application}, d.OtherApplications...), func(name string) bool { return state.Includes(only, name) }), d.ID())
+		}))
 	}
 	return strings.Replace(cmp.Or(activities[step.Kind], step.Kind.Word()+" @"), "@", cmp.Or(words.Few(subjects, mostNames), node), 1)
 }

@@ -16,6 +16,7 @@ func TestACommandStandsAloneOnItsLine(t *testing.T) {
 		"As root:\n$ ssh-copy-id u@nas\n Then run: requeen apply":          "As root:\n  ssh-copy-id u@nas\nThen run:\n  requeen apply",
 		"requeen plan shows how. Then: requeen apply":                      "requeen plan shows how. Then:\n  requeen apply",
 		"Don't run docker swarm init. Wait.":                               "Don't run docker swarm init. Wait.",
+		"One: requeen plan, or requeen status":                             "One:\n  requeen plan\nor\n  requeen status",
 		"Nothing: requeen waits.":                                          "Nothing: requeen waits.",
 	} {
 		if have := strings.Join(wrap(text, 40), "\n"); have != want {

@@ -13,7 +13,7 @@ const (
 
 var (
 	// offeredCommand matches a command that begins a text or follows a colon, "then", "run" or "type", up to the end of its clause.
-	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) )(` + program + arguments + `(?:; ` + program + arguments + `)*)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
+	offeredCommand = regexp.MustCompile(`(?:^|: |\b(?:[Tt]hen|[Rr]un|[Tt]ype) |^or )(` + program + arguments + `(?:; ` + program + arguments + `)*)(?:[.,;:](?:\s|$)|\n|$| \(| on | there\b)`)
 	// sentenceWord shows that a clause only speaks of a command, as in "requeen plan shows how".
 	sentenceWord = regexp.MustCompile(`^(?:'[^']*'|\\.|[^'\\])*? (?:a|again|and|as|by|does|for|if|in|is|it|its|lists|may|of|or|reads|says|shows|that|the|them|to|where|with|without)(?: |$)`)
 )

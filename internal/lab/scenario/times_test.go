@@ -92,7 +92,7 @@ func (s timedServer) triesARecovery() {
 	must(s.t, err)
 	s.edit(s.address("m1")+`"`, trial.Address+`"`)
 	route := "ip route add unreachable " + s.address("m1")
-	s.prints(s.does("plan"), "is not in the configuration", "-cut-over", route, hourly, "old, for web and wiki")
+	s.prints(s.does("plan"), "is not in the configuration", "-cut-over", route, hourly, "web and wiki as of")
 	recovery := []string{"apply", "-auto-approve", "-approve=RQ121,RQ120,RQ122,RQ124,RQ125"}
 	s.refuses([]string{"RQ410", "-cut-over", route}, recovery...)
 	s.on(trial.Name, route)

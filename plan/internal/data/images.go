@@ -181,10 +181,10 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	id := p.Step(load.Nodes[0], document.LoadImage, document.Safe, loadTimeout, work, "Loads the image %s (%s) from backup %s on %s%s",
 		state.SourceSubject(load.Held.Name), words.DecimalSize(load.Held.Bytes), work.Backup, words.Some(names), moved)
 	p.plan.Steps[id-1].Repository, p.plan.Steps[id-1].With = p.Holder(r.From, load.Held.Earlier).Repository, slices.Clip(names[1:])
-	p.plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).TakenAt}
+	p.plan.Steps[id-1].Origin = &document.Origin{Application: load.Held.Application, TakenAt: holderOf(b, load.Held).FirstRead()}
 	if r.Purpose == Rollback && load.MovesTag() {
 		p.plan.Steps[id-1].Risk = document.Destructive
-		p.hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.in.Now.Sub(b.TakenAt)))
+		p.hazard(diag.ImageReplaced, id, "", "The tag %s goes back to the image of %s ago", image.Reference, words.Span(p.in.Now.Sub(b.FirstRead())))
 	}
 	if len(foreign) > 0 {
 		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))

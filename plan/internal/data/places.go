@@ -52,7 +52,7 @@ func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, 
 	var refusals []dataRefusal
 	for _, held := range c.Backup.Data {
 		isStoredImage := held.Kind == state.DataImage && !held.Missing
-		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) || p.isNeedless(held) {
+		if !wanted(held.ID()) || p.IsRedundant(c.Backup, held, wanted) || p.IsNeedless(held) {
 			continue
 		}
 		if isStoredImage {

@@ -64,7 +64,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
 		where += " (by a link to " + d.Held.RealPath() + ")"
 	}
-	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.TakenAt}
+	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
 		moved, origin.Node = fmt.Sprintf(", from %s", d.Held.Node), d.Held.Node
 	}
@@ -76,7 +76,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		Kind: d.Place.Kind, Name: d.Place.Name, Volume: d.Place.Volume, Path: d.Place.Path, Inside: d.Held.Inside, ObjectSHA256: d.object.SHA256,
 		Bytes: d.Held.Bytes, Files: d.Held.Files, Replace: r.Replace, Gone: gone},
 		"Restores %s on %s from backup %s (%s old, %s in %s%s). %s",
-		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
+		where, d.Place.Node, b.ID, words.Span(p.in.Now.Sub(b.FirstRead())), words.DecimalSize(d.Held.Bytes), words.Count(int(d.Held.Files), "file", "files"), moved, what)
 	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
 	p.plan.Steps[id-1].Origin = &origin
 	p.gradeHazards(id, r, d.Held)
@@ -92,7 +92,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	switch {
 	case back:
 	case displaced != "":
-		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), displaced)
+		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s are replaced by those of %s ago (%s). %s", where, words.Span(p.in.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), displaced)
 	case gone:
 		p.builder.UsesOneBranch(r.From.Backup, other)
 	case r.Replace:
@@ -101,7 +101,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 			unseen = p.builder.UnseenRepositories() + other
 		}
 		p.hazard(diag.DataReplaced, id, d.Place.Node, "The current data of %s on %s are replaced by %s %s ago (%s). They are moved aside, not deleted%s",
-			where, d.Place.Node, those, words.Span(p.in.Now.Sub(b.TakenAt)), words.Time(b.TakenAt), unseen)
+			where, d.Place.Node, those, words.Span(p.in.Now.Sub(b.FirstRead())), words.Time(b.FirstRead()), unseen)
 	default:
 		p.hazard(diag.DataKept, id, d.Place.Node, "If %s on %s holds any data, they are kept and not restored. To replace them: requeen plan -restore=%s -only=%s",
 			where, d.Place.Node, b.ID, d.Held.ID())

@@ -14,7 +14,7 @@ import (
 
 // IsNeeded reports whether a source comes back with the wanted ones if nobody names it.
 func (p *Planner) IsNeeded(b *state.Backup, held state.BackupData, wanted func(id string) bool) bool {
-	return !p.IsRedundant(b, held, wanted) && !p.isNeedless(held)
+	return !p.IsRedundant(b, held, wanted) && !p.IsNeedless(held)
 }
 
 // UsesAsData is Uses without the mounts of the host's own directories above a place, such as / for an agent.

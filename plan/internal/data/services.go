@@ -14,17 +14,18 @@ import (
 
 const keptAnonymous = "The current anonymous volume is kept for at least a week"
 
-// isNeedless reports whether a service's anonymous volume was empty, and is not asked for by name. The next task
+// IsNeedless reports whether a service's anonymous volume had no files, and is not asked for by name. The next task
 // gets an empty one without a change of the service.
-func (p *Planner) isNeedless(held state.BackupData) bool {
+func (p *Planner) IsNeedless(held state.BackupData) bool {
 	_, isOfService := held.ServiceVolume()
-	return isOfService && held.Empty() && !slices.Contains(p.in.Only, held.ID())
+	hasOnlyFolders := held.Lasting != nil && held.Lasting.Files == 0 && held.Bytes == held.Files*state.EntryBytes && held.Grade().IsTrusted()
+	return isOfService && (held.Empty() || hasOnlyFolders) && !slices.Contains(p.in.Only, held.ID())
 }
 
 // ReplacedServices returns the services whose anonymous volumes come back with the swarm of a backup.
 func (p *Planner) ReplacedServices(c *lineage.Candidate) (names []string) {
 	for _, held := range c.Backup.Data {
-		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.isNeedless(held) {
+		if v, isOfService := held.ServiceVolume(); isOfService && p.ComesAlong(c)(held.ID()) && !p.IsNeedless(held) {
 			names = append(names, v.Service)
 		}
 	}

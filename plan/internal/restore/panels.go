@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/panels"
+	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -34,7 +35,8 @@ func (b *objectsBack) restoredWorkloads(r data.Restore) (list []panels.Workload)
 	for _, s := range lists.Filter(b.asked, isService) {
 		w, o := serviceWorkload(s), lists.Find(changed, func(o objectMade) bool { return o.Part() == s.Part() })
 		for _, f := range o.changes {
-			if !strings.HasSuffix(f.Path, "image") && !strings.Contains(f.Path, "labels.") { // deployments write labels of their own
+			isOwnMount := f.Path == "mounts" && !slices.Contains(specdiff.Unrestored(s, o.now), f.Path)
+			if !isOwnMount && !strings.HasSuffix(f.Path, "image") && !strings.Contains(f.Path, "labels.") { // deployments write labels of their own
 				w.Changes = append(w.Changes, f.Path)
 			}
 		}
@@ -82,7 +84,10 @@ func (b *objectsBack) warnOfPanels(r data.Restore) {
 		if restoresRecord {
 			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: recordCost(panel), Remedy: "Those keep running. Note their settings first."})
 		}
-		if len(kept) > 0 && !restoresRecord {
+		if len(kept) > 0 && !restoresRecord && b.from.Backup.IsUndo() {
+			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.PanelDiffers, Text: panel.Name + "'s record stays as it is.",
+				Remedy: "If you changed it for the rollback, change it back."}.AsTask(document.TaskOptional))
+		} else if len(kept) > 0 && !restoresRecord {
 			instruction := panel.Revert
 			releases := lists.Map(kept, func(w panels.Workload) string { return panel.Release(w, b.from.Backup.TakenAt) })
 			if releases = lists.Filter(releases, func(text string) bool { return text != "" }); len(releases) > 0 {

@@ -156,8 +156,8 @@ func (b *rollback) describe(r data.Restore) {
 	}
 	if replacesData := slices.ContainsFunc(r.List, func(d data.Restored) bool { return !d.Fills }); replacesData && d.BackupBlock != "" {
 		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs,
-			Text:   "The backup that undoes this rollback is made before " + words.Some(b.names) + " " + words.Plural(len(b.names), "stops", "stop") + ". What is written in between is in no backup, only in the data that are moved aside.",
-			Remedy: "If the undo must lose no write, keep the clients away before you apply the plan."})
+			Text:   "A backup for the undo comes first. Later writes are only in the data that are moved aside.",
+			Remedy: "To avoid them, keep the clients away."})
 	}
 	if why != "" {
 		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",

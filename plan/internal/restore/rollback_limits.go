@@ -107,7 +107,9 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
 			return d.Place.Node == s.Node && (isInside || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
-		if s.Kind != state.DataImage && !isBrought && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
+		held := b.from.Backup.Source(s.ID())
+		startsEmpty := held != nil && b.data.IsNeedless(*held) && r.Brings()
+		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
 		}
 	}

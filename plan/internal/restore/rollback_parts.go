@@ -123,6 +123,10 @@ func (b *objectsBack) unknownApplications() *cluster.Unmet {
 		has = "It has " + words.Few(held, MostApplications) + "."
 	}
 	remedy := "Name one of those, or another backup: requeen backup list"
+	typed := strings.TrimPrefix(unknown[0], ApplicationPrefix)
+	if similar := lists.Filter(held, func(name string) bool { return strings.Contains(name, typed) }); len(similar) > 0 {
+		remedy = "Did you mean -only=" + ApplicationPrefix + strings.Join(similar, " or -only="+ApplicationPrefix) + "?"
+	}
 	return &cluster.Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
 }
 
