@@ -55,5 +55,5 @@ func TestALossSuggestsNoOldSightingAsItsTime(t *testing.T) {
 	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", URL: "s3://b", Looked: state.Present, Lost: lost}}}
 	n.run(nil, n.backup())
 	n.expect("At least 2 backups have vanished from repository \"offsite\"\nThe newest known is b, last seen "+words.Time(lost[1].SeenAt)+
-		".\nA bucket with versions still has them. To find the time for -as-of: requeen backup list. ", false)
+		".\nA bucket with versions still has them. To find the time for -as-of:\nrequeen backup list\n", false)
 }

@@ -62,7 +62,7 @@ func TestNotifyFailureAndItsEnd(t *testing.T) {
 	n.run(nil, n.backup())
 	n.expect("", true)
 	n.run(diag.Diagnostic{Severity: diag.Error, Node: "w1", Summary: "The disk is full", Remedy: "make room, then: requeen apply"})
-	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then: requeen apply\nCluster prod, backup state.", false)
+	n.expect("shop is not backed up: on w1: The disk is full\nLast good backup: 20 s ago.\nMake room, then:\nrequeen apply\nCluster prod, backup state.", false)
 	n.script.Result.Seen = &state.State{Repositories: []state.Repository{{Name: "offsite", Looked: state.Present, Backups: []state.Backup{n.backup()}}}}
 	n.ReportRun("state", n.Now(), nil) // it finds a fresh one
 	n.expect("shop is protected again\nSolved: on w1: The disk is full.", true)

@@ -29,7 +29,7 @@ func (n News) Message() (title string, lines []string) {
 					title, text = headline(f), wholeSentences(f.Text(), f)
 				}
 			}
-			lines = append(lines, text, n.lastGood(f), remedyLine(f.Remedy()))
+			lines = slices.Concat(lines, []string{text, n.lastGood(f)}, remedyLines(f.Remedy()))
 		}
 	}
 	add(n.Flaws[:n.fresh])
@@ -37,7 +37,7 @@ func (n News) Message() (title string, lines []string) {
 		if title == "" {
 			title, w.Text = splitSentence(w.Text)
 		}
-		lines = append(lines, w.Text, w.Remedy)
+		lines = append(append(lines, w.Text), remedyLines(w.Remedy)...)
 	}
 	damage := lists.Pointer(n.Report.Flaws, func(f *Flaw) bool { return f.Kind == OldDamage && f.Block == n.Block })
 	ended := lists.AppendNew(nil, lists.Map(n.Ended, func(t Trouble) string { return t.Text })...)
@@ -73,11 +73,13 @@ func (n News) Message() (title string, lines []string) {
 	return diag.Hide(title), lists.Map(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), diag.Hide)
 }
 
-func remedyLine(remedy string) string {
-	if strings.HasPrefix(remedy, "requeen ") {
-		return "Next: " + remedy
+// remedyLines puts each command on a line of its own.
+func remedyLines(remedy string) (lines []string) {
+	for remedy != "" {
+		before, command, after := words.CutCommand(remedy)
+		lines, remedy = append(lines, cmp.Or(words.Capital(before), "Next:"), command), after
 	}
-	return words.Capital(remedy)
+	return lines
 }
 
 func (n News) goodTitle() string {

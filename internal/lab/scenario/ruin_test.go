@@ -42,6 +42,20 @@ func TestRuinedData(t *testing.T) {
 	s.on("m1", `for file in /srv/uploads/*; do echo xyz >"$file"; done`)
 	s.night(0, 1, "Most old files of directory./srv/uploads were rewritten")
 	s.night(0, 1)
+	s.deploysAfterThePlan()
+}
+
+// deploysAfterThePlan removes an image that the backup is about to read.
+func (s watchedServer) deploysAfterThePlan() {
+	const deploy = `docker rm -f web; docker rmi -f localhost/web:new; date +%N >/tmp/release
+		tar -C /tmp -c release | docker import - localhost/web:new && docker create --name web localhost/web:new /release`
+	s.edit(`images = "none"`, `exclude = ["image.*:1"]`)
+	s.on("m1", deploy)
+	s.does("plan", "-backup", "-out", "backup.plan")
+	s.on("m1", deploy)
+	s.does("apply", "backup.plan")
+	s.phone.arrives(1)
+	s.prints(s.does("backup", "show", "latest", "-json"), s.on("m1", "docker inspect -f '{{.Image}}' web"))
 }
 
 func (s watchedServer) sql(statement string) {
