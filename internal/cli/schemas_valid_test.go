@@ -243,7 +243,9 @@ func fill(w *sourceWords, v reflect.Value) {
 		v.SetMapIndex(reflect.ValueOf("k"), value)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(w, v.Field(i))
+			if v.Type().Field(i).Tag.Get("json") != "-" {
+				fill(w, v.Field(i))
+			}
 		}
 	}
 }
