@@ -25,7 +25,7 @@ func TestDrillOfWordPress(t *testing.T) {
 	s.does("apply", "-auto-approve")
 	good := s.backups()[0].ID
 	s.prints(s.does("backup", "drill", "-only=application.diary"), "restored volume.diary_db", "diary is proved")
-	s.prints(s.does("status"), "proved")
+	s.prints(s.does("status", "-all"), "diary: proved")
 
 	s.on("m1", "docker exec $(docker ps -qf name=diary.1) /post '"+secondPost+"' | grep published")
 	if page := s.pageOfTestCopy(good); !strings.Contains(page, firstPost) || strings.Contains(page, secondPost) {

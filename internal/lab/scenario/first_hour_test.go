@@ -44,11 +44,14 @@ func TestFirstHour(t *testing.T) {
 	s.prints(s.does("status"), "can be deleted from the server (the bucket keeps no versions)")
 	s.does("backup", "remove", "-force", "-auto-approve", s.backups()[0].ID) // else the night would find a fresh one
 	s.on("m1", startNight)
-	night := s.on("m1", "journalctl --sync; journalctl -o cat -u 'requeen-schedule-*'")
+	night := s.on("m1", "journalctl --sync; journalctl -o cat _TRANSPORT=stdout -u 'requeen-schedule-*'")
 	t.Log(night)
 	s.reportsByPhase(night, "the backup "+s.backups()[0].ID+" is in")
-	if strings.Contains(night, "Digest:") || strings.Contains(night, "was copied by") {
-		t.Errorf("an uneventful run has logged its plan or its routine:\n%s", night)
+	isEvent := func(line string) bool { // each node may pause, and a busy machine may spoil a drill
+		return strings.Contains(line, "paused ") || strings.HasPrefix(line, "Drill of ")
+	}
+	if len(slices.DeleteFunc(strings.Split(night, "\n"), isEvent)) > 5 {
+		t.Error("an uneventful run has logged more than 5 lines")
 	}
 	s.newestHolds([]string{"directory./etc/traefik", "image.localhost/shop-app:1", "volume.shop_media", "volume.shop_pgdata", "volume.shop_uploads"})
 	s.prints(s.does("backup", "verify", "latest"), "restic")

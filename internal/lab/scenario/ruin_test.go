@@ -76,7 +76,7 @@ func (s watchedServer) purgesAndTruncates() {
 	s.night(0, 1)
 	s.sql("truncate invoices")
 	r := s.night(0, 0, "data is at risk: volume.data_postgres has 0 of 3500 rows left")
-	status, rows := s.run("status"), s.does("backup", "rows")
+	status, rows := s.run("status", "-all"), s.does("backup", "rows")
 	s.t.Log(r.stdout, status.stdout, rows.stdout)
 	s.prints(status, "invoices)", "history")
 	if strings.Contains(rows.stdout, "clients") {
