@@ -149,11 +149,11 @@ func (j *judge) listApplications() {
 func (j *judge) holds(names []string, source string, good *state.Backup) {
 	held := Copy{Source: source}
 	if good != nil {
-		held.BackupID, held.takenAt = good.ID, good.TakenAt
+		held.BackupID, held.takenAt = good.ID, good.FirstRead()
 	}
 	for _, name := range names {
 		if good != nil && good.Source(source) != nil {
-			held.bytes, held.takenAt = bytesOf(good.Source(source), name), cmp.Or(good.Source(source).TakenAt, good.TakenAt)
+			held.bytes = bytesOf(good.Source(source), name)
 		}
 		a := j.application(name)
 		a.isTaken = true
