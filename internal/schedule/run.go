@@ -18,7 +18,6 @@ import (
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
 	"github.com/requeen/requeen/schema"
@@ -212,8 +211,8 @@ func (s *Runner) tryBackup(ctx context.Context, opts BackupRunOptions) (err erro
 			return err
 		}
 		if !operation.Makes(p, opts.Name) { // else it is due for data that the newest one does not hold
-			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old, and this run makes none within %s of another. To make one now, where the configuration is:\n  requeen backup run %[1]s\n",
-				opts.Name, words.ShortSpan(age), words.ShortSpan(opts.Fresh))
+			fmt.Fprintf(s.Out, "No backup made: the newest verified %q backup is only %s old (limit %s).\nTo make one anyway, type where the configuration is:\n  requeen backup run %[1]s\n",
+				opts.Name, age.Round(time.Second), opts.Fresh)
 		}
 	}
 	p.Summary = strings.TrimPrefix(p.Summary, "partial, ") // it would read as if the backup lacked data

@@ -3,7 +3,9 @@ package status
 import (
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -24,7 +26,7 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 			return "run"
 		case !all && f.data != nil:
 			return "data " + f.Remedy
-		case !all && f.Code == diag.DataChanged: // each stays for a month
+		case !all && f.isOldChange:
 			return f.Code
 		}
 		return fmt.Sprint(f.Severity, "\n", f.Code, "\n", words.AnyNode(f.Text, f.Node), "\n", words.AnyNode(f.Remedy, f.Node))
@@ -36,9 +38,8 @@ func (r *Report) Items(all bool) (problems, notes []Finding) {
 		case !all && f.isTraceOf(run):
 		case !all && f.data != nil:
 			f.Text = setAsideText(group)
-		case !all && f.Code == diag.DataChanged && len(group) > 1:
-			f = group[len(group)-1] // the newest
-			f.Text += fmt.Sprintf(" With -all, status lists %d such changes.", len(group))
+		case !all && f.isOldChange:
+			f.Text, f.Remedy = words.Count(len(group), "earlier change", "earlier changes")+" of data can still be undone; see -all.", ""
 		default:
 			f.Text = words.AlsoTrue(f.Text, words.Others(group, func(f Finding) string { return f.Node }))
 		}
@@ -61,9 +62,13 @@ func (r *Report) activeRun() *state.Lock {
 
 // isTraceOf reports whether a finding only shows that a run is at work.
 func (f Finding) isTraceOf(run *state.Lock) bool {
-	isRestoring := f.data != nil && !f.data.Superseded
+	if run == nil {
+		return false
+	}
+	const review = time.Hour // a restore has its ID before its run begins
+	isRestoring := f.data != nil && !f.data.Superseded && run.CreatedAt.Sub(lineage.BegunAt(f.data.Restore)) < review
 	isRunning := f.Severity == Note && (f.Code == diag.RunInProgress || f.Code == diag.UnfinishedRun)
-	return run != nil && (isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run)
+	return isRestoring || isRunning || f.lock != nil && f.lock.Run == run.Run
 }
 
 // setAsideText sums up the directories that restores have left for one reason.

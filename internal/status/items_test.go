@@ -22,10 +22,16 @@ func TestARunOnThisMachineIsOneItemWithoutTheClusterLock(t *testing.T) {
 	}
 }
 
-func TestDataChangesAreOneNote(t *testing.T) {
-	r := &status.Report{Findings: []status.Finding{{Severity: status.Note, Code: diag.DataChanged, Text: "Old."}, {Severity: status.Note, Code: diag.DataChanged, Text: "New."}}}
-	_, short := r.Items(false)
-	if _, all := r.Items(true); len(all) != 2 || len(short) != 1 || !strings.HasPrefix(short[0].Text, "New.") {
-		t.Errorf("%+v, and with all %+v", short, all)
+func TestOnlyOldDataChangesAreMerged(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for name, days := range map[string]int{"a": 0, "b": 0, "c": 5, "d": 9} {
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.FilesRewritten, Source: "volume." + name, Before: b.ID, At: in.Now.AddDate(0, 0, -days)})
+		}
+	})
+	for all, want := range map[bool]int{false: 3, true: 4} {
+		if _, notes := r.Items(all); lists.Count(notes, func(f status.Finding) bool { return f.Code == diag.DataChanged }) != want {
+			t.Errorf("want %d: %+v", want, notes)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
@@ -200,8 +201,9 @@ func (j *judge) runs() {
 	j.clusterLock()
 	for _, h := range j.in.State.Hosts {
 		for _, run := range h.Runs {
-			switch {
-			case run.UnitActive || j.r.activeRun() != nil:
+			active := j.r.activeRun()
+			switch isOfActive := active != nil && active.CreatedAt.Sub(lineage.BegunAt(run.ID)) < time.Second; {
+			case run.UnitActive || j.r.Lock != nil || isOfActive:
 				j.find(Note, diag.RunInProgress, h.Name, fmt.Sprintf("Run %s is active on %s (%s).", run.ID, h.Name, run.Phase), "")
 			default:
 				text := fmt.Sprintf("Run %s did not finish and left files on %s (%s).", run.ID, h.Name, run.Phase)

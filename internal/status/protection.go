@@ -1,6 +1,9 @@
 package status
 
 import (
+	"slices"
+
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/verdict"
 )
 
@@ -8,8 +11,10 @@ import (
 func (j *judge) protection() {
 	v := verdict.Judge(verdict.Input{Cluster: j.cluster, Needs: j.needs, Now: j.in.Now})
 	for _, n := range j.needs {
+		recent := v.ChangesSince(n.Block.Name, j.in.Now.AddDate(0, 0, -3))
 		for _, w := range v.Changes(n.Block.Name) {
-			j.find(Note, w.Code, "", w.Text, w.Remedy)
+			isRecent := slices.ContainsFunc(recent, func(o state.Problem) bool { return o.Remedy == w.Remedy })
+			j.add(Finding{Severity: Note, Code: w.Code, Text: w.Text, Remedy: w.Remedy, isOldChange: !isRecent})
 		}
 	}
 	j.r.Protection, j.flaws = v.Applications, v.Flaws

@@ -200,6 +200,7 @@ type Finding struct {
 	because cluster.Cause
 	alone   bool
 	// Items merges findings by these.
-	data *Aside
-	lock *state.Lock
+	data        *Aside
+	lock        *state.Lock
+	isOldChange bool
 }

@@ -85,3 +85,8 @@ func (all backupsByID) copyIn(id, source string) pastCopy {
 func (all backupsByID) restoreCommand(id, part string) string {
 	return "requeen " + strings.Join(lists.Map(all.copyIn(id, part).backup.RestoreArguments(part), words.Argument), " ")
 }
+
+// ChangesSince returns those of Changes that were found after a time.
+func (r Report) ChangesSince(block string, since time.Time) []state.Problem {
+	return r.warnings(lists.Filter(r.changes[block], func(c state.DataChange) bool { return c.At.After(since) }))
+}

@@ -46,7 +46,7 @@ func badDay(st *state.State) {
 	repository.Backups = slices.Insert(repository.Backups, 0, emptied)
 	for i := range 4 {
 		place := fmt.Sprintf("/var/lib/docker/volumes/app01%d_data/_data", i)
-		st.Host("w1").SetAsides = append(st.Host("w1").SetAsides, state.SetAside{Path: place + ".requeen-r", DataOf: place, Bytes: 5 << 20, Unfinished: i == 3})
+		st.Host("w1").SetAsides = append(st.Host("w1").SetAsides, state.SetAside{Path: place + ".requeen-r", DataOf: place, Restore: "20250310T025500Z-c0ffee.volume.data", Bytes: 5 << 20, Unfinished: i == 3})
 	}
 	repository.Lock = &state.Lock{Owner: "ops@laptop pid 4711", CreatedAt: st.ObservedAt.Add(-3 * time.Minute), AliveAt: st.ObservedAt, Cluster: true}
 	held := *repository.Lock
@@ -72,9 +72,11 @@ func TestStatusIsShort(t *testing.T) {
 
 func TestOnlyAYoungLockOfTheActiveRunIsRoutine(t *testing.T) {
 	for name, change := range map[string]func(*state.State){
-		"old":       func(st *state.State) { st.Swarm.Lock.CreatedAt = st.ObservedAt.Add(-3 * time.Hour) },
-		"dead":      func(st *state.State) { st.Swarm.Lock = nil },
-		"another's": func(st *state.State) { st.Repositories[0].Lock = &state.Lock{Owner: "ci", Run: "another plan", CreatedAt: st.ObservedAt} },
+		"old":  func(st *state.State) { st.Swarm.Lock.CreatedAt = st.ObservedAt.Add(-3 * time.Hour) },
+		"dead": func(st *state.State) { st.Swarm.Lock = nil },
+		"another's": func(st *state.State) {
+			st.Repositories[0].Lock = &state.Lock{Owner: "ci", Run: "another plan", CreatedAt: st.ObservedAt}
+		},
 	} {
 		r := drilledServer(t, func(st *state.State) { badDay(st); change(st) })
 		if text := shown(view.Screen{}, func(s view.Screen) { s.Status(r, false) }); strings.Count(text, "force-unlock") != 1 {

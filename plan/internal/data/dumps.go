@@ -127,7 +127,7 @@ func (p *Planner) restoreDumpStep(r Restore, d Restored) {
 	case isNew:
 		risk, current = document.Safe, "No host had data of that service before this restore"
 	case was != nil && was.Phase == state.RestoreSwapping:
-		current, remedy = "The server may hold a part of it since the interruption", "Approve this. requeen status names the dump of the former data, if they were set aside."
+		current, remedy = "The server may hold a part of it since the interruption", "Approve this. requeen status -all names the dump of the former data, if they were set aside."
 	case dump.SkipsAside:
 		current = "The current data are not kept (set_aside = false)"
 	}

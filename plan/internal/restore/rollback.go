@@ -161,7 +161,7 @@ func (b *rollback) describe(r data.Restore) {
 	}
 	if why != "" {
 		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Text: "No backup is made first, so no command undoes this rollback: " + why + ".",
-			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status"})
+			Remedy: "Data that are replaced are still moved aside. To list them afterwards: requeen status -all"})
 	}
 }
 
