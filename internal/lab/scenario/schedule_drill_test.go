@@ -19,9 +19,8 @@ const notesService = `docker run --rm -v notes:/notes ` + lab.BoxImage + ` sh -c
 docker service create -q --no-resolve-image --name notes --stop-signal KILL --mount src=notes,dst=/notes ` + lab.BoxImage + ` \
 	sh -c 'grep teapot /notes/index.html && exec httpd -f -p 80 -h /notes'`
 
-// TestScheduleProves lets the schedule of init drill an application that works, breaks unseen, and is fixed.
+// TestScheduleProves lets the schedule of init drill applications.
 func TestScheduleProves(t *testing.T) {
-	const page = " >/var/lib/docker/volumes/notes/_data/index.html"
 	s := &shop{swarm: newSwarm(t, lab.Options{Name: "prf", Suite: "sid", Managers: 1})}
 	here, err := s.lab.Operator()
 	must(t, errors.Join(err, s.lab.DeployBox(s.ctx, nil)))
@@ -29,6 +28,14 @@ func TestScheduleProves(t *testing.T) {
 	s.env = append(s.env, "ALERT_URL=ntfy://"+phone+"/drills?scheme=http")
 	s.on("m1", notesService)
 	s.initsSchedule("-notify", "ALERT_URL")
+	t.Run("alarm", func(t *testing.T) { s.t = t; s.drillsRaiseAnAlarm(t, messages) })
+	t.Run("hard", func(t *testing.T) { s.t = t; s.drillsHardApplications(t) })
+	s.t = t
+}
+
+// drillsRaiseAnAlarm has an application that works, breaks unseen, and is fixed.
+func (s *shop) drillsRaiseAnAlarm(t *testing.T, messages chan string) {
+	const page = " >/var/lib/docker/volumes/notes/_data/index.html"
 	unit := " " + s.scheduleUnit() + ".service"
 	night := func(script, message, status string) {
 		t.Helper()
@@ -58,7 +65,9 @@ func TestScheduleProves(t *testing.T) {
 	night("echo broken"+page+"; "+start, "", "; failed")
 	night(start, "notes is at risk: it was proved before", "failed its last two drills")
 	night("echo teapot"+page+"; "+start, "notes is protected again", "1 only started")
+}
 
+func (s *shop) drillsHardApplications(t *testing.T) {
 	must(t, s.lab.ImportDatabaseImages(s.ctx, "m1"))
 	s.on("m1", hardApplications)
 	results := s.scheduledProofs(5)
