@@ -16,7 +16,12 @@ import (
 // showsOutcome reports whether a plan is shown by its outcome in place of its steps: a rollback, or a single server's recovery.
 func (s Screen) showsOutcome(p *plan.Plan) bool {
 	isOfOneServer := p.Recovery != nil && p.Recovery.Rung == plan.RungRestore && p.Move == nil && len(p.Fingerprint.Hosts) == 1
-	return !s.Verbose && (p.Rollback != nil || isOfOneServer && slices.ContainsFunc(p.Steps, isSourceStep))
+	return !s.Verbose && (p.Rollback != nil || isOfOneServer && slices.ContainsFunc(p.Steps, bringsData))
+}
+
+// bringsData reports whether a step is sure to put the files of a source in their place.
+func bringsData(step plan.Step) bool {
+	return isSourceStep(step) && step.Kind == plan.RestoreVolume && (step.DataRestore.Replace || step.DataRestore.Gone)
 }
 
 // outcome writes which applications come back from when, and then the steps that say more than that.
@@ -35,7 +40,7 @@ func (s Screen) outcome(p *plan.Plan) {
 		s.labelled("", "You get:", words.List(r.Applications)+" as of "+when(r.Backup))
 	} else {
 		var parts []string
-		for _, own := range words.Alike(sources, func(step plan.Step) string { return step.DataRestore.Backup }) {
+		for _, own := range words.Alike(lists.Filter(sources, bringsData), func(step plan.Step) string { return step.DataRestore.Backup }) {
 			parts = append(parts, words.Few(names(own), mostNames)+" as of "+when(own[0].DataRestore.Backup))
 		}
 		s.labelled("", "You get:", "the swarm, with the data of "+strings.Join(parts, " Also those of "))

@@ -78,7 +78,9 @@ func (s Screen) shortPlan(p *plan.Plan) {
 		s.gap(p)
 	}
 	s.unmet(p)
-	if len(asked) > 0 {
+	if codes := askedCodes(p); len(codes) > 0 && s.showsOutcome(p) {
+		s.shortHazards("To decide: "+words.List(codes)+words.Plural(len(codes), " needs", " need")+" approval", p, asked)
+	} else if len(asked) > 0 {
 		s.shortHazards("To decide:", p, asked)
 	}
 }

@@ -108,7 +108,7 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 			return d.Place.Node == s.Node && (isInside || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
-		startsEmpty := held != nil && b.data.IsNeedless(*held) && r.Brings()
+		startsEmpty := held != nil && b.data.IsNeedless(*held) && r.Brings() && !b.in.SkipBackup // else no backup gets its later files
 		if s.Kind != state.DataImage && !isBrought && !startsEmpty && slices.ContainsFunc(b.cluster.ApplicationsOf(s), isOf) {
 			ids = append(ids, s.ID())
 		}
