@@ -38,6 +38,7 @@ type applicationDrill struct {
 type drillRun struct {
 	applicationDrill
 	outer    *Driller
+	earlier  *objection // of the last try; it stands if the next can't begin
 	contents *effects.DrillContents
 	compared map[databaseKey]effects.Comparison
 	subject  *effects.DrillSubject
@@ -66,11 +67,11 @@ func (s *Driller) drillApplication(ctx context.Context, q applicationDrill) (sta
 func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 	d.subject, d.compared = d.contents.Subject(d.Application, upstreams...), map[databaseKey]effects.Comparison{}
 	if obstacle := d.obstacle(); obstacle != nil {
-		d.conclude(obstacle)
+		d.conclude(cmp.Or(d.earlier, obstacle))
 		return nil
 	}
 	if err := d.begin(ctx); err != nil {
-		d.conclude(notJudged("%s", operation.Describe(err)))
+		d.conclude(cmp.Or(d.earlier, notJudged("%s", operation.Describe(err))))
 		return nil
 	}
 	defer func() { _ = d.sandbox.Close() }() // Shortage has reported why it ended early
@@ -83,6 +84,7 @@ func (d *drillRun) try(ctx context.Context, upstreams []string) []string {
 	}
 	found = d.weigh(ctx, found)
 	if more := lists.AppendNew(upstreams, d.absentUpstreams(ctx, found)...); len(more) > len(upstreams) {
+		d.earlier = found
 		return more
 	}
 	if d.conclude(found); d.keep != nil {
@@ -100,7 +102,9 @@ func (d *drillRun) absentUpstreams(ctx context.Context, found *objection) (names
 	for _, w := range lists.Filter(found.culprits, func(w effects.DrillWorkload) bool { return len(w.Without) == 0 }) {
 		names = append(names, d.world.Upstreams(ctx, d.proof.Node, d.contents, w, lists.Filter(found.log, offline.MatchString))...)
 	}
-	return lists.Filter(names, func(name string) bool { return !slices.Contains(d.applications(), name) })
+	return lists.Filter(names, func(name string) bool {
+		return !slices.Contains(d.applications(), name) && len(d.contents.Subject(name).NotStarted) == 0
+	})
 }
 
 func (s *Driller) drillContents(ctx context.Context, repository string, b state.Backup) (*effects.DrillContents, error) {

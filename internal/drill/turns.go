@@ -74,7 +74,7 @@ func (s *Driller) DrillInTurn(ctx context.Context, block *schema.Backup, b state
 		seen.Proofs = append(seen.Proofs, p)
 		switch {
 		case p.Checked != "":
-			good = append(good, p.Application+" is proved")
+			good = append(good, p.Application+" is proved ("+p.Checked+")")
 		case p.Result == state.Proved:
 			good = append(good, p.Application+" starts")
 		default:

@@ -167,9 +167,6 @@ func (d Definition) Isolated() (_ Definition, r Restriction) {
 	if len(h.Devices)+len(h.DeviceRequests) > 0 {
 		r.Without = append(r.Without, "its devices")
 	}
-	if slices.ContainsFunc(h.SecurityOpt, func(o string) bool { return strings.HasSuffix(o, "unconfined") }) {
-		r.Without = append(r.Without, "its security_opt")
-	}
 	switch {
 	case h.Privileged:
 		r.Needs = "privileges"
