@@ -98,8 +98,10 @@ func (s *Driller) drillApplications(ctx context.Context, open catalog.Catalog, i
 			q.Path, q.Text = expected.Path, expected.Text
 		}
 		proof, err := s.drillApplication(ctx, q)
-		if err != nil || wasKept {
-			return cmp.Or(err, status)
+		if wasKept { // Ctrl-C is its ordinary end
+			return status
+		} else if err != nil {
+			return err
 		}
 		if !o.Keep {
 			s.recordProof(ctx, repo, proof)
