@@ -26,6 +26,7 @@ type DataChange struct {
 	At          time.Time `json:"at"`                    // of the first backup after the change
 	Part        string    `json:"part,omitempty"`        // the mark of a table, or the ID of an application's path in a shared directory
 	Text        string    `json:"text,omitempty"`        // the predicate of a sentence about the source
+	Had         int64     `json:"had,omitempty"`         // the rows or bytes before a drop
 	Left        int64     `json:"left,omitempty"`        // the rows or bytes after a drop
 	SeenAt      time.Time `json:"seen_at,omitzero"`      // when a drop last occurred
 }

@@ -53,7 +53,7 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 			text = "Most old files of " + sources + " were rewritten"
 		case c.Text != "":
 			if text = c.Source + " " + c.Text; len(group) > 1 {
-				text += ", and has lost most of " + words.Count(len(group)-1, "more table", "more tables")
+				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
 			}
 		}
 		if c.Application == "" || c.Text != "" || c.Kind == state.FilesRewritten && len(group) == 1 {

@@ -42,7 +42,10 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 			continue
 		}
 		switch last := l.all[was.ID()][0]; {
-		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince): // its alarm says enough
+		case d != nil && d.IsSuspect() && (d.LostSince == "" || d.LostSince != last.LostSince):
+			if len(d.LostTables) > 0 { // else its alarm is of the whole source
+				l.addRowDrops(last, d)
+			}
 		case was.Found && !was.Unused && !slices.ContainsFunc(copies, func(o state.BackupData) bool { return isContinuedBy(&was, o) }):
 			l.add(good[0], state.DataChange{Kind: l.departure(good[0], copies)})
 		case d == nil || d.Missing || d.MayShrink:
@@ -51,8 +54,10 @@ func DataChanges(copies []state.BackupData, block string, earlier []state.Backup
 				l.add(c, state.DataChange{Kind: changeInPlace(c.BackupData, d)})
 				l.addDrops(c, d)
 			}
-		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt): // else it was restored
+		case d.IsSuspect() || d.AcceptedAt.Equal(last.backup.TakenAt):
 			l.addDrops(last, d)
+		default: // it was restored or repaired, perhaps not all of it
+			l.addRowDrops(good[0], d)
 		}
 	}
 	return l.list
@@ -71,10 +76,11 @@ func (l *changeLog) add(before pastCopy, c state.DataChange) {
 	}
 }
 
-// recurs reports whether an earlier drop of the same part has left about as much, and notes the time in that drop.
-func (l *changeLog) recurs(source, part string, left, margin int64) bool {
+// recurs reports whether an earlier drop of the same part was about as large and has left about as much, and notes the time in that drop.
+func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 	earlier := lists.Pointer(l.list, func(o *state.DataChange) bool {
-		return o.Source == source && o.Part == part && !o.SeenAt.IsZero() && left*2 >= o.Left && left <= o.Left*4+margin
+		isAlike := had <= o.Had*10 && left*2 >= o.Left && left <= o.Left*4+margin
+		return o.Source == source && o.Part == part && isAlike
 	})
 	if earlier != nil {
 		earlier.SeenAt = l.now
@@ -82,27 +88,35 @@ func (l *changeLog) recurs(source, part string, left, margin int64) bool {
 	return earlier != nil
 }
 
-// addDrops enters the rows and bytes that a copy has lost since an earlier one.
-func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
+// addRowDrops enters the rows that a copy has lost since an earlier one, unless their table has an alarm.
+func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
-			list := lists.Filter(Drops(was, *now), func(o Drop) bool { return !l.recurs(d.ID(), o.Was.Mark, o.Left, leastRowsLost) })
+			list := lists.Filter(Drops(was, *now), func(o Drop) bool {
+				hasAlarm := slices.Contains(d.LostTables, o.Was.Mark)
+				return !hasAlarm && (o.IsGone || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))
+			})
 			for _, o := range lists.Filter(list, func(o Drop) bool { return IsLarge(list) || o.IsGone && o.Was.Rows >= leastSteadyRows }) {
-				l.add(c, state.DataChange{Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Left: o.Left, SeenAt: l.now})
+				l.add(c, state.DataChange{Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Had: o.Was.Rows, Left: o.Left, SeenAt: l.now})
 			}
 		} else if d.Dump != nil || slices.ContainsFunc(d.Databases, func(db state.Database) bool { return db.Kind == was.Kind && db.Name == was.Name }) {
 			l.add(c, state.DataChange{Kind: state.RowsUncounted, Text: "holds " + was.Words() + ", whose rows can no longer be counted. A loss of rows would go unnoticed"})
 		}
 	}
+}
+
+// addDrops enters the rows and bytes that a copy has lost since an earlier one.
+func (l *changeLog) addDrops(c pastCopy, d *state.BackupData) {
+	l.addRowDrops(c, d)
 	marked := *d
 	marked.Owned = lists.Map(d.Owned, func(o state.OwnedPath) state.OwnedPath { o.Shrunk = false; return o })
 	text := lostFiles(&marked, c.BackupData, &state.BackupData{}, false)
-	_, size := sizesOf(c.BackupData, d)
+	had, size := sizesOf(c.BackupData, d)
 	if shrunk := marked.ShrunkPaths(); len(shrunk) > 0 {
-		size = sizeOf(d, shrunk)
+		had, size = sizeOf(c.BackupData, shrunk), sizeOf(d, shrunk)
 	}
-	if part := shrunkParts(&marked); text != "" && !l.recurs(d.ID(), part, size.Bytes, leastBytesLost) {
-		l.add(c, state.DataChange{Kind: state.SourceShrunk, Part: part, Text: text, Left: size.Bytes, SeenAt: l.now})
+	if part := shrunkParts(&marked); text != "" && !l.recurs(d.ID(), part, had.Bytes, size.Bytes, leastBytesLost) {
+		l.add(c, state.DataChange{Kind: state.SourceShrunk, Part: part, Text: text, Had: had.Bytes, Left: size.Bytes, SeenAt: l.now})
 	}
 }
 

@@ -24,14 +24,21 @@ func drops(was, now state.Contents, isReported bool) (list []Drop) {
 		return nil
 	}
 	before, after := was.Index(), now.Index()
-	added := lists.Filter(now.List(), func(t state.Table) bool { old, _ := before(t.Mark); return old.Rows == 0 && !isReported })
+	added := lists.Filter(now.List(), func(t state.Table) bool {
+		old, _ := before(t.Mark)
+		return old.Rows == 0 && !t.Transient && !isReported
+	})
 	for _, old := range was.List() {
 		t, isGone := after(old.Mark)
 		left, isExpired := remainingRows(old, t, isReported), isGone && old.Partition && now.Count > 0
 		if old.Transient || old.Unknown || isExpired || !hasLost(old.Rows, left, 0, isReported) {
 			continue
 		}
-		if at := slices.IndexFunc(added, func(o state.Table) bool { return mayBeRenamedTo(old, o) }); at >= 0 {
+		isRenamed := func(o state.Table) bool {
+			_, isNew := before(o.Mark)
+			return (isGone || isNew) && mayBeRenamedTo(old, o)
+		}
+		if at := slices.IndexFunc(added, isRenamed); at >= 0 {
 			added = slices.Delete(added, at, at+1)
 		} else {
 			list = append(list, Drop{old, left, isGone})

@@ -140,7 +140,11 @@ func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Con
 	if isCache {
 		unit = "keys"
 	}
-	if hasLost(had, has, leastRowsLost, isReported) && (has*100 <= had || isReported && text == "") {
+	intact := lists.Count(now.List(), func(t state.Table) bool {
+		return t.Rows >= leastSteadyRows && !t.Transient && !slices.ContainsFunc(list, func(o Drop) bool { return o.Was.Mark == t.Mark })
+	})
+	isEmpty := has*100 <= had && intact < len(list) // else one large table was purged
+	if hasLost(had, has, leastRowsLost, isReported) && (isEmpty || isReported && text == "") {
 		return fmt.Sprintf("has %d of %s%d %s left in %s", has, about, had, unit, now.Words())
 	}
 	return text
