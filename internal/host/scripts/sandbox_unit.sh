@@ -36,7 +36,8 @@ echo root:x:0: >etc/group
 echo "127.0.0.1 localhost $name" >etc/hosts
 echo nameserver 127.0.0.1 >etc/resolv.conf
 echo "$settings" >etc/docker/daemon.json
-cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/tty /dev/fd /dev/stdin /dev/stdout /dev/stderr dev
+# Without /dev/tty: restic would take over the user's terminal, which fails from another PID namespace.
+cp -a /dev/null /dev/zero /dev/full /dev/random /dev/urandom /dev/fd /dev/stdin /dev/stdout /dev/stderr dev
 mount -n -t sysfs -o ro sysfs sys
 # Containers get the host's AppArmor profile, which this engine can't replace.
 case $(cat /sys/kernel/security/apparmor/profiles 2>/dev/null) in
