@@ -1,7 +1,9 @@
 package view
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -26,9 +28,11 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	if len(counts) > 0 {
 		s.printf("\n%s\n", s.paint(bold, "Applications: "+strings.Join(counts, ", ")+"."))
 	}
+	wide := s
+	wide.Width = cmp.Or(s.Width, math.MaxInt) // commands stand alone in a journal too
 	for _, f := range flaws {
 		s.hanging("  ", plain(f.Text()+"."))
-		s.paragraph("    ", plain(f.Remedy()))
+		wide.paragraph("    ", plain(f.Remedy()))
 	}
 }
 

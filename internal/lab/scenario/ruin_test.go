@@ -84,6 +84,7 @@ func (s watchedServer) purgesAndTruncates() {
 	}
 	s.applies(0, strings.Fields(regexp.MustCompile(`-restore=\S+ -only=volume.data_postgres`).FindString(r.stdout))...)
 	s.answers("postgres", "/sql 'select count(*) from invoices'", "3500")
+	s.prints(s.run("status"), "It has been restored since")
 	s.night(0, 1, "data is protected again")
 }
 
