@@ -3,7 +3,6 @@ package drill
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/lists"
@@ -70,7 +69,10 @@ func (d *drillRun) checkRows(ctx context.Context, skippedKind string) *objection
 func (d *drillRun) checked() string {
 	var parts []string
 	for _, name := range d.subject.Own {
-		counts, owner := map[string]int{}, strings.TrimSuffix(" of "+name, " of "+d.Application)
+		counts, owner := map[string]int{}, ""
+		if name != d.Application {
+			owner = " of " + name
+		}
 		for db, c := range d.compared {
 			if db.application == name {
 				counts["table"], counts["key"] = counts["table"]+c.Tables, counts["key"]+c.Keys
