@@ -262,7 +262,7 @@ func (d *drillRun) weigh(ctx context.Context, found *objection) *objection {
 	return weighed(found, logs, d.subject.NotStarted)
 }
 
-var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|server misbehaving|could not resolve (host|address)|host not found in|(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
+var offline = regexp.MustCompile(`(?i)network is unreachable|network unreachable|ENETUNREACH|EAI_AGAIN|temporary failure (in name resolution|resolving)|could not be resolved|no such host|server misbehaving|could not resolve (host|address)|host not found in|(\[Errno -3\]|(getaddrinfo|to address|resolve).*:) Try again|UnknownHostException|bad address '`)
 
 func weighed(found *objection, logs map[string][]string, notStarted []string) *objection {
 	if found == nil && len(notStarted) > 0 {

@@ -94,7 +94,8 @@ func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 		if now := d.ContentsLike(was); now != nil {
 			list := lists.Filter(Drops(was, *now), func(o Drop) bool {
 				hasAlarm := slices.Contains(d.LostTables, o.Was.Mark)
-				return !hasAlarm && (o.IsGone || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))
+				mayBeAccident := o.IsGone && lists.Count(l.list, func(c state.DataChange) bool { return c.Source == d.ID() && c.Part == o.Was.Mark }) < 2
+				return !hasAlarm && (mayBeAccident || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))
 			})
 			for _, o := range lists.Filter(list, func(o Drop) bool { return IsLarge(list) || o.IsGone && o.Was.Rows >= leastSteadyRows }) {
 				l.add(c, state.DataChange{Kind: state.RowsPurged, Part: o.Was.Mark, Text: o.text(*now), Had: o.Was.Rows, Left: o.Left, SeenAt: l.now})

@@ -142,7 +142,7 @@ func (j *judge) doubts(n *cluster.Need, s source, d *state.BackupData) {
 		before := j.copyIn(cmp.Or(loss.LostSince, cmp.Or(s.good, &state.Backup{ID: "latest"}).ID), s.id)
 		f := Flaw{Kind: Suspect, Applications: lists.Filter(s.applications, func(name string) bool { return copyFor(loss, name).IsSuspect() }),
 			Code: diag.DataShrunk, Sources: []string{s.id}, cause: s.id + " " + loss.SuspectWords(), remedy: j.suspectRemedy(n, loss, before.backup.ID)}
-		if j.isRestoredSince(d) { // a second restore would replace the newer writes
+		if loss == d && j.isRestoredSince(d) { // a second restore would replace the newer writes
 			f.remedy = "It has been restored since. The next backup checks it: requeen backup run " + n.Block.Name
 		}
 		if names := LostTableNames(loss, before.BackupData); loss.HasLostRows() && len(names) > 0 {
@@ -193,11 +193,11 @@ func shrunkParts(d *state.BackupData) string {
 	return strings.Join(lists.Map(d.ShrunkPaths(), func(o state.OwnedPath) string { return outer.InnerID(o.Path) }), ",")
 }
 
-// isRestoredSince reports whether a restore has set a source's data aside after a copy was read.
+// isRestoredSince reports whether a source was restored after its copy was read.
 func (j *judge) isRestoredSince(d *state.BackupData) bool {
 	node := j.Cluster.Node(d.Node)
-	return node != nil && slices.ContainsFunc(node.Host.SetAsides, func(a state.SetAside) bool {
-		return !a.Unfinished && strings.HasSuffix(a.Restore, "."+state.SourceKey(d.ID())) && a.ChangedAt.After(d.TakenAt)
+	return node != nil && !d.TakenAt.IsZero() && slices.ContainsFunc(node.RestoresOf(d.ID()), func(r state.HostRestore) bool {
+		return r.Phase == state.RestoreDone && r.ID >= d.TakenAt.UTC().Format(state.IDTime) // an ID begins with its time
 	})
 }
 

@@ -141,7 +141,7 @@ func (h history) lostRows(d *state.BackupData, good pastCopy, was, now state.Con
 		unit = "keys"
 	}
 	intact := lists.Count(now.List(), func(t state.Table) bool {
-		return t.Rows >= leastSteadyRows && !t.Transient && !slices.ContainsFunc(list, func(o Drop) bool { return o.Was.Mark == t.Mark })
+		return t.Rows >= leastRowsLost && !t.Transient && !slices.ContainsFunc(list, func(o Drop) bool { return o.Was.Mark == t.Mark })
 	})
 	isEmpty := has*100 <= had && intact < len(list) // else one large table was purged
 	if hasLost(had, has, leastRowsLost, isReported) && (isEmpty || isReported && text == "") {
