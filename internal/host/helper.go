@@ -130,6 +130,16 @@ func (h *Host) EnsureHelper(ctx context.Context) (string, error) {
 	return h.helper, err
 }
 
+// presentHelper returns the helper's path if this run has put it on the host, and else "".
+func (h *Host) presentHelper(ctx context.Context) string {
+	release, err := ssh.Acquire(ctx, h.putting)
+	if err != nil {
+		return ""
+	}
+	defer release()
+	return h.helper
+}
+
 func (h *Host) ensureHelper(ctx context.Context) (string, error) {
 	uname, err := h.Output(ctx, ssh.Command{Script: "uname -sm"})
 	if err != nil {

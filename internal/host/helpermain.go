@@ -17,6 +17,7 @@ import (
 	"github.com/requeen/requeen/internal/helper/fill"
 	"github.com/requeen/requeen/internal/helper/putback"
 	"github.com/requeen/requeen/internal/helper/staging"
+	"github.com/requeen/requeen/internal/host/ssh"
 )
 
 // The exit statuses of the helper. cmd hands them to the shell unchanged.
@@ -31,6 +32,7 @@ const (
 // unix socket, "fill" serves a fill.Request, "put-back" a putback.Request,
 // "count DIR FILE…" counts the rows of SQLite files, "dial-port PORT" relays to a local TCP port,
 // "stage STAGE PLACE", "excluded …" and "unshare ASIDE PLACE" are those of package staging,
+// "widen-pipes" enlarges the pipes on standard input and output for the next command,
 // "unlock --socket PATH [--timeout 60s]" reads the unlock key from
 // standard input and unlocks the engine. It gives the exit status: 0 done (also
 // when the engine is not locked), 3 wrong key, 1 any other failure, which is
@@ -66,6 +68,10 @@ func RunHelper(args []string, stdin io.Reader, stdout io.Writer) (status int) {
 			return helperSays(staging.Unshare(args[1], args[2]))
 		}
 		return helperSays(staging.Serve(args[1], args[2], stdin, stdout))
+	case "widen-pipes":
+		ssh.WidenPipe(os.Stdin)
+		ssh.WidenPipe(os.Stdout)
+		return helperOK
 	case "unlock":
 		return unlockMain(args[1:], stdin)
 	}

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -58,7 +59,7 @@ type DataRestore struct {
 	// IsIncomplete reports that the data lack files of the backup. A later attempt compares them with its own.
 	IsIncomplete bool
 
-	helper, leftOut string // set by withExclusions
+	helper, leftOut string // set by withExclusions; the helper also by unpackData
 }
 
 // MountedVolume is a volume that a container holds mounted.
@@ -220,12 +221,16 @@ func (h *Host) unpackData(ctx context.Context, r DataRestore, attempt string, op
 	}
 	act := "unpack"
 	if h.sendsCompressed(ctx, r, archive) {
-		act = "unpack-zstd"
+		act, r.helper = "unpack-zstd", h.presentHelper(ctx)
 	}
 	pipe, w := io.Pipe()
 	sent := make(chan error, 1)
 	go func() {
-		_, err := io.Copy(w, archive)
+		pieces := bufio.NewWriterSize(w, ssh.BulkWrite)
+		_, err := io.Copy(pieces, archive)
+		if err == nil {
+			err = pieces.Flush()
+		}
 		_ = w.CloseWithError(err)
 		sent <- err
 	}()

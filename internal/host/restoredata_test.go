@@ -351,7 +351,7 @@ func TestRestoreDataThroughTheHostsZstd(t *testing.T) {
 	d := newDataHost(t)
 	d.r.Bytes = 128 << 20
 	restore := func(zstdEnd string) error {
-		write(t, d.path("bin/zstd"), "#!/bin/sh\nread -r _; cat; "+zstdEnd+"\n", 0o755)
+		write(t, d.path("bin/zstd"), "#!/bin/sh\n[ \"$1\" != --no-asyncio ] || exit 1 # as before 1.5.2\nread -r _; cat; "+zstdEnd+"\n", 0o755)
 		_, err := d.host.RestoreData(t.Context(), d.r, func(context.Context) (io.ReadCloser, error) {
 			return framed{io.NopCloser(io.MultiReader(strings.NewReader("frame\n"), d.whole()))}, nil
 		})

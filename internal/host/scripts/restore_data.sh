@@ -270,9 +270,16 @@ restore_here() { # SNAPSHOT FOLDER FOLDERS. What it prints is why it failed
 	{ mv -T "$1" ../top && mv -T ../top ../data; } 2>&1
 }
 
+# Wide pipes, and a zstd without threads for its input and output, save a quarter of the processor time.
+decompress() {
+	[ -z "$helper" ] || "$helper" host-helper widen-pipes
+	! zstd --no-asyncio -V </dev/null >/dev/null 2>&1 || set -- --no-asyncio
+	zstd "$@" -dcq
+}
+
 # tar succeeds with an archive that ends between two files, so zstd has to succeed, too.
 unpack_zstd() { # What it prints is why it failed
-	{ ended=$({ { zstd -dcq 2>&3 && echo whole >&4; } | { unpack_here --record-size=64K >&3 && cat >/dev/null; }; } 4>&1); } 3>&1 || return
+	{ ended=$({ { decompress 2>&3 && echo whole >&4; } | { unpack_here --record-size=256K >&3 && cat >/dev/null; }; } 4>&1); } 3>&1 || return
 	[ "$ended" = whole ] || { echo "zstd has ended early" && return 1; }
 }
 

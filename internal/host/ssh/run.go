@@ -147,7 +147,7 @@ func (h *Host) launch(ctx context.Context, m *master, c Command) (*Session, erro
 	if stdin != nil {
 		go func() {
 			if s.begins() {
-				_, _ = io.CopyBuffer(struct{ io.Writer }{stdin}, struct{ io.Reader }{c.Stdin}, make([]byte, pipeSize))
+				feed(stdin, c.Stdin)
 			}
 			_ = stdin.Close()
 		}()
