@@ -33,6 +33,23 @@ func (r *runner) sendHelpers(ctx context.Context) (stop func()) {
 	}
 }
 
+// sharesProbes reports whether the step brings a recovery's applications back. Such a step changes no engine, and its
+// scripts check the machine and the run token themselves.
+func (t *task) sharesProbes() bool {
+	return t.plan.Recovery != nil && (t.step.RestoresData() || t.step.Kind == plan.AwaitServices)
+}
+
+// observeSwarm observes again. Steps in a row that share probes ask the engines and the repositories each time, and the
+// hosts every few seconds.
+func (t *task) observeSwarm(ctx context.Context) error {
+	if engines, can := t.Observer.(ports.EngineObserver); can && t.ahead.isProbed {
+		return t.observeBy(ctx, engines.ObserveEngines)
+	}
+	err := t.look(ctx)
+	t.ahead.isProbed = err == nil && t.sharesProbes()
+	return err
+}
+
 // prefetchImages loads the images of the step and of those that follow it directly, unless they replace others. Their
 // steps then take the results, or meet an error again.
 func (t *task) prefetchImages(ctx context.Context) {

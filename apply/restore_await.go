@@ -49,7 +49,7 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 	watches, mostRunning := map[string]*restore.Watch{}, 0
 	for shown := ""; ; {
 		began := t.Clock.Now()
-		if err := t.look(ctx); err != nil {
+		if err := t.observeSwarm(ctx); err != nil {
 			return nil, err
 		}
 		pause := max(t.req.PollEvery, time.Second, 2*t.Clock.Now().Sub(began)) // the starting tasks need the processors

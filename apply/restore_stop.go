@@ -76,7 +76,7 @@ func (t *task) observeForGuard(ctx context.Context) error {
 	if isRecent && t.canReuseObservation() {
 		return nil
 	}
-	err := t.look(ctx)
+	err := t.observeSwarm(ctx)
 	if t.ahead.whileStopped != nil && err == nil {
 		t.ahead.whileStopped, t.ahead.whileStoppedAt = t.seen, t.Clock.Now()
 	}

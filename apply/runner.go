@@ -55,6 +55,8 @@ type workAhead struct {
 	lastPrefetched int                        // the last step whose image prefetchImages has tried
 	loadsObserved  time.Time                  // when the guard of an image's step observed last
 
+	isProbed bool // the hosts were probed after the last step that may have changed an engine
+
 	// whileStopped is the latest observation between a restore's stop and its start, nil at other times.
 	whileStopped   *state.State
 	whileStoppedAt time.Time
@@ -263,8 +265,10 @@ func (r *runner) observeFirst(ctx context.Context) error {
 }
 
 // look observes the world again.
-func (r *runner) look(ctx context.Context) error {
-	st, err := r.Observer.Observe(ctx)
+func (r *runner) look(ctx context.Context) error { return r.observeBy(ctx, r.Observer.Observe) }
+
+func (r *runner) observeBy(ctx context.Context, observe func(context.Context) (*state.State, error)) error {
+	st, err := observe(ctx)
 	if err != nil {
 		return err
 	}

@@ -161,6 +161,7 @@ func (r *runner) runStep(ctx context.Context, s plan.Step) error {
 		return nil
 	}
 	t := r.task(r.failures().Narrow(s))
+	r.ahead.isProbed = r.ahead.isProbed && t.sharesProbes()
 	if r.locks.stepRepository = ""; s.OnRepository() {
 		r.locks.stepRepository = s.Repository
 	}

@@ -41,6 +41,12 @@ type Observer interface {
 	Observe(ctx context.Context) (*state.State, error)
 }
 
+// EngineObserver is an Observer that can save the probes of hosts, which are most of an observation's cost.
+type EngineObserver interface {
+	// ObserveEngines is Observe, but the facts of a host's system and disks may be five seconds old.
+	ObserveEngines(ctx context.Context) (*state.State, error)
+}
+
 // Clock is time as the run sees it, so that tests need not wait.
 type Clock interface {
 	Now() time.Time

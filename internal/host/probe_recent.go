@@ -22,7 +22,7 @@ type probeOutput struct {
 type recentProbesKey struct{}
 
 // WithRecentProbes returns a context in which Probe reuses a recent result, unless a backup's run was begun or removed
-// on the host since. It is for runs that stop nothing: their scripts check the machine and the run token themselves.
+// on the host since. It is for steps that stop no engine: their scripts check the machine and the run token themselves.
 func WithRecentProbes(ctx context.Context) context.Context {
 	return context.WithValue(ctx, recentProbesKey{}, true)
 }

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/catalog"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/state/statefile"
@@ -21,6 +23,13 @@ import (
 // Observe looks at the hosts, the swarm and the repositories.
 func (s *Session) Observe(ctx context.Context) (*state.State, error) {
 	return s.ObserveWith(ctx, observe.Options{})
+}
+
+var _ ports.EngineObserver = (*Session)(nil)
+
+// ObserveEngines is Observe with the hosts' recent probes.
+func (s *Session) ObserveEngines(ctx context.Context) (*state.State, error) {
+	return s.Observe(host.WithRecentProbes(ctx))
 }
 
 // ObserveHolders is Observe, and asks the engines for the containers with which
