@@ -35,7 +35,7 @@ func (n *nodeLayers) idOf(stored string) string {
 	return stored
 }
 
-// noteSync lets a failed sync fail all later loads. A second sync would succeed, since Linux reports a failed write once.
+// noteSync lets a failed sync fail all later loads of the run: they would reuse the layers that may be lost.
 func (n *nodeLayers) noteSync(err error) {
 	if errors.Is(err, host.ErrNotSynced) {
 		n.unsynced.Store(&err)

@@ -36,7 +36,7 @@ func (w *World) syncDisks(ctx context.Context, seen state.Host) error {
 	return err
 }
 
-// tornImages returns the images whose loads a reboot of the node has interrupted, by their IDs in backups.
+// tornImages returns the images whose loads a reboot or a failed sync has interrupted, by their IDs in backups.
 // The host is asked once, and again after a load has failed.
 func (w *World) tornImages(ctx context.Context, l ports.ImageLoad) ([]string, error) {
 	known := &w.layers.of(l.Node).torn
@@ -77,7 +77,7 @@ func (w *World) loadDurably(ctx context.Context, l ports.ImageLoad, stored, torn
 			for _, image := range lists.AppendNew(slices.Clone(torn), id) {
 				isOwn := image == id && slices.Contains(torn, stored[0])
 				if err := c.RemoveUnnamedImage(ctx, image); err != nil && isOwn {
-					return fmt.Errorf("a reboot has interrupted the load of the image, so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
+					return fmt.Errorf("a reboot or a disk error has interrupted the load of the image, so its files may be empty. Remove it on %s, with its containers: %w", l.Node, err)
 				}
 			}
 			return nil
@@ -94,7 +94,7 @@ func (w *World) loadDurably(ctx context.Context, l ports.ImageLoad, stored, torn
 		asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), failedLoadSync)
 		defer cancel()
 		_, unsynced := host.Disks{Host: h, DataRoot: dataRootOf(l.Host)}.TornImages(asking)
-		w.layers.of(l.Node).noteSync(unsynced)
+		w.layers.of(l.Node).noteSync(errors.Join(unsynced, err))
 	}
 	return id, err
 }

@@ -365,3 +365,24 @@ func TestRestoreDataThroughTheHostsZstd(t *testing.T) {
 	}
 	d.isRestored()
 }
+
+func TestDataThatCantBeSyncedAreFetchedAgain(t *testing.T) {
+	d := newDataHost(t)
+	write(t, d.path("bin/sync"), failingSync, 0o755)
+	write(t, d.path("bin/sync.fails"), "", 0o600)
+	opened := 0
+	restore := func() error {
+		_, err := d.host.RestoreData(t.Context(), d.r, func(context.Context) (io.ReadCloser, error) {
+			opened++
+			return io.NopCloser(d.whole()), nil
+		})
+		return err
+	}
+	if err := restore(); err == nil || !strings.Contains(err.Error(), "Input/output error") || read(t, d.r.Place+"/old") != "old" {
+		t.Fatalf("with a sync that fails once: %v", err)
+	}
+	if err := restore(); err != nil || opened != 2 {
+		t.Fatalf("the archive was read %d times: %v", opened, err)
+	}
+	d.isRestored()
+}

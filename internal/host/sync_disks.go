@@ -37,7 +37,7 @@ func (d Disks) Sync(ctx context.Context) error {
 	return err
 }
 
-// Load calls load, and syncs. If the host reboots before that, TornImages returns each ID until a Load of it succeeds.
+// Load calls load, and syncs. If the host reboots or any sync fails before that, TornImages returns each ID until a Load of it succeeds.
 func (d Disks) Load(ctx context.Context, ids []string, load func() error) error {
 	for _, id := range ids {
 		if !state.IsImageID(id) {

@@ -12,18 +12,50 @@ import (
 	"github.com/requeen/requeen/internal/host/ssh"
 )
 
-func TestARebootTearsAllImagesOfALoad(t *testing.T) {
+// newDisks returns disks in a directory. The next sync of them fails after failOnce was called.
+func newDisks(t *testing.T) (_ Disks, failOnce func()) {
 	dir := t.TempDir()
 	hosttest.FakeID(t, dir)
-	hosttest.Write(t, filepath.Join(dir, "sync"), "#!/bin/sh\n", 0o755)
+	hosttest.Write(t, filepath.Join(dir, "sync"), failingSync, 0o755)
 	pool, err := NewPool([]ssh.Target{{Name: "m1", Local: true}}, Options{testOnlyDir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = pool.Close() }()
+	t.Cleanup(func() { _ = pool.Close() })
 	h, _ := pool.Host("m1")
 	h.Env = []string{"PATH=" + dir + ":" + os.Getenv("PATH")}
-	disks := Disks{Host: h, DataRoot: dir}
+	return Disks{Host: h, DataRoot: dir}, func() { hosttest.Write(t, filepath.Join(dir, "sync.fails"), "", 0o600) }
+}
+
+// failingSync reports a failed write once, as Linux does, if the file sync.fails lies beside it.
+const failingSync = `#!/bin/sh
+[ "$1" = -f ] && rm "$0.fails" 2>/dev/null || exit 0
+echo 'Input/output error' >&2; exit 1
+`
+
+func TestAFailedSyncTearsTheImagesOfALoad(t *testing.T) {
+	ids := []string{"sha256:" + strings.Repeat("a", 64)}
+	for _, isOwnSync := range []bool{true, false} {
+		disks, failOnce := newDisks(t)
+		err := disks.Load(t.Context(), ids, func() error {
+			if failOnce(); !isOwnSync && disks.Sync(t.Context()) == nil {
+				t.Error("the other sync has succeeded")
+			}
+			return nil
+		})
+		if torn, _ := disks.TornImages(t.Context()); !errors.Is(err, ErrNotSynced) || !slices.Equal(torn, ids) {
+			t.Errorf("its own sync fails: %v; torn are %q after: %v", isOwnSync, torn, err)
+		}
+		err = disks.Load(t.Context(), ids, func() error { return nil })
+		if torn, _ := disks.TornImages(t.Context()); err != nil || len(torn) > 0 {
+			t.Errorf("after another load torn are %q: %v", torn, err)
+		}
+	}
+}
+
+func TestARebootTearsAllImagesOfALoad(t *testing.T) {
+	disks, _ := newDisks(t)
+	dir := disks.DataRoot
 	ids := []string{"sha256:" + strings.Repeat("a", 64), "sha256:" + strings.Repeat("b", 64), "sha256:" + strings.Repeat("c", 64)}
 	errReboot := errors.New("the host reboots")
 	reboot := func() error {

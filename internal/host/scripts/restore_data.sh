@@ -283,6 +283,13 @@ unpack_zstd() { # What it prints is why it failed
 	[ "$ended" = whole ] || { echo "zstd has ended early" && return 1; }
 }
 
+# Files that may not be on the disk are removed, or the next attempt would take them over.
+sync_part() { # EPOCH
+	sync_since "$1" "$part" && return
+	cd / && rm -rf "$part"
+	refuse 104 "the data can't be synced to the disk: $said"
+}
+
 unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	[ -z "$2" ] || restic_session "$2" "$dir"
 	guard_machine "$machine"
@@ -291,8 +298,9 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	part=$aside.part.$1
 	# Whoever owns a directory above may have put a link there since.
 	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
+	read_epoch
 	if said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; elif [ "$act" = unpack-zstd ]; then unpack_zstd; else unpack_here; fi); then
-		sync -f "$part" # now, so that the sync under the host's lock is short
+		sync_part "$epoch" # now, so that the sync under the host's lock is short
 		return 0
 	fi
 	case $said in
@@ -343,7 +351,9 @@ lay() { # ATTEMPT, empty where it was unpacked before
 	[ -n "$1" ] && [ -d "$part/data" ] || refuse 101 "nothing is unpacked beside $place"
 	unpacked=$part/data
 	[ "$single" != 1 ] || only_file "$part/data"
-	{ sync -f "$part" && rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
+	read_epoch
+	sync_part "$epoch"
+	{ rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
 		refuse 104 "$new can't be written"
 	mark unpacked
 }

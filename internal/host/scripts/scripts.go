@@ -57,12 +57,12 @@ var (
 	DataPause       = Guard + Join("data_pause")
 	DataHelper      = Guard + Join("data_helper")
 	MakeMounts      = Guard + Join("mounts", "make_mounts")
-	SyncDisks       = Guard + Join("sync_disks")
+	SyncDisks       = Guard + Join("sync_disk", "sync_disks")
 	Fill            = Guard + Join("fill")
 	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
-	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
+	RestoreData     = Guard + Join("mounts", "unpack", "sync_disk", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
 
 	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`

@@ -1,12 +1,12 @@
 # Syncs the file systems of requeen's records, of /etc and of the engine. A plain sync would wait for a share whose
-# server is gone. An engine syncs no layer that it loads, so the file loading/IMAGE names the boot in which a load
-# began, until the disks are synced. Arguments: DIR DATA-ROOT, then sync, begin IMAGE…, end IMAGE…, or torn, which prints
-# the images whose loads a reboot has interrupted. It ends with 119 if a disk fails.
+# server is gone. An engine syncs no layer that it loads, so the file loading/IMAGE names the epoch of each load
+# that began, until the disks are synced. Arguments: DIR DATA-ROOT, then sync, begin IMAGE…, end IMAGE…, or torn, which prints
+# the images whose loads began in an earlier epoch. It ends with 119 if a disk fails.
 dir=$1 root=$2 act=$3 loading=$1/loading
 shift 3
-need sync stat
-first_line /proc/sys/kernel/random/boot_id
-boot=$line
+need sync stat tail
+read_epoch
+began=$epoch
 
 sync_disks() {
 	containerd=/var/lib/containerd
@@ -18,7 +18,7 @@ sync_disks() {
 	for path in "$root" "$root/overlay2" "$root/volumes" "$containerd" "$dir" /etc; do
 		device=$(stat -L -c %d "$path" 2>/dev/null) || continue
 		case $synced in *" $device "*) continue ;; esac
-		said=$(sync -f "$path" 2>&1) || refuse 119 "${said:-$path}"
+		sync_since "$began" "$path" || refuse 119 "${said:-$path}"
 		synced="$synced$device "
 	done
 }
@@ -27,16 +27,19 @@ end_load() { sync_disks && (cd "$loading" && rm -f "$@" && sync .) || refuse 104
 
 case $act in
 sync) sync_disks ;;
-begin) # the file of an earlier boot stays
-	(mkdir -p "$loading" && cd "$loading" && for image; do [ -e "$image" ] || echo "$boot" >"$image" || exit; done && sync "$@" . "$dir") ||
+begin) # the line of an earlier epoch stays
+	(mkdir -p "$loading" && cd "$loading" && for image; do echo "$epoch" >>"$image" || exit; done && sync "$@" . "$dir") ||
 		refuse 104 "$loading can't be written"
 	;;
-end) end_load "$@" ;;
+end)
+	! [ -f "$loading/$1" ] || began=$(tail -n 1 "$loading/$1")
+	end_load "$@"
+	;;
 torn)
 	for file in "$loading"/*; do
 		[ -f "$file" ] || continue
 		first_line "$file"
-		if [ "$line" = "$boot" ]; then end_load "${file##*/}"; else printf '\ntorn=%s\n' "${file##*/}"; fi
+		if [ "$line" = "$began" ]; then end_load "${file##*/}"; else printf '\ntorn=%s\n' "${file##*/}"; fi
 	done
 	;;
 esac
