@@ -386,3 +386,18 @@ func TestDataThatCantBeSyncedAreFetchedAgain(t *testing.T) {
 	}
 	d.isRestored()
 }
+
+func TestDataAreFetchedAgainAfterAnotherSyncHasFailed(t *testing.T) {
+	d := newDataHost(t)
+	_, err := d.host.RestoreData(t.Context(), d.r, func(context.Context) (io.ReadCloser, error) {
+		write(t, d.host.pool.stateDir()+"/sync-failed", "", 0o600)
+		return io.NopCloser(d.whole()), nil
+	})
+	if err == nil || !strings.Contains(err.Error(), "a write to the disk has failed") || read(t, d.r.Place+"/old") != "old" {
+		t.Fatalf("after the failure: %v", err)
+	}
+	if _, err := d.host.RestoreData(t.Context(), d.r, func(context.Context) (io.ReadCloser, error) { return io.NopCloser(d.whole()), nil }); err != nil {
+		t.Fatal(err)
+	}
+	d.isRestored()
+}

@@ -41,8 +41,8 @@ func isOnBtrfs(path string) bool {
 	return unix.Statfs(path, &st) == nil && uint32(st.Type) == unix.BTRFS_SUPER_MAGIC
 }
 
-// flushFileSystem ignores errors: they are those of any file on that disk.
-func flushFileSystem(dir *os.File) { _ = unix.Syncfs(int(dir.Fd())) }
+// flushFileSystem returns the error of any file on that disk.
+func flushFileSystem(dir *os.File) error { return unix.Syncfs(int(dir.Fd())) }
 
 // cloneFile reports whether the file system has shared the data of one file with another.
 func cloneFile(to, from *os.File) bool {

@@ -7,7 +7,7 @@ import "os"
 // Hosts run Linux. These let the program build elsewhere.
 
 func clockOf(string) clock                         { return unknownClock }
-func flushFileSystem(*os.File)                     {}
+func flushFileSystem(*os.File) error               { return nil }
 func cloneFile(_, _ *os.File) bool                 { return false }
 func attributes(string) (map[string][]byte, error) { return nil, nil }
 

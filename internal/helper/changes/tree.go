@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"errors"
 	"fmt"
 	"hash/maphash"
 	"os"
@@ -192,7 +193,18 @@ func (t *Tree) NoteUnread(relative string) (hasChanged bool) {
 }
 
 // Flush writes the dirty pages of the trees' file systems, and waits until a further write would change a file's times.
+// A failed write may be that of any file on a disk, and is no reason to read none.
 func Flush(trees []*Tree) error {
+	if err := flush(trees); !errors.Is(err, ErrNotFlushed) {
+		return err
+	}
+	return nil
+}
+
+// ErrNotFlushed reports that a write to a file system has failed. Linux reports that only once.
+var ErrNotFlushed = errors.New("the data can't be synced to the disk")
+
+func flush(trees []*Tree) (failed error) {
 	flushed, tick := map[uint64]bool{}, time.Duration(0)
 	for _, t := range trees {
 		dir, err := t.root.Open(".")
@@ -202,22 +214,24 @@ func Flush(trees []*Tree) error {
 		var st unix.Stat_t
 		if err = unix.Fstat(int(dir.Fd()), &st); err == nil && !flushed[device(&st)] {
 			flushed[device(&st)] = true
-			flushFileSystem(dir)
+			if err := flushFileSystem(dir); err != nil {
+				failed = fmt.Errorf("%w: %w", ErrNotFlushed, err)
+			}
 		}
 		_ = dir.Close()
 		tick = max(tick, t.tick)
 	}
 	time.Sleep(tick)
-	return nil
+	return failed
 }
 
-// FlushDirectory is Flush for the file system of one directory.
+// FlushDirectory is Flush for the file system of one directory. It also returns ErrNotFlushed.
 func FlushDirectory(dir *os.Root) error {
 	var st unix.Stat_t
 	if err := unix.Stat(dir.Name(), &st); err != nil {
 		return err
 	}
-	return Flush([]*Tree{{root: dir, tick: tickOf(&st)}})
+	return flush([]*Tree{{root: dir, tick: tickOf(&st)}})
 }
 
 // tickOf returns the time within which two writes may leave the same times, on the file system of an entry.

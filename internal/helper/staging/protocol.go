@@ -8,10 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // Request asks for one build.
@@ -142,6 +145,9 @@ func Serve(stage, place string, in io.Reader, out io.Writer) error {
 		return err
 	}
 	err := b.run()
+	if errors.Is(err, changes.ErrNotFlushed) { // the next attempt would compare the files with memory, not with the disk
+		err = errors.Join(err, os.RemoveAll(stage))
+	}
 	last := message{IsLast: true, Transfer: b.transfer}
 	if err != nil {
 		last.Failure = err.Error()

@@ -247,6 +247,8 @@ volume=$volume}"
 	[ "$8" != 1 ] || { : >>"$rec/linked" && sync "$rec"; } || refuse 104 "$rec can't be written"
 	[ -d "$parent" ] || (umask 022 && mkdir -p "$parent") || refuse 104 "$parent can't be made"
 	[ -n "$fetched" ] || mkdir -m 700 "$part" "$part/data" || refuse 104 "$part can't be made"
+	read_failure
+	[ -f "$part/failure" ] || echo "$failure" >"$part/failure" || refuse 104 "$part can't be written"
 }
 
 # restic makes the directory by its name, with its owner and mode. It takes the place of the one around it.
@@ -284,8 +286,11 @@ unpack_zstd() { # What it prints is why it failed
 }
 
 # Files that may not be on the disk are removed, or the next attempt would take them over.
-sync_part() { # EPOCH
-	sync_since "$1" "$part" && return
+sync_part() { # FAILURE: the last one before the files were written, unless the directory has noted it
+	[ -d "$part" ] || refuse 101 "$part is gone: another attempt has begun"
+	line=$1
+	! [ -f "$part/failure" ] || first_line "$part/failure"
+	sync_since "$line" "$part" && return
 	cd / && rm -rf "$part"
 	refuse 104 "the data can't be synced to the disk: $said"
 }
@@ -298,9 +303,9 @@ unpack() { # ATTEMPT [RESTIC SNAPSHOT FOLDER FOLDERS]
 	part=$aside.part.$1
 	# Whoever owns a directory above may have put a link there since.
 	cd -P -- "$part/data" && [ "$(pwd -P)" = "$part/data" ] || refuse 101 "$part/data leads elsewhere than when it was made: somebody has put a link in place of a directory above it"
-	read_epoch
+	read_failure
 	if said=$(if [ -n "$2" ]; then restore_here "$3" "$4" "$5"; elif [ "$act" = unpack-zstd ]; then unpack_zstd; else unpack_here; fi); then
-		sync_part "$epoch" # now, so that the sync under the host's lock is short
+		sync_part "$failure" # now, so that the sync under the host's lock is short
 		return 0
 	fi
 	case $said in
@@ -351,8 +356,8 @@ lay() { # ATTEMPT, empty where it was unpacked before
 	[ -n "$1" ] && [ -d "$part/data" ] || refuse 101 "nothing is unpacked beside $place"
 	unpacked=$part/data
 	[ "$single" != 1 ] || only_file "$part/data"
-	read_epoch
-	sync_part "$epoch"
+	read_failure
+	sync_part "$failure"
 	{ rm -rf "$new" && mv -T "$unpacked" "$new" && rm -rf "$part" && sync "$parent/"; } ||
 		refuse 104 "$new can't be written"
 	mark unpacked

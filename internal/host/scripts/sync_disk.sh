@@ -1,22 +1,14 @@
-# Linux reports a failed write once, to whichever sync comes first. So a failed sync, like a reboot, ends the disks'
-# epoch: data that were written and not synced in an earlier epoch may be lost.
+# Linux reports a failed write once, to whichever sync comes first. So the time of the last failed sync is kept: data
+# that were written before it, and not synced, may be lost. The file is empty, since its disk may be full.
 # shellcheck disable=SC2034,SC2154 # a fragment
-read_epoch() { # sets epoch
-	first_line /proc/sys/kernel/random/boot_id
-	epoch=$line
-	first_line "$dir/sync-failed"
-	epoch=$epoch$line
+read_failure() { # sets failure, to nothing if no sync has ever failed
+	failure=
+	! [ -e "$dir/sync-failed" ] || failure=+$(stat -c %y "$dir/sync-failed")
 }
 
-sync_disk() { # PATH: sets said to the error
-	said=$(sync -f "$1" 2>&1) && return
-	echo "+$(date +%s).$$" >"$dir/sync-failed"
-	return 1
-}
-
-sync_since() { # EPOCH PATH: also fails if another sync has failed since
-	sync_disk "$2" || return
-	read_epoch
+sync_since() { # FAILURE PATH: also fails if another sync has failed since. Sets said to the cause
+	said=$(sync -f "$2" 2>&1) || { touch "$dir/sync-failed"; return 1; }
+	read_failure
 	said='a write to the disk has failed'
-	[ "$epoch" = "$1" ]
+	[ "$failure" = "$1" ]
 }

@@ -1,12 +1,13 @@
 # Syncs the file systems of requeen's records, of /etc and of the engine. A plain sync would wait for a share whose
-# server is gone. An engine syncs no layer that it loads, so the file loading/IMAGE names the epoch of each load
-# that began, until the disks are synced. Arguments: DIR DATA-ROOT, then sync, begin IMAGE…, end IMAGE…, or torn, which prints
-# the images whose loads began in an earlier epoch. It ends with 119 if a disk fails.
+# server is gone. An engine syncs no layer that it loads, so the file loading/IMAGE has a line for each load: its boot, and
+# the last failed sync before it. It goes once the disks are synced. Arguments: DIR DATA-ROOT, then sync, begin IMAGE…, end IMAGE…, or torn, which prints
+# the images whose loads a reboot or a failed sync has interrupted. It ends with 119 if a disk fails.
 dir=$1 root=$2 act=$3 loading=$1/loading
 shift 3
 need sync stat tail
-read_epoch
-began=$epoch
+first_line /proc/sys/kernel/random/boot_id
+read_failure
+boot=$line failed_before=$failure
 
 sync_disks() {
 	containerd=/var/lib/containerd
@@ -18,7 +19,7 @@ sync_disks() {
 	for path in "$root" "$root/overlay2" "$root/volumes" "$containerd" "$dir" /etc; do
 		device=$(stat -L -c %d "$path" 2>/dev/null) || continue
 		case $synced in *" $device "*) continue ;; esac
-		sync_since "$began" "$path" || refuse 119 "${said:-$path}"
+		sync_since "$failed_before" "$path" || refuse 119 "${said:-$path}"
 		synced="$synced$device "
 	done
 }
@@ -27,19 +28,22 @@ end_load() { sync_disks && (cd "$loading" && rm -f "$@" && sync .) || refuse 104
 
 case $act in
 sync) sync_disks ;;
-begin) # the line of an earlier epoch stays
-	(mkdir -p "$loading" && cd "$loading" && for image; do echo "$epoch" >>"$image" || exit; done && sync "$@" . "$dir") ||
+begin) # the line of an interrupted load stays
+	(mkdir -p "$loading" && cd "$loading" && for image; do echo "$boot$failed_before" >>"$image" || exit; done && sync "$@" . "$dir") ||
 		refuse 104 "$loading can't be written"
 	;;
 end)
-	! [ -f "$loading/$1" ] || began=$(tail -n 1 "$loading/$1")
+	if [ -f "$loading/$1" ]; then
+		line=$(tail -n 1 "$loading/$1")
+		failed_before=${line#"$boot"}
+	fi
 	end_load "$@"
 	;;
 torn)
 	for file in "$loading"/*; do
 		[ -f "$file" ] || continue
 		first_line "$file"
-		if [ "$line" = "$began" ]; then end_load "${file##*/}"; else printf '\ntorn=%s\n' "${file##*/}"; fi
+		if [ "$line" = "$boot$failed_before" ]; then end_load "${file##*/}"; else printf '\ntorn=%s\n' "${file##*/}"; fi
 	done
 	;;
 esac
