@@ -16,12 +16,13 @@ value divided by the other's in the same round: its median, then its range.
 `
 
 const method = "\n## Method\n\n" +
-	"Both sides are measured in one run, and all hosts share one virtual machine. Its times vary, so go by the ratios.\n" +
+	"Both sides are measured in one run, and all hosts share one virtual machine. Its times vary, and each section names its machine, so go by the ratios.\n" +
 	"`make bench` measures everything, as root on an idle Debian 12 machine. It fails if a median ratio breaks its bound; an aim is not enforced.\n" +
 	"`go run ./internal/lab/bench -only hourly` measures one section; commas separate several. `-help` lists the sizes that can be changed.\n" +
 	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](../../internal/lab/bench/results.json) has every value.\n\n" +
-	"**`make bench` fails:** three managers recover from full archives in 25 s, which is 0.37 (0.33–0.38) times a script in three rounds.\n" +
-	"The bound is 0.35, and the table takes no row that breaks its bound.\n"
+	"**`make bench` fails:** three managers recover from full archives in 56 s, which is 0.54 times a script in one round, on two cores of a\n" +
+	"2 GHz Xeon without instructions for SHA-256. The bound is 0.35, and the table takes no row that breaks its bound. Processor time limits this\n" +
+	"recovery, since all three hosts share those cores: requeen and ssh take a fifth each, zstd a seventh, Docker and tar a sixth together.\n"
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
