@@ -119,6 +119,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 		if why := p.defineNewer(&r); why != "" { // each application was checked alone
 			lacks = append(lacks, "Not all services get their newer specs. "+why)
 		}
+		lacks = append(lacks, p.lackingOfOtherBlocks(r)...)
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
@@ -144,7 +145,7 @@ func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
 			continue
 		}
-		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
+		if p.isOnSurvivor(held) {
 			continue
 		}
 		b := p.data.Holder(r.From, held.Earlier).Backup
