@@ -155,10 +155,12 @@ func TestARecoveryFailsWithoutDataThatOnlyAnotherBlockHolds(t *testing.T) {
 	for name, c := range map[string]struct {
 		ofAll, ofShop string
 		lacks         bool
+		isOnDisk      bool
 	}{
-		"the newer backup excludes it": {"volume.blog m1", "volume.pg m1", true},
-		"both have it":                 {"volume.pg m1", "volume.pg m1", false},
-		"no service uses it any more":  {"volume.blog m1", "volume.old m1", false},
+		"the newer backup excludes it":     {"volume.blog m1", "volume.pg m1", true, false},
+		"the host has lost only its swarm": {"volume.blog m1", "volume.pg m1", false, true},
+		"both have it":                     {"volume.pg m1", "volume.pg m1", false, false},
+		"no service uses it any more":      {"volume.blog m1", "volume.old m1", false, false},
 	} {
 		var full state.Backup
 		g := replacedWorker(func(st *state.State) {
@@ -169,6 +171,9 @@ func TestARecoveryFailsWithoutDataThatOnlyAnotherBlockHolds(t *testing.T) {
 			lost(st)
 			for _, name := range []string{"m1", "m2", "m3"} {
 				wiped(st, name)
+			}
+			if h := st.Host("m1"); c.isOnDisk {
+				full.Data[0].Machine, h.Storage = state.MachineMark(h.MachineID), nil
 			}
 			keep(st, night, full)
 		})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/internal/data"
@@ -26,7 +27,8 @@ func (p *Planner) lackingOfOtherBlocks(r data.Restore) (texts []string) {
 		b := other.Backup
 		for _, held := range b.Data {
 			isData := held.Kind != state.DataImage && b.HoldsAny(held.ID()) && !held.Shared
-			if !isData || !p.wantsPart(held.ID()) || slices.Contains(named, held.ID()) || !p.startsWithout(r, b, held) {
+			isWanted := p.wantsPart(held.ID()) && !p.data.IsNeedless(held) && !slices.Contains(named, held.ID())
+			if !isData || !isWanted || !p.startsWithout(r, b, held) {
 				continue
 			}
 			named = append(named, held.ID())
@@ -37,25 +39,37 @@ func (p *Planner) lackingOfOtherBlocks(r data.Restore) (texts []string) {
 	return texts
 }
 
-// startsWithout reports whether a recovery starts a user of another backup's source on a new host, and brings no copy of it.
+// startsWithout reports whether a recovery starts a user of another backup's source, and brings no copy of it.
 func (p *Planner) startsWithout(r data.Restore, other *state.Backup, held state.BackupData) bool {
 	b := r.From.Backup
 	place, _ := p.cluster.PlaceOf(other, held)
+	isExcluded := slices.ContainsFunc(b.Excluded, func(e state.ExcludedPath) bool { return e.Node == held.Node && state.Within(place.Path, e.Path) })
 	covers := func(own state.BackupData) bool { // also under another name
 		at, _ := p.cluster.PlaceOf(b, own)
 		isSameVolume := place.Volume != "" && at.Volume == place.Volume
-		isAbove := place.Path != "" && at.Path != "" && state.Within(place.Path, at.Path) && len(own.Exclude) == 0
-		return own.ID() == held.ID() || at.Node == place.Node && (isSameVolume || isAbove)
+		isAbove := place.Path != "" && at.Path != "" && state.Within(place.Path, at.Path) && !isExcluded
+		isSame := own.ID() == held.ID() || at.Node == place.Node && (isSameVolume || isAbove)
+		return isSame && (own.Found || !own.Missing) // lackingFound names a found source that is missing
 	}
-	if b.CopyOf(held) != nil || slices.ContainsFunc(b.Data, covers) || p.data.IsRedundant(b, held, p.wantsPart) || p.isOnSurvivor(held) {
+	if b.CopyOf(held) != nil || slices.ContainsFunc(b.Data, covers) || p.data.IsRedundant(b, held, p.wantsPart) {
 		return false
 	}
-	return slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return usesSource(&a, held, place) }) ||
-		held.Application != "" && slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return c.Application == held.Application })
+	isUsed := slices.ContainsFunc(r.To.Services, func(a state.Application) bool { return usesSource(&a, held, place) }) ||
+		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool {
+			return c.Node == held.Node && usesSource(&state.Application{Mounts: c.Mounts}, held, place)
+		})
+	return isUsed && p.isGoneFrom(place, held)
 }
 
-// isOnSurvivor reports whether the host on which a source was read still has its disk.
-func (p *Planner) isOnSurvivor(held state.BackupData) bool {
-	n := p.cluster.Successor(held.Node, held.NodeID)
-	return n != nil && n.NodeID() != "" && !n.Fresh()
+// isGoneFrom reports whether a source's node is on another machine now, or its place is known to have no data.
+func (p *Planner) isGoneFrom(place *cluster.Source, held state.BackupData) bool {
+	n := p.cluster.Node(place.Node)
+	if held.Dump != nil {
+		n = p.cluster.Successor(held.Node, held.NodeID)
+	}
+	if n == nil || n.Host.Looked != state.Present {
+		return false
+	}
+	isEmptied := held.Found && n.Host.Storage != nil && n.Content(place).IsVacant()
+	return isEmptied || held.Machine != state.MachineMark(n.Host.MachineID)
 }

@@ -130,6 +130,9 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		stuck(diag.LeftoverStuck, "A restore of their data was interrupted, and can't continue: "+u.Reason, "Fix that, then plan again."+without)
 		return
 	}
+	if r.ID == p.cluster.Observed.Swarm.Epoch {
+		next.Wait.Lacks = append(next.Wait.Lacks, p.lackingOfOtherBlocks(next)...)
+	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.data.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {
 		stuck(diag.LeftoverStuck, "A restore of containers was interrupted, and can't continue: "+words.List(away)+" can't be reached",

@@ -119,10 +119,10 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 		if why := p.defineNewer(&r); why != "" { // each application was checked alone
 			lacks = append(lacks, "Not all services get their newer specs. "+why)
 		}
-		lacks = append(lacks, p.lackingOfOtherBlocks(r)...)
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
+	lacks = append(lacks, p.lackingOfOtherBlocks(r)...)
 	p.noteNewer(&r)
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
@@ -145,7 +145,7 @@ func (p *Planner) lackingFound(r data.Restore) (texts []string) {
 		if !held.Found || !held.Missing || held.Kind == state.DataImage || !p.wantsPart(held.ID()) {
 			continue
 		}
-		if p.isOnSurvivor(held) {
+		if n := p.cluster.Successor(held.Node, held.NodeID); n != nil && n.NodeID() != "" && !n.Fresh() {
 			continue
 		}
 		b := p.data.Holder(r.From, held.Earlier).Backup
