@@ -23,7 +23,7 @@ BASH_COMPLETION := $(PREFIX)/share/bash-completion/completions/requeen
 ZSH_COMPLETION  := $(PREFIX)/share/zsh/$(if $(and $(filter /usr,$(PREFIX)),$(wildcard /etc/debian_version)),vendor-completions,site-functions)/_requeen
 FISH_COMPLETION := $(if $(filter /usr/local,$(PREFIX)),/etc/fish/completions,$(PREFIX)/share/fish/vendor_completions.d)/requeen.fish
 
-.PHONY: build helpers package man install demo recording test unit scripts race vet lint enumerations test-lab lab-test torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version tools lab-tools qemu
+.PHONY: build helpers package man install demo recording test unit scripts race vet lint lint-tools enumerations test-lab lab-test torture torture-parts torture-rest torture-kills torture-cuts torture-scripts torture-actors torture-seed browser-test bench fmt clean go-version tools lab-tools qemu
 
 BUILD = CGO_ENABLED=0 $(GO) build -trimpath -tags $(TAGS) $(GCFLAGS) -ldflags '$(LDFLAGS)'
 build: go-version
@@ -75,7 +75,7 @@ ALL_TAGS := slow,lab,torture
 
 # Tests, the programs that they build and the linter compile with the same flags, so each package is compiled
 # once, also for another clone.
-NO_LAB := test scripts enumerations race vet lint browser-test
+NO_LAB := test scripts enumerations race vet lint lint-tools browser-test
 $(NO_LAB) test-lab torture-%: export CGO_ENABLED = 0
 $(NO_LAB) test-lab torture-%: export GOFLAGS := $(GOFLAGS) -trimpath -buildvcs=false
 # Collecting memory less often saves a fifth of the work. Not in labs, which measure the program's memory.
@@ -137,17 +137,27 @@ race: go-version tools
 vet: go-version
 	$(GO) vet -tags $(ALL_TAGS) ./...
 
-# What is new since the commit in .golangci.yml, tests too. Its history has to be here.
-LINT := $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run --allow-parallel-runners
-lint: go-version
+GOLANGCI   := github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+ACTIONLINT := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+# go run asks the module proxy each time, unless the proxy is the cache of modules.
+OFFLINE = GOPROXY='file://$(shell $(GO) env GOMODCACHE)/cache/download'
+
+# The downloads of make lint, if any are missing. The linter needs the history back to the commit in .golangci.yml.
+lint-tools: go-version
 	@since=$$(sed -n 's/.*new-from-rev: //p' .golangci.yml); git cat-file -e "$$since^{commit}" 2>/dev/null || git fetch --quiet --unshallow || \
 	  { echo "make lint compares with commit $$since, which this clone lacks. Fetch the whole history: git fetch --unshallow"; exit 1; }
 	@internal/testing/tools.sh '$(TOOLS)' shellcheck
+	@$(GO) list -deps -test -tags $(ALL_TAGS) ./... >/dev/null
+	@for linter in $(GOLANGCI) $(ACTIONLINT); do $(OFFLINE) $(GO) run -n $$linter >/dev/null 2>&1 || \
+	  output=$$($(GO) run -n $$linter 2>&1) || { echo "$$output"; exit 1; }; done
+
+# What is new since the commit in .golangci.yml, tests too.
+lint: lint-tools
 	internal/lab/shellcheck.sh
-	$(LINT) --build-tags $(ALL_TAGS) ./...
+	$(OFFLINE) $(GO) run $(GOLANGCI) run --allow-parallel-runners --build-tags $(ALL_TAGS) ./...
 	@# The example calls a workflow of its own, which is looked for at the top of a repository.
 	example=$$(mktemp -d) && trap 'rm -r "$$example"' EXIT && cp -r examples/github-actions/.github "$$example" && mkdir "$$example/.git" && \
-	  $(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml
+	  $(OFFLINE) $(GO) run $(ACTIONLINT) -shellcheck= -pyflakes= -ignore 'label "swarm" is unknown' .github/workflows/*.yml "$$example"/.github/workflows/*.yml
 
 # Real swarms on this machine: needs root, installs the packages it lacks, and
 # fails (never skips) where a lab can't be made.
