@@ -272,7 +272,7 @@ restore_here() { # SNAPSHOT FOLDER FOLDERS. What it prints is why it failed
 	{ mv -T "$1" ../top && mv -T ../top ../data; } 2>&1
 }
 
-# Wide pipes, and a zstd without threads for its input and output, save a quarter of the processor time.
+# Wide pipes, and a zstd without threads for its input and output, save processor time.
 decompress() {
 	[ -z "$helper" ] || "$helper" host-helper widen-pipes
 	! zstd --no-asyncio -V </dev/null >/dev/null 2>&1 || set -- --no-asyncio
