@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 )
 
 var _ ports.Scheduler = (*World)(nil)
@@ -23,6 +24,8 @@ type Schedule struct {
 	Values   map[string][]byte // secret; by the name of the variable or flag
 	Keep     []string          // names of values that are not at hand here, and stay as they are there
 	SignKeys map[string][]byte // by the repository's label
+
+	Protection *state.Protection // of its backup block
 
 	StoresIn     string        // the location of the repository in which its runs make backups
 	Repositories []string      // labels of those that its runs store in
@@ -92,7 +95,7 @@ func (w *World) scheduled(s ports.ScheduleAt, with Schedule) host.Schedule {
 	written := w.writes(with, s.Textfile)
 	return host.Schedule{
 		Cluster: s.Cluster, Backup: s.Backup, MachineID: s.Host.MachineID, Token: s.Token, Declared: s.Declared, Version: s.Version,
-		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys, StoresIn: with.StoresIn,
+		Config: with.Config, Values: with.Values, Keep: with.Keep, SignKeys: with.SignKeys, StoresIn: with.StoresIn, Protection: with.Protection,
 		Units: systemd.ScheduleUnits{At: s.At, TimeZone: s.TimeZone, EverySeconds: s.EverySeconds, Open: openTo(with, written), DataSeconds: int64(with.DataTime / time.Second),
 			Paths: written,
 			Flags: systemd.ScheduleFlags{Node: s.Node, FreshSeconds: s.FreshSeconds, Exported: s.Exported, Textfile: s.Textfile}},

@@ -34,6 +34,7 @@ type Schedule struct {
 	Declared        string            // the plan's digest of what is declared
 	Version         string            // of the program
 	StoresIn        string            // the location of the repository in which its runs make backups
+	Protection      *state.Protection // of its backup block
 	Config          map[string][]byte // the configuration's files, by their names
 	Values          map[string][]byte // by the name of the variable or flag
 	Keep            []string          // names of values that stay as they are there
@@ -98,6 +99,11 @@ func SignKeyValue(repository string) string { return "sign_key." + repository }
 func (s Schedule) archive(dir string) ([]byte, error) {
 	files := s.Units.Files(systemd.Job{Cluster: s.Cluster, Backup: s.Backup, Dir: dir})
 	files["meta"] = fmt.Appendf(nil, "declared=%s\nversion=%s\ntextfile=%s\nstores_in=%s\n", s.Declared, s.Version, s.Units.Flags.Textfile, s.StoresIn)
+	protection, err := json.Marshal(s.Protection)
+	if err != nil {
+		return nil, err
+	}
+	files["meta"] = fmt.Appendf(files["meta"], "protection=%s\n", protection)
 	if len(s.Helpers) > 0 {
 		files["helpers"] = s.Helpers
 	}
@@ -214,6 +220,8 @@ func parseSchedules(lines []string) []state.HostSchedule {
 			s.Version = value
 		case "stores_in":
 			s.StoresIn = value
+		case "protection":
+			s.Protection = parseProtection(value)
 		case "damage":
 			s.Damage = strings.TrimSpace(value)
 		case "timer":

@@ -72,6 +72,8 @@ type Host struct {
 	DataRestores []HostRestore `json:"data_restores,omitempty"`
 	// CopiesAhead are the keys of the copies that the host keeps for a move of this cluster.
 	CopiesAhead []string `json:"copies_ahead,omitempty"`
+	// Protection is what the last apply has recorded there for this cluster.
+	Protection *AppliedProtection `json:"protection,omitempty"`
 	// Schedules are those that requeen has put on the host, of any cluster, sorted by
 	// cluster and backup.
 	Schedules []HostSchedule `json:"schedules,omitempty"`

@@ -15,6 +15,8 @@ type HostSchedule struct {
 	Version  string `json:"version,omitempty"` // the version of the requeen that was put there
 	// StoresIn is the URL of the repository in which its runs make backups; empty where that can't be read.
 	StoresIn string `json:"stores_in,omitempty"`
+	// Protection is that of the configuration that its runs use; absent where that can't be read.
+	Protection *Protection `json:"protection,omitempty"`
 	// Damage is what of it is not as it was put there; empty where all is.
 	Damage string `json:"damage,omitempty"`
 	// Timer is systemd's word for the timer: "active" where it is enabled and runs.

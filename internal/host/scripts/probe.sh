@@ -388,6 +388,8 @@ if [ -n "$cluster" ]; then
 	done
 	first_line "$dir/tokens/$cluster"
 	say token "$line"
+	first_line "$dir/protection/$cluster"
+	say protection "$line"
 fi
 list_runs
 list_recoveries

@@ -78,6 +78,9 @@ var (
 	SandboxUnit = Join("drill_apart", "sandbox_unit")
 	SandboxInit = Join("drill_apart", "sandbox_init")
 
+	// The record that plans compare a configuration with.
+	RecordProtection = Guard + Join("record_protection")
+
 	// Schedules.
 	SchedulePut  = Guard + Join("textfile", "schedule_put")
 	ScheduleTake = Guard + Join("textfile", "schedule_take")
