@@ -123,7 +123,8 @@ func Build(in Input) (*Plan, error) {
 	p.was = before.Margin()
 	if in.Move.CutOver { // its steps stand for plans that are simulated when they are made
 		p.cutOver()
-		p.plan.Fingerprint, p.plan.Summary = fingerprint(c, &Plan{}, nil), p.cutOverSummary()
+		p.protectionChanges(nil)
+		p.plan.Fingerprint, p.plan.Summary = fingerprint(c, &Plan{}, nil), p.cutOverSummary()+p.protectionSummary()
 		return p.plan, nil
 	}
 	needs := p.decideWithHelpers()
@@ -139,7 +140,8 @@ func Build(in Input) (*Plan, error) {
 	p.hazards(needs)
 	p.otherSwarmHazard()
 	p.findAway()
-	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.restores.TimeMeaning()
+	p.protectionChanges(needs)
+	p.plan.Summary = p.partly(p.summary(p.wanted(needs))) + p.restores.TimeMeaning() + p.protectionSummary()
 	if err := simulation.Check(before, p.plan, c); err != nil {
 		return nil, fmt.Errorf("plan: %w", err)
 	}

@@ -28,6 +28,9 @@ type (
 	Why     = document.Why
 )
 
+// ProtectionChange is a setting of a backup block that differs from the one in force.
+type ProtectionChange = document.ProtectionChange
+
 // What the decisions rest on.
 type (
 	Fingerprint   = document.Fingerprint

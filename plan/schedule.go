@@ -188,7 +188,7 @@ func (p *planner) scheduleDiffers(n *cluster.Node, want Schedule) string {
 	case have.Version != p.in.ToolVersion:
 		return fmt.Sprintf("the requeen that is installed there is %s", cmp.Or(have.Version, "of an unknown version"))
 	case have.Declared != want.Declared:
-		return "the configuration has changed since it was installed"
+		return p.scheduleChange(have)
 	case len(uncarried(have, want)) > 0:
 		return "its runs need the requeen program for " + words.List(uncarried(have, want))
 	case len(have.Stale) > 0:

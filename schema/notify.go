@@ -9,6 +9,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 )
 
 // The results of a run that can be notified (Notify.On).
@@ -24,6 +25,8 @@ type Notify struct {
 	On        []string // of the Notify constants, sorted; nil = NotifyFailure
 	Heartbeat Secret   // an http or https URL
 	Range     diag.Range
+	// URLVariables and HeartbeatVariables are the environment variables that the attributes themselves name, sorted.
+	URLVariables, HeartbeatVariables []string `json:"-"`
 }
 
 // OnSuccess reports whether every good backup gets a message. Failures always get one.
@@ -49,12 +52,15 @@ var notifySpec = &blockSpec{
 func (l *loader) readNotify(c *content) *Notify {
 	n := &Notify{Range: toRange(c.def), On: l.readNotifyOn(c)}
 	from := len(l.diags)
+	asked := len(l.environmentAsked)
 	urls := l.value(c, "urls", cty.List(cty.String), scope{})
+	n.URLVariables, asked = lists.Set(l.environmentAsked[asked:]), len(l.environmentAsked)
 	if urls.ok {
 		n.URLs = l.secretURLs(urls.val)
 		l.missingValue(field[string]{at: urls.at, ok: !urls.known, unset: urls.unset}, "urls")
 	}
 	beat := l.value(c, "heartbeat", cty.String, scope{})
+	n.HeartbeatVariables = lists.Set(l.environmentAsked[asked:])
 	if beat.ok {
 		n.Heartbeat = l.secretURL(beat.val)
 		l.missingValue(field[string]{at: beat.at, ok: !n.Heartbeat.Known(), unset: beat.unset}, "heartbeat")

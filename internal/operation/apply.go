@@ -57,6 +57,7 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 	}
 	if len(p.Steps) == 0 {
 		if err = s.applyNothing(opts, p, digest); err == nil {
+			s.recordProtection(ctx, p)
 			s.endWithoutSteps(ctx, p)
 		}
 		return err
@@ -65,7 +66,12 @@ func (s *Session) ApplyFile(ctx context.Context, opts ApplyOptions, file string)
 }
 
 // applied runs a plan, and tells the hooks also of what it does not reach.
-func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) error {
+func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, digest string, raw []byte, typed bool) (err error) {
+	defer func() {
+		if err == nil {
+			s.recordProtection(ctx, p)
+		}
+	}()
 	if p.Move.IsCutOver() {
 		return s.extensions().Moves.RunCutOver(ctx, opts, p, digest, typed)
 	}
@@ -73,7 +79,7 @@ func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 		return err
 	}
 	began := s.Now()
-	err := s.runPlan(ctx, opts, p, digest, raw, typed)
+	err = s.runPlan(ctx, opts, p, digest, raw, typed)
 	s.extensions().Listener.AfterPlan(p, began, err)
 	if p.Move != nil && (err == nil || len(s.made) > 0 && !IsInterruption(err)) { // a source that is lacking keeps no other from being copied
 		err = errors.Join(err, s.extensions().Moves.CopyAhead(ctx, p))

@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/operation"
+	"github.com/requeen/requeen/internal/protection"
 	"github.com/requeen/requeen/internal/savedtext"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -54,6 +55,7 @@ func (s *Runner) Content(backup string) (effects.Schedule, error) {
 	}
 	out.Repositories, out.DataTime, out.Incremental = b.Places(), dataTime(*b), b.Incremental
 	out.StoresIn, out.Overview = storesIn(s.Config(), backup), b.Schedule.HTML
+	out.Protection = protection.Of(s.Config(), b)
 	out.Logins, out.Unreached = s.scheduleLogins(b)
 	out.Drills = b.DrillBudget != nil
 	out.Servers = operation.AuthorizedPlaces(s.Config(), b)
@@ -300,7 +302,7 @@ func (opts BackupRunOptions) adapt(cfg *schema.Config) error {
 // Inspect adds to an observation how its installed schedules differ from the declared ones.
 func (s *Runner) Inspect(ctx context.Context, st *state.State) {
 	s.compareValues(st)
-	s.locateOldSchedules(ctx, st)
+	s.readOldSchedules(ctx, st)
 	renewRehearsals(st)
 }
 

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/privatedir"
+	"github.com/requeen/requeen/internal/protection"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -24,21 +26,22 @@ func storesIn(cfg *schema.Config, backup string) string {
 	return ""
 }
 
-// locateOldSchedules finds out where the schedules store that earlier releases have installed. Those have no note
-// of it, so their configuration is read. If that fails, it stays unknown.
-func (s *Runner) locateOldSchedules(ctx context.Context, st *state.State) {
+// readOldSchedules finds the repository and the protection of the schedules that earlier releases have installed. Those
+// have no note of them, so their configuration is read. If that fails, both stay unknown.
+func (s *Runner) readOldSchedules(ctx context.Context, st *state.State) {
 	ctx, cancel := context.WithTimeout(ctx, oldScheduleTimeout)
 	defer cancel()
 	for i := range st.Hosts {
 		for k := range st.Hosts[i].Schedules {
 			have := &st.Hosts[i].Schedules[k]
 			h, isConnected := s.Host(st.Hosts[i].Name)
-			if !isConnected || have.StoresIn != "" || have.Cluster != s.Config().Cluster.Name {
+			isKnown := have.StoresIn != "" && have.Protection != nil
+			if !isConnected || isKnown || have.Cluster != s.Config().Cluster.Name {
 				continue
 			}
 			if files, err := h.ScheduleFiles(ctx, have.Cluster, have.Backup); err == nil {
-				if cfg := installedConfig(ctx, files); cfg != nil {
-					have.StoresIn = storesIn(cfg, have.Backup)
+				if cfg := installedConfig(ctx, files); cfg != nil && cfg.Backup(have.Backup) != nil {
+					have.StoresIn, have.Protection = cmp.Or(have.StoresIn, storesIn(cfg, have.Backup)), protection.Of(cfg, cfg.Backup(have.Backup))
 				}
 			}
 		}

@@ -50,6 +50,9 @@ func poisoned(text string) *plan.Plan {
 	p.Unmet = []plan.Unmet{{Code: text, Goal: text, Node: text, Reason: text, Remedy: text}}
 	p.Services = []plan.ServiceForecast{{Name: text, Problems: []string{text}}, {Name: text, Ran: true, Image: text, Data: []string{text}, Nodes: []string{text}}}
 	p.LaterSchedules = []plan.LaterSchedule{{Backup: text, Node: text, Text: text}}
+	change := plan.ProtectionChange{Backup: text, Setting: text, Old: []string{text}, New: []string{text, text}, Effect: text}
+	p.Protection = []plan.ProtectionChange{change, change}
+	p.Protection[0].Less = true
 	p.FirstBackups, p.NotChecked = []string{text}, []string{text}
 	p.Steps[0].Kind, p.Steps[0].Data = plan.ArchiveData, &plan.DataWork{Sources: []plan.DataSource{{Kind: text, Name: text, Node: text, Found: true, Services: []string{text}, Containers: []string{text}}}}
 	p.Fingerprint.Hosts = []plan.HostPrint{{Name: text, MachineID: text, HostKey: text}}
@@ -128,7 +131,7 @@ func safeMarkdown(t rapid.TB, text, page string) {
 			continue
 		}
 		rest := character.ReplaceAllString(ownTags.ReplaceAllString(codeTags.ReplaceAllString(spans.ReplaceAllString(line, "x"), "x"), ""), "x")
-		rest = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(rest, "> [!CAUTION]"), "> "), "### ")
+		rest = strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(strings.TrimPrefix(rest, "> [!WARNING]"), "> [!CAUTION]"), "> "), "### ")
 		rest = strings.TrimPrefix(rest, "## ")
 		rest = strings.TrimPrefix(rest, "#") // the head of the steps' column
 		if strings.HasPrefix(line, "| # |") {

@@ -58,6 +58,7 @@ type page struct {
 	Digest, Command, Expires, NotDrawn                string
 	Stake                                             string
 	Destroys, Deletes                                 []string
+	LessProtection, OtherProtection                   []string
 	Parts                                             []pagePart
 	Overview                                          []pageFigure
 	Hazards                                           []pageHazard
@@ -81,6 +82,7 @@ func (r Review) page() *page {
 		d.Undecided = "requeen can't tell before " + stamp(p.UndecidedUntil) + " if the quorum is lost."
 	}
 	d.Stake, d.Destroys, d.Deletes = Stake(p, r.Approvals), r.destroyed(), deleted(p)
+	d.LessProtection, d.OtherProtection = protectionLines(p, true), protectionLines(p, false)
 	for _, h := range warnings(p, r.asks) {
 		d.Hazards = append(d.Hazards, pageHazardOf(h))
 	}
@@ -132,7 +134,7 @@ const mostDrawn = 150
 func (d *page) steps(p *plan.Plan) {
 	drawn := drawnSteps(p)
 	for i, s := range p.Steps {
-		step := pageStep{ID: s.ID, Kind: plain(string(s.Kind)), Nodes: plain(onNodes(s)), Risk: plain(string(s.Risk)), Margin: marginShort(s.Margin), Short: short(s.Reason), Reason: plain(s.Reason),
+		step := pageStep{ID: s.ID, Kind: plain(string(s.Kind)), Nodes: plain(onNodes(s)), Risk: plain(string(shownRisk(p, s))), Margin: marginShort(s.Margin), Short: short(s.Reason), Reason: plain(s.Reason),
 			Command: plain(diag.Hide(s.Command)), Codes: plain(strings.Join(stepHazards(p, s.ID), ", ")), Frames: drawn[i+1], Found: foundBy(s)}
 		if len(s.With) > 3 {
 			step.With = plain(strings.Join(s.With, ", "))

@@ -121,6 +121,8 @@ type PlanSummaryLine struct {
 	LaterSchedules []plan.LaterSchedule `json:"later_schedules,omitempty"`
 	// Move is set where the plan is for a move to other nodes.
 	Move *plan.Move `json:"move,omitempty"`
+	// Protection lists how the configuration changes what protects the cluster, less protection first.
+	Protection []plan.ProtectionChange `json:"protection,omitempty"`
 }
 
 // DiagnosticLine is an error that ended the command; people read the same on
@@ -162,7 +164,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move})
+		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -31,6 +31,7 @@ func (r Review) Markdown() string {
 	foot := r.markdownApproval()
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
+	m.otherProtection(p)
 	m.steps(p)
 	if text := afterSteps(p); text != "" {
 		m.add("\n" + prose(text, 4000) + "\n")
@@ -90,6 +91,7 @@ func (r Review) markdownHead() string {
 	fmt.Fprintf(&b, "<!-- requeen plan %s -->\n", marked(p.Cluster))
 	fmt.Fprintf(&b, "## requeen plan: %s\n\n", code(p.Cluster))
 	b.WriteString(strings.TrimSpace(fmt.Sprintf("**%s** %s", prose(r.verdict(), 3000), prose(r.summary(), 3000))) + "\n\n")
+	b.WriteString(markdownLessProtection(p))
 	if r.destroys() {
 		fmt.Fprintf(&b, "> [!CAUTION]\n> %s. It runs only if you approve its digest or %s.\n\n", Stake(p, r.Approvals), codes(r.Approvals))
 	}

@@ -79,7 +79,7 @@ func (m *markdown) steps(p *plan.Plan) {
 	}
 	var rows []entry
 	for _, s := range p.Steps {
-		risk := prose(string(s.Risk), 60)
+		risk := prose(string(shownRisk(p, s)), 60)
 		if s.Risk == plan.Destructive || s.Risk == plan.Deletes {
 			risk = "**" + risk + "**"
 		}

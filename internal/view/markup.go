@@ -88,11 +88,16 @@ func (m *markup) head(d *page) {
 <p class="soft">planned %s by requeen %s</p>
 <p class="verdict">%s</p>`, d.Cluster, d.PlannedAt, d.ToolVersion, d.Verdict)
 	m.some("\n<p>%s</p>", d.Summary)
+	m.warn(lessProtection+":", d.LessProtection)
 	m.warn(d.Stake+". It runs only if you approve this:", d.Destroys)
 	m.warn("This plan deletes backups:", d.Deletes)
 	m.put("\n<p><strong>Condition:</strong> %s</p>", d.Condition)
 	m.some("\n<p><strong>Undecided:</strong> %s</p>", d.Undecided)
 	m.some("\n<p><strong>Recovery:</strong> %s</p>", d.Recovery)
+	if len(d.OtherProtection) > 0 {
+		m.put("\n<p><strong>%s:</strong></p>", otherChanges)
+		m.list(d.OtherProtection)
+	}
 	m.put("\n<nav aria-label=\"Parts of this page\"><ul>")
 	for _, p := range d.Parts {
 		m.put("\n<li><a href=\"#%s\">%s</a></li>", p.ID, p.Title)

@@ -13,10 +13,11 @@ import (
 // Nothing tells of a plan without steps that was to be carried out: there is nothing to
 // do, and what is not reached all the same.
 func (s Screen) Nothing(p *plan.Plan) {
+	s.protection(p)
 	s.partial(p)
 	defer s.dataHazards(p)
 	if len(p.Unmet) == 0 {
-		if len(p.Away) > 0 || dataGap(p) != "" {
+		if len(p.Away) > 0 || dataGap(p) != "" || protectionNews(p) != "" {
 			s.printf("%s\n", s.paint(yellow, nothingToDo(p)))
 			return
 		}
@@ -29,6 +30,9 @@ func (s Screen) Nothing(p *plan.Plan) {
 
 // nothingToDo is what a plan without steps and unmet goals comes to.
 func nothingToDo(p *plan.Plan) string {
+	if news := protectionNews(p); news != "" {
+		return "No steps, but " + news + "."
+	}
 	if gap := dataGap(p); gap != "" && len(p.Away) == 0 {
 		return "Nothing to do, but " + gap + "."
 	}

@@ -20,6 +20,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 		planned += ", valid for " + words.Span(p.BegunUntil().Sub(p.PlannedAt))
 	}
 	s.printf("%s %s\n", s.paint(bold, "Cluster "+p.Cluster), s.paint(dim, planned))
+	s.protection(p)
 	if isOutcome {
 		s.outcome(p)
 	}
@@ -90,7 +91,7 @@ func (s Screen) noSteps(p *plan.Plan) {
 		return
 	}
 	color := green
-	if len(p.Away) > 0 || dataGap(p) != "" {
+	if len(p.Away) > 0 || dataGap(p) != "" || p.LessensProtection() {
 		color = yellow
 	}
 	s.printf("%s\n\n", s.paint(color, nothingToDo(p)))
@@ -109,9 +110,9 @@ func (s Screen) steps(p *plan.Plan) {
 			s.paint(bold, fmt.Sprintf("%-*s", nodes, node)))
 		width := stepWidth(max(kinds, len(step.Kind)), max(nodes, utf8.RuneCountInString(node)), len(margin))
 		if s.Width >= 20 && width > s.Width {
-			s.printf("%s%s\n      %s\n", head, s.risk(step.Risk, 0), s.margin(step.Margin, margin))
+			s.printf("%s%s\n      %s\n", head, s.risk(shownRisk(p, step), 0), s.margin(step.Margin, margin))
 		} else {
-			s.printf("%s%s  %s\n", head, s.risk(step.Risk, riskWidth), s.margin(step.Margin, margin))
+			s.printf("%s%s  %s\n", head, s.risk(shownRisk(p, step), riskWidth), s.margin(step.Margin, margin))
 		}
 		if len(step.With) > 0 {
 			s.paragraph("      ", "at the same time as "+strings.Join(step.With, ", "))
@@ -132,7 +133,7 @@ const riskWidth = len(plan.Destructive)
 func (s Screen) risk(r plan.Risk, width int) string {
 	text := fmt.Sprintf("%-*s", width, r)
 	switch r {
-	case plan.Interrupts:
+	case plan.Interrupts, weakens:
 		return s.paint(yellow, text)
 	case plan.Destructive, plan.Deletes:
 		return s.paint(red, text)

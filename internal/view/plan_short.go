@@ -155,7 +155,7 @@ func (s Screen) stepEntry(p *plan.Plan, group []plan.Step, changesQuorum bool) {
 	if changesQuorum && (step.Margin.Managers > 1 || len(p.Fingerprint.Hosts) > 1 || len(p.Fingerprint.Managers) > 1) {
 		text += " Then " + Margin(step.Margin) + "."
 	}
-	risk := step.Risk
+	risk := shownRisk(p, step)
 	if step.Purpose() == document.ForRecovery && isOntoEmptyHosts(p, askedCodes(p)) {
 		risk = plan.Safe // nothing runs there, and nothing is replaced
 	}

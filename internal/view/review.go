@@ -57,6 +57,9 @@ func (r Review) verdict() string {
 	}
 	parts := riskCounts(p.Steps)
 	text := words.Count(len(p.Steps), "step", "steps") + ": " + strings.Join(parts, ", ") + "."
+	if p.LessensProtection() {
+		text = lessProtectionVerdict(p)
+	}
 	if len(p.Unmet) > 0 {
 		text += " " + words.Count(len(p.Unmet), "goal is", "goals are") + " not reached."
 	}

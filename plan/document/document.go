@@ -36,6 +36,8 @@ type Plan struct {
 	// of a plan that has nothing to do: it does not say that all is there.
 	Away    []string `json:"away,omitempty"`
 	Hazards []Hazard `json:"hazards"`
+	// Protection lists how the configuration changes what protects the cluster, less protection first.
+	Protection []ProtectionChange `json:"protection,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
 	Unprotected []UnprotectedSource `json:"unprotected,omitempty"`
 	// NotChecked are the nodes of which it is not known what applications keep there.

@@ -1,0 +1,56 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/protection"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/schema"
+)
+
+const recordTimeout = 30 * time.Second
+
+// recordProtection leaves the configuration's protection on the managers after a plan was applied, for later plans to
+// compare with. It records no change that the plan has not shown, as a partial plan does not.
+func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
+	if s.seen == nil || s.NoLock {
+		return
+	}
+	record := state.AppliedProtection{At: s.Now().UTC()}
+	for i := range s.cfg.Backups {
+		record.Blocks = append(record.Blocks, *protection.Of(s.cfg, &s.cfg.Backups[i]))
+	}
+	isCurrent := func(have *state.AppliedProtection) bool {
+		return have != nil && slices.EqualFunc(have.Blocks, record.Blocks, protection.Equal)
+	}
+	last := s.seen.AppliedProtection()
+	isChanged := func(old state.Protection) bool {
+		b := s.cfg.Backup(old.Backup)
+		return b == nil || len(protection.Compare(&old, s.cfg, b)) > 0
+	}
+	if hidesChange := last != nil && len(p.Protection) == 0 && slices.ContainsFunc(last.Blocks, isChanged); hidesChange {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	failures := parallel.Map(s.seen.Hosts, len(s.seen.Hosts), func(seen state.Host) error {
+		n := s.cfg.Node(seen.Name)
+		isManager := n != nil && n.Role == schema.RoleManager && seen.Looked == state.Present
+		h, isConnected := s.Host(seen.Name)
+		if !isManager || !isConnected || isCurrent(seen.Protection) && isCurrent(last) {
+			return nil
+		}
+		return h.RecordProtection(ctx, p.Cluster, seen.MachineID, record)
+	})
+	for i, err := range failures {
+		if err != nil && len(p.Protection) > 0 {
+			_, _ = fmt.Fprintf(s.Err, "The protection was not recorded on %s, so the next plan may show its changes again: %s\n", s.seen.Hosts[i].Name, diag.Hide(err.Error()))
+		}
+	}
+}
