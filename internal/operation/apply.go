@@ -156,6 +156,7 @@ func (s *Session) planAndRun(ctx context.Context, opts ApplyOptions, t *turn) er
 	if len(p.Steps) == 0 {
 		s.extensions().Listener.AfterPlan(p, s.Now(), nil)
 		if len(p.Unmet) == 0 {
+			s.recordProtection(ctx, p)
 			s.endWithoutSteps(ctx, p)
 		}
 		return planStatus(p, false)

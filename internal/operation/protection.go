@@ -17,8 +17,13 @@ import (
 const recordTimeout = 30 * time.Second
 
 // recordProtection leaves the configuration's protection on the managers after a plan was applied, for later plans to
-// compare with. It records no change that the plan has not shown, as a partial plan does not.
+// compare with. A partial plan shows no changes, so it records none.
 func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
+	if isUnobserved := s.seen == nil && len(p.Protection) > 0; isUnobserved { // a saved plan without steps
+		if _, err := s.Observe(ctx); err != nil {
+			s.reportUnrecorded("the managers", err)
+		}
+	}
 	if s.seen == nil || s.NoLock {
 		return
 	}
@@ -50,7 +55,11 @@ func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
 	})
 	for i, err := range failures {
 		if err != nil && len(p.Protection) > 0 {
-			_, _ = fmt.Fprintf(s.Err, "The protection was not recorded on %s, so the next plan may show its changes again: %s\n", s.seen.Hosts[i].Name, diag.Hide(err.Error()))
+			s.reportUnrecorded(s.seen.Hosts[i].Name, err)
 		}
 	}
+}
+
+func (s *Session) reportUnrecorded(where string, err error) {
+	_, _ = fmt.Fprintf(s.Err, "The protection was not recorded on %s, so the next plan may show its changes again: %s\n", where, diag.Hide(err.Error()))
 }

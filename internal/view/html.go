@@ -59,6 +59,7 @@ type page struct {
 	Stake                                             string
 	Destroys, Deletes                                 []string
 	LessProtection, OtherProtection                   []string
+	ChangesProtection                                 bool
 	Parts                                             []pagePart
 	Overview                                          []pageFigure
 	Hazards                                           []pageHazard
@@ -83,6 +84,7 @@ func (r Review) page() *page {
 	}
 	d.Stake, d.Destroys, d.Deletes = Stake(p, r.Approvals), r.destroyed(), deleted(p)
 	d.LessProtection, d.OtherProtection = protectionLines(p, true), protectionLines(p, false)
+	d.ChangesProtection = protectionNews(p) != ""
 	for _, h := range warnings(p, r.asks) {
 		d.Hazards = append(d.Hazards, pageHazardOf(h))
 	}

@@ -133,7 +133,7 @@ func (r Review) markdownApproval() string {
 	p := r.Plan
 	var b strings.Builder
 	b.WriteString("\n### How to apply it\n\n")
-	if len(p.Steps) == 0 {
+	if len(p.Steps) == 0 && protectionNews(p) == "" {
 		fmt.Fprintf(&b, "Nothing to apply. The plan's digest is %s.\n", code(r.Digest))
 		return b.String()
 	}

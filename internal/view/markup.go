@@ -294,7 +294,7 @@ func (m *markup) survivors(list []plan.Survivor) {
 
 func (m *markup) apply(d *page) {
 	m.section("apply", "How to apply it")
-	if len(d.Steps) > 0 {
+	if len(d.Steps) > 0 || d.ChangesProtection {
 		m.put("\n<p>This command approves and runs exactly this plan:</p>\n<pre>%s</pre>", d.Command)
 		m.put("\n<p>If the swarm has changed since, requeen refuses it. Then plan and review again.")
 		m.some(" %s", d.Expires)
