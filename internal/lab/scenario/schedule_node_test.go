@@ -63,7 +63,7 @@ func TestScheduleAndNewNode(t *testing.T) {
 	s.refuses(foreign, "-chdir=replaces", "apply", "-auto-approve")
 
 	// Earlier releases leave no note of the repository.
-	s.on("m1", "cd /var/lib/requeen/schedules/*/files && sed -i /^stores_in=/d meta && xargs sha256sum <paths >sums")
+	s.on("m1", "cd /var/lib/requeen/schedules/*/files && sed -i -e /^stores_in=/d -e /^protection=/d meta && xargs sha256sum <paths >sums")
 	s.refuses(foreign, "-chdir=replaces", "apply", "-auto-approve")
 	must(t, os.WriteFile(filepath.Join(s.dir, "more.rq.hcl"), []byte("locals {\n  changed = true\n}\n"), 0o600))
 	s.does("apply", "-auto-approve")

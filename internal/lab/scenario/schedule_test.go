@@ -41,6 +41,7 @@ func TestSchedule(t *testing.T) {
 		s.scheduledRunIsKilled("m1")
 	}
 	s.backupsVanish("m1", shared)
+	s.retentionShrinks("m1")
 	s.on("w1", readOnlyUnits)
 	s.reachesOthers("w1")
 	must(t, os.Rename(s.lab.Disk("m1", "repository"), s.lab.Disk("w1", "repository")))
@@ -52,8 +53,11 @@ func TestSchedule(t *testing.T) {
 		t.Errorf("w1 has:\n%s", out)
 	}
 	s.edit(scheduleBlock("w1"), "")
+	s.planSays([]string{"schedule: was every 10m; now none. Scheduled backups end."})
 	s.does("apply", "-auto-approve")
 	s.noSchedule("w1")
+	s.protectionIsUnchanged()
+	s.retentionShrinksWithoutSchedule()
 	s.allBack()
 	s.nothingLeft()
 }
