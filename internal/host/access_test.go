@@ -103,6 +103,21 @@ func TestGrantKeepsOtherLines(t *testing.T) {
 	}
 }
 
+// With fs.protected_regular, even root can't open another user's file in a sticky directory with O_CREAT.
+func TestGrantInAStickyDirectory(t *testing.T) {
+	h := newLoginHost(t)
+	const other = "ssh-rsa B\n"
+	h.put(h.keys, other, 0o600)
+	h.must(os.Chmod(filepath.Dir(h.keys), os.ModeSticky|0o770))
+	if os.Geteuid() == 0 {
+		h.must(os.Chown(h.keys, 65534, -1))
+	}
+	h.must(h.grant(theAccess, "ssh-ed25519 AAAA"))
+	h.holds(h.keys, ownLine+"\n"+other, 0o600)
+	h.must(h.Revoke(t.Context(), theAccess))
+	h.holds(h.keys, other, 0o600)
+}
+
 // TestGrantFailsWhole makes the file where there is none. What then fails changes nothing of it.
 func TestGrantFailsWhole(t *testing.T) {
 	h := newLoginHost(t)

@@ -98,6 +98,9 @@ func (d directory) openRegular(name string, flag int) (*os.File, error) {
 	if err == nil && (!isRegular(&st) || writesToShared) {
 		return nil, fmt.Errorf("%s was replaced meanwhile", path.Join(d.Name(), name))
 	}
+	if err == nil { // fs.protected_regular forbids O_CREAT on another user's file in a sticky directory, also to root
+		flag &^= os.O_CREATE
+	}
 	return d.OpenFile(name, flag|unix.O_NONBLOCK, 0o600)
 }
 

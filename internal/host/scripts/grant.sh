@@ -20,18 +20,19 @@ make_for() { # USER PATH COMMAND: makes a directory or a file that has its owner
 }
 
 # A copy with the same owner, mode and label takes the file's place, whole or not at all.
+# In a sticky directory, fs.protected_regular keeps even root from writing to another user's file with >.
 rewrite() { # FILE LINE
 	file=$(readlink -f "$1") && before=$(sha256sum <"$file") || refuse 101 "$1 can't be read"
 	new=$file.requeen-new
 	rm -f "$new"
 	[ "$(with_line "$2" <"$file" | sha256sum)" != "$before" ] || return 0
-	cp -a "$file" "$new" && with_line "$2" <"$file" >"$new" && sync "$new" &&
+	cp -a "$file" "$new" && with_line "$2" <"$file" | dd of="$new" conv=nocreat 2>/dev/null && sync "$new" &&
 		[ "$(sha256sum <"$file")" = "$before" ] && mv -fT "$new" "$file" && sync "${file%/*}" && return
 	rm -f "$new"
 	refuse 104 "$file can't be replaced, and stays as it was"
 }
 
-need sha256sum readlink sync
+need sha256sum readlink sync dd
 guard_machine "$machine"
 lock_host
 guard_token "$cluster" "$token"

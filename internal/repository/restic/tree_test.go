@@ -185,6 +185,15 @@ func TestAnUpdatedCopyEqualsAFreshRestore(t *testing.T) {
 	}
 }
 
+// With fs.protected_regular, even root can't open another user's file in a sticky directory with O_CREAT.
+func TestAnotherUsersFilesInAStickyDirectoryAreUpdated(t *testing.T) {
+	c := newCopied(t)
+	shell(t, c.live, `mkdir -m 1777 tmp; cd tmp; echo old >file; echo same >first; ln -s file link; mkfifo pipe; [ "$(id -u)" != 0 ] || chown -h 7 ./*`)
+	c.update()
+	shell(t, c.live+"/tmp", "echo changed | dd of=file conv=nocreat; ln first second; touch -ch link pipe")
+	c.update()
+}
+
 func TestOnlyChangesTravel(t *testing.T) {
 	c := newCopied(t)
 	large := make([]byte, 24<<20) // a chunk has at most 8 MiB
