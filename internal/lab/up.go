@@ -26,6 +26,7 @@ func Up(ctx context.Context, o Options, progress Progress) (*Lab, error) {
 	if err := require(ctx); err != nil {
 		return nil, err
 	}
+	protect(ctx, "/proc/sys/fs", say)
 	st, unlock, err := claim(ctx, o, say)
 	if err != nil {
 		return nil, err
