@@ -31,19 +31,21 @@ func prose(text string, limit int) string {
 	return b.String()
 }
 
-// proseWord sets one word, with the punctuation around it outside of what is code.
+// proseWord sets one word, with the sentence's punctuation outside of what is code. Quotes, leading dots and
+// the word's own parentheses stay inside, since a command needs them.
 func proseWord(word string) string {
 	if harmless(word) {
 		return word
 	}
-	const around = `.,;:()"'`
-	inner := strings.Trim(word, around)
+	rest := strings.TrimLeft(word, "(")
+	inner := strings.TrimRight(rest, ".,;:)")
+	for strings.Count(inner, "(") > strings.Count(inner, ")") && strings.HasPrefix(rest[len(inner):], ")") {
+		inner += ")"
+	}
 	if inner == "" {
 		return entities(word)
 	}
-	at := strings.Index(word, inner)
-	before, after := word[:at], word[at+len(inner):]
-	return entities(before) + code(inner) + entities(after)
+	return entities(word[:len(word)-len(rest)]) + code(inner) + entities(rest[len(inner):])
 }
 
 // code is a text as inline code, cut to what a name may have. A code span holds its
