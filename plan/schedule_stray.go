@@ -28,9 +28,8 @@ func StraySchedules(cfg *schema.Config, st *state.State, now time.Time) []state.
 				window = max(window, block.MaxAge)
 			}
 			key := b.ScheduledOn + "\x00" + b.Backup
-			isRetired := st.Swarm != nil && st.Swarm.Move.HasRetired(b.ScheduledOn, b.ID)
-			if b.ScheduledOn != "" && cfg.Node(b.ScheduledOn) == nil && !isRetired && b.Cluster == cfg.Cluster.Name && b.Problem == nil &&
-				now.Sub(b.TakenAt) < window && b.TakenAt.After(newest[key].TakenAt) {
+			isOfUndeclared := b.ScheduledOn != "" && cfg.Node(b.ScheduledOn) == nil && b.Cluster == cfg.Cluster.Name && b.Problem == nil
+			if isOfUndeclared && now.Sub(b.TakenAt) < window && b.TakenAt.After(newest[key].TakenAt) && !isScheduleRetired(cfg, st, &b) {
 				newest[key] = b
 			}
 		}
@@ -45,9 +44,27 @@ func StraySchedules(cfg *schema.Config, st *state.State, now time.Time) []state.
 	return list
 }
 
+// isScheduleRetired reports whether the host whose schedule made a backup was moved or lost since. It counts as lost
+// once a node replaces it or the swarm is recovered, unless the swarm still sees it.
+func isScheduleRetired(cfg *schema.Config, st *state.State, b *state.Backup) bool {
+	isLost := slices.ContainsFunc(cfg.Nodes, func(n schema.Node) bool { return slices.Contains(n.Replaces, b.ScheduledOn) })
+	if st.Swarm == nil {
+		return isLost
+	}
+	if b.Epoch != st.Swarm.Epoch { // after the recovery, only a host that runs the old swarm can have made it
+		isLost = st.Swarm.Epoch > b.ID // both begin with their time
+	}
+	isUp := slices.ContainsFunc(st.Swarm.Nodes, func(m state.SwarmNode) bool {
+		wasItsNode := slices.ContainsFunc(b.Nodes, func(n state.BackupNode) bool { return n.Name == b.ScheduledOn && n.NodeID == m.ID })
+		return wasItsNode && !m.Lost() && !slices.ContainsFunc(st.Hosts, func(h state.Host) bool { return h.NodeID() == m.ID })
+	})
+	return isLost && !isUp || st.Swarm.Move.HasRetired(b.ScheduledOn, b.ID)
+}
+
 func (p *planner) strayScheduleHazards() {
 	for _, b := range StraySchedules(p.cluster.Declared, p.cluster.Observed, p.in.Now) {
 		p.hazard(diag.ScheduleStray, 0, b.ScheduledOn, "%s is not in the configuration, but a schedule there made the %q backup %s, %s ago. Its timer, its keys and an old configuration are still on that host, unless someone has removed them",
 			b.ScheduledOn, b.Backup, b.ID, words.Span(p.in.Now.Sub(b.TakenAt)))
+		p.plan.Hazards[len(p.plan.Hazards)-1].Remedy = state.StrayScheduleRemedy(&b)
 	}
 }

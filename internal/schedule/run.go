@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/host/systemd"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/process"
 	"github.com/requeen/requeen/internal/state"
@@ -259,10 +258,9 @@ func (s *Runner) leftBehind(backup string) error {
 		len(c.Index.ByPlace[cluster.Canonical(n.Declared.Address)]) > 0 { // it has lost its state, and is listed still
 		return nil
 	}
-	name := systemd.ScheduleName(s.Config().Cluster.Name, backup)
 	return diag.Diagnostic{Severity: diag.Error, Code: diag.ScheduleStray, Node: s.ScheduledOn(), Summary: "This machine is no longer in the swarm, but still has a schedule",
 		Detail: fmt.Sprintf("The schedule was installed when this machine was %s (%s). It only knows the configuration of that time, so it makes no backup.", s.ScheduledOn(), n.Declared.Address),
-		Remedy: fmt.Sprintf("If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: systemctl disable --now requeen-schedule-%[1]s.timer && rm -r /etc/systemd/system/requeen-schedule-%[1]s.* /var/lib/requeen/schedules/%[1]s", name)}
+		Remedy: "If this machine should be a node, run requeen apply where the configuration is. If not, remove the schedule. Here, as root: " + state.RemoveSchedule(s.Config().Cluster.Name, backup)}
 }
 
 // startsUp is for how long after its boot a schedule's host expects other managers.

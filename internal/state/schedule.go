@@ -1,6 +1,7 @@
 package state
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -85,4 +86,15 @@ type ScheduledRun struct {
 	BackupID string `json:"backup_id,omitempty"`
 	// BackupAt is when that backup was taken.
 	BackupAt time.Time `json:"backup_at,omitzero"`
+}
+
+// RemoveSchedule returns the command that removes a backup block's schedule from the host on which it is typed.
+func RemoveSchedule(cluster, backup string) string {
+	return fmt.Sprintf("systemctl disable --now requeen-schedule-%[1]s.timer && rm -r /etc/systemd/system/requeen-schedule-%[1]s.* /var/lib/requeen/schedules/%[1]s", cluster+":"+backup)
+}
+
+// StrayScheduleRemedy returns what to do about the schedule that made a backup on a host without a node block.
+func StrayScheduleRemedy(b *Backup) string {
+	return fmt.Sprintf("If %[1]s is gone or only has a new name, this ends by itself. If another node has taken its place, write replaces = [%[1]q] in that node's block. If %[1]s still runs, type there as root: %[2]s",
+		b.ScheduledOn, RemoveSchedule(b.Cluster, b.Backup))
 }

@@ -21,7 +21,7 @@ func TestStraySchedule(t *testing.T) {
 			told = append(told, f)
 		}
 	}
-	if len(told) != 1 || told[0].Severity != status.NeedsHand || told[0].Node != "m9" || !strings.Contains(told[0].Remedy, "systemctl disable --now requeen-schedule-") {
+	if len(told) != 1 || told[0].Severity != status.NeedsHand || told[0].Node != "m9" || !strings.Contains(told[0].Remedy, "systemctl disable --now requeen-schedule-prod:state.timer") {
 		t.Errorf("found %+v", r.Findings)
 	}
 }
@@ -34,6 +34,44 @@ func TestScheduleOfAMovedHost(t *testing.T) {
 		})
 		if slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.ScheduleStray }) != isAlarm {
 			t.Errorf("move %s: found %+v", moveID, r.Findings)
+		}
+	}
+}
+
+func TestScheduleOfALostHost(t *testing.T) {
+	const before, after = "20250101T000000Z-c0ffee", "20250310T025900Z-c0ffee" // the schedule's backup
+	for name, c := range map[string]struct {
+		isReplaced, isAlarm bool
+		status, epoch       string
+		isIDTaken           bool
+	}{
+		"replaced":                            {isReplaced: true},
+		"replaced, and listed as down":        {isReplaced: true, status: "down"},
+		"replaced, but still up":              {isReplaced: true, status: "ready", isAlarm: true},
+		"down, without a successor":           {status: "down", isAlarm: true},
+		"recovered since":                     {epoch: after},
+		"recovered, and still up":             {epoch: after, status: "ready", isAlarm: true},
+		"recovered on a host with its ID":     {epoch: after, isIDTaken: true},
+		"has run in the old swarm since that": {isReplaced: true, epoch: before, isAlarm: true},
+	} {
+		r := judged(t, "schedule-stray", func(in *status.Input) {
+			id := "m9id"
+			if c.isIDTaken {
+				id = host(in, "m1").NodeID()
+			}
+			for i := range in.State.Repositories[0].Backups {
+				in.State.Repositories[0].Backups[i].Nodes = []state.BackupNode{{Name: "m9", NodeID: id}}
+			}
+			if c.isReplaced {
+				in.Config.Nodes[0].Replaces = []string{"m9"}
+			}
+			if c.status != "" {
+				in.State.Swarm.Nodes = append(in.State.Swarm.Nodes, state.SwarmNode{ID: id, Hostname: "m9", Role: "worker", Status: c.status})
+			}
+			in.State.Swarm.Epoch = c.epoch
+		})
+		if slices.ContainsFunc(r.Findings, func(f status.Finding) bool { return f.Code == diag.ScheduleStray }) != c.isAlarm {
+			t.Errorf("%s: found %+v", name, r.Findings)
 		}
 	}
 }
