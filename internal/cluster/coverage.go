@@ -17,7 +17,9 @@ type Coverage struct {
 	*Source
 	Newest *state.Backup // the newest that holds it, on the swarm's branch; nil where none does
 	In     *state.Repository
-	Late   bool // none younger than max_age holds it
+	// Last is as Newest, but may hold it under an earlier name: see state.Backup.CopyOf.
+	Last *state.Backup
+	Late bool // none younger than max_age holds it
 	// Elsewhere says that the data are not those with which the service works now, "" where they
 	// are, or nobody can tell.
 	Elsewhere string
@@ -57,6 +59,9 @@ func (c *Cluster) coverage(n *Need, now time.Time) []Coverage {
 	for _, d := range n.Sources {
 		s := Coverage{Source: d}
 		s.Newest, s.In = newest((*state.Backup).Holds, d.ID())
+		if s.Last = s.Newest; s.Newest == nil || s.Newest != n.Newest {
+			s.Last, _ = newest(func(b *state.Backup, _ string) bool { return d.CopyIn(b) != nil }, d.ID())
+		}
 		s.Elsewhere = c.WorksElsewhere(d)
 		s.Late = s.Newest == nil || now.Sub(s.Newest.TakenAt) >= n.Block.MaxAge || s.Elsewhere != ""
 		if s.Newest != nil && !s.Newest.HoldsWhole(d.ID()) {
@@ -157,10 +162,10 @@ func (n *Need) HasDataOn(node string) bool {
 
 // Copied says in a clause how old the newest copy of a source is.
 func (s Coverage) Copied(now time.Time) string {
-	if s.Newest == nil {
+	if s.Last == nil {
 		return "no backup contains " + s.ID()
 	}
-	return fmt.Sprintf("the newest backup that contains %s is %s old (%s)", s.ID(), words.Span(now.Sub(s.Newest.TakenAt)), s.Newest.ID)
+	return fmt.Sprintf("the newest backup that contains %s is %s old (%s)", s.ID(), words.Span(now.Sub(s.Last.TakenAt)), s.Last.ID)
 }
 
 // HeldBy are the data sources of which a backup holds anything, but for those that may be

@@ -53,6 +53,8 @@ type Protection struct {
 	LeftOut bool
 	// Newest is the newest sound backup of Block that holds it, nil where none does.
 	Newest *state.Backup
+	// IsHeld reports that a sound backup holds it, also under an earlier name.
+	IsHeld bool
 }
 
 // IsUnprotected reports whether no block takes the source, and nobody has said that it is to be so.
@@ -72,7 +74,7 @@ func (c *Cluster) Protections(needs []*Need) (list []Protection) {
 			}
 			p.Block, p.As = n.Block.Name, id
 			if at := slices.IndexFunc(n.Coverage, func(o Coverage) bool { return o.ID() == id }); at >= 0 {
-				p.Newest = n.Coverage[at].Newest
+				p.Newest, p.IsHeld = n.Coverage[at].Newest, p.IsHeld || n.Coverage[at].Last != nil
 			}
 		}
 		if p.LeftOut = p.LeftOut && p.Block == ""; p.Newest != nil && p.As == s.ID() {

@@ -59,6 +59,12 @@ type Source struct {
 // ID returns the name by which plans and flags call the source, such as volume.pgdata.
 func (s *Source) ID() string { return s.Kind + "." + s.Name }
 
+// CopyIn returns the copy that a backup holds of the source, also under an earlier name, or nil.
+func (s *Source) CopyIn(b *state.Backup) *state.BackupData {
+	mayBeRenamed := s.Found && s.Kind != state.DataImage // another image may have had its tag
+	return b.CopyOf(state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Found: mayBeRenamed})
+}
+
 // SourcesOf returns the sources of a backup block: those that it declares, in their order, then those that it finds.
 func (c *Cluster) SourcesOf(block string) []*Source {
 	return lists.Filter(c.Sources, func(s *Source) bool { return s.Block == block })

@@ -118,3 +118,33 @@ func TestNothingIsPendingInARepositoryThatCantBeRead(t *testing.T) {
 		t.Errorf("pending are %+v", r.Applications.Pending)
 	}
 }
+
+// A volume has its node in its name while another node has one of that name in use.
+func TestAVolumeThatBackupsHoldUnderAnotherNameIsNotPending(t *testing.T) {
+	runsOnM2 := func(in *status.Input) {
+		host(in, "m2").Storage = &state.Storage{Volumes: []state.LocalVolume{{Name: "db", Driver: "local"}},
+			Containers: []state.LocalContainer{{Name: "db.1", Service: "db", Running: true, Mounts: in.State.Swarm.Applications[0].Mounts}}}
+		in.State.Swarm.Applications[0].Tasks[0].NodeID = host(in, "m2").NodeID()
+	}
+	heldAs := func(name, node string) func(*status.Input) {
+		return func(in *status.Input) { newest(in).Data[0].Name, newest(in).Data[0].Node = name, node }
+	}
+	for name, c := range map[string]struct {
+		changes   []func(*status.Input)
+		isPending bool
+	}{
+		"its service has moved":   {[]func(*status.Input){runsOnM2}, false},
+		"its node is dead":        {[]func(*status.Input){runsOnM2, unchecked("w1")}, false},
+		"it is the last copy":     {[]func(*status.Input){heldAs("db@w1", "w1")}, false},
+		"another node's was held": {[]func(*status.Input){heldAs("db@m2", "m2")}, true},
+	} {
+		r := judged(t, "fresh", func(in *status.Input) {
+			for _, change := range append([]func(*status.Input){shop, protect, backUp}, c.changes...) {
+				change(in)
+			}
+		})
+		if isPending := len(r.Applications.Pending) > 0; isPending != c.isPending {
+			t.Errorf("%s: pending are %+v", name, r.Applications.Pending)
+		}
+	}
+}

@@ -53,7 +53,7 @@ func used(c *cluster.Cluster, needs []*cluster.Need, unknown []string) *Applicat
 		case p.IsUnprotected() && p.Unreadable == "":
 			a.Unprotected = append(a.Unprotected, source)
 		case p.Block == "" || slices.Contains(unknown, p.Block):
-		case p.Newest == nil || isRebuilt(p):
+		case !p.IsHeld, p.Newest != nil && isRebuilt(p):
 			a.Pending = append(a.Pending, source)
 		}
 	}

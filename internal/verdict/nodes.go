@@ -33,7 +33,7 @@ func (j *judge) nodes(n *cluster.Need, protections []cluster.Protection) {
 			if p.Node == name && p.Unconnected && p.IsUnprotected() {
 				lacks := f
 				lacks.State, lacks.Applications, lacks.Sources = NotProtected, j.Cluster.ApplicationsOf(p.Source), []string{p.ID()}
-				j.holds(lacks.Applications, p.ID(), nil)
+				j.holds(lacks.Applications, p.ID(), j.lastGoodOf(n, &cluster.Source{Kind: p.Kind, Name: p.Name, Node: p.Node, Found: true}))
 				j.flaws, lacking = append(j.flaws, lacks), append(lacking, lacks.Applications...)
 			}
 		}

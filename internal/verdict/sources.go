@@ -19,6 +19,7 @@ type source struct {
 	applications []string
 	live         *cluster.Source // nil where only a backup names it
 	newest, good *state.Backup   // that hold it; nil where none does
+	renamed      *state.Backup   // newer than good, with a good copy under an earlier name
 	elsewhere    string          // see cluster.Coverage
 }
 
@@ -56,8 +57,21 @@ func (j *judge) sourcesOf(n *cluster.Need, protections []cluster.Protection) (li
 		if s.good = s.newest; s.newest != nil && !isGood(s.newest) {
 			s.good = j.Cluster.NewestWith(n, j.Now, isGood)
 		}
+		if s.live != nil && s.good != n.Newest {
+			if last := j.lastGoodOf(n, s.live); last != nil && !last.Holds(s.id) {
+				s.renamed = last
+			}
+		}
 	}
 	return list
+}
+
+// lastGoodOf returns the newest backup with a good copy of a source, also under an earlier name, or nil.
+func (j *judge) lastGoodOf(n *cluster.Need, s *cluster.Source) *state.Backup {
+	return j.Cluster.NewestWith(n, j.Now, func(b *state.Backup) bool {
+		held := s.CopyIn(b)
+		return held != nil && b.Grade(held.ID()).IsGood()
+	})
 }
 
 func applicationsOf(d *state.BackupData) []string {
@@ -67,7 +81,7 @@ func applicationsOf(d *state.BackupData) []string {
 // source judges one source. Its flaws are those of its own applications alone.
 func (j *judge) source(n *cluster.Need, s source) {
 	isNew := j.isNewSource(n, s)
-	if !isNew || s.good != nil {
+	if !isNew || s.good != nil || s.renamed != nil {
 		for _, name := range s.applications {
 			j.holds([]string{name}, s.id, s.goodFor(name))
 		}
@@ -95,10 +109,11 @@ func copyFor(d *state.BackupData, application string) *state.BackupData {
 
 // goodFor returns the newest backup with a copy that is good for one application, or nil.
 func (s source) goodFor(application string) *state.Backup {
-	if s.newest != nil && !s.newest.IsDamaged(s.id) && copyFor(s.newest.Source(s.id), application).Grade().IsGood() {
+	isNewest := s.newest != nil && (s.renamed == nil || s.newest.TakenAt.After(s.renamed.TakenAt))
+	if isNewest && !s.newest.IsDamaged(s.id) && copyFor(s.newest.Source(s.id), application).Grade().IsGood() {
 		return s.newest
 	}
-	return s.good
+	return cmp.Or(s.renamed, s.good)
 }
 
 // isNewSource reports whether a found source has appeared since the newest backup, and the next one can take it.

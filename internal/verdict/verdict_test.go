@@ -54,6 +54,27 @@ func TestATroubleIsRepeatedLessOftenAndItsEndIsReported(t *testing.T) {
 	s.expect(s.night(), "shop is protected again\nSolved: w1 can't be reached (ssh timed out).")
 }
 
+// The plain name of a volume follows its service, and the copy on the dead node is then called volume.shop_data@w1.
+func TestTheLastGoodBackupHasAVolumeUnderItsEarlierName(t *testing.T) {
+	s, shop, _ := shopAndBlog(t)
+	s.isOff["w1"], shop.node, shop.volumes["m2"] = true, "m2", s.start(shop)
+	for _, age := range []string{"24 h", "48 h"} {
+		if title, lines := s.night().Message(); !strings.Contains(title, "w1 can't be reached") || lines[0] != "Last good backup: "+age+" ago." {
+			t.Errorf("after %s: %s: %q", age, title, lines)
+		}
+	}
+}
+
+func TestTheLastGoodBackupHasTheVolumeOfANodeWhoseBlockIsRemoved(t *testing.T) {
+	s, _, _ := shopAndBlog(t)
+	s.joined = []string{"w2"}
+	s.declare("w2")
+	s.deploy("wiki", "w2", false, 10, 1<<20)
+	s.night()
+	s.cfg.Nodes = s.cfg.Nodes[:len(s.cfg.Nodes)-1]
+	s.expect(s.night(), "wiki is not backed up: w2 is in the swarm, but not in the configuration\nLast good backup: 24 h ago.\n")
+}
+
 func TestAnApprovalCoversNoOtherSourceAndNoLaterLoss(t *testing.T) {
 	s, shop, blog := shopAndBlog(t)
 	blog.data().files, blog.data().bytes = 200, 10<<20
