@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -236,7 +237,7 @@ func (t *task) whyDown(name string, home state.Home) string {
 	text, n := "the service "+name+" has no task, because ", t.homeNode(home)
 	switch {
 	case n == nil && !home.Comes():
-		return text + "the node that has its data is not in the swarm any more. To start it without them: requeen apply"
+		return text + "the node that has its data is not in the swarm any more. To see how it gets them: requeen plan"
 	case n == nil:
 		return text + home.Hostname() + " has its data and is not in the swarm yet. It starts there once it is."
 	case !n.Ready():
@@ -264,6 +265,9 @@ const untiePatience = time.Minute
 // untieLater unties the services that nobody has waited for, as after a recovery. Where that can't be yet,
 // since their node is still to join, or where others may act on the cluster again, the next plan does it.
 func (r *runner) untieLater(ctx context.Context) error {
+	for _, tie := range cmp.Or(r.plan.Recovery, &plan.Recovery{}).Ties {
+		r.services.tied = lists.AppendNew(r.services.tied, tie.Service)
+	}
 	if len(r.services.tied) == 0 || r.seen.Swarm == nil || !r.ownsCluster() {
 		return nil
 	}

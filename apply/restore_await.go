@@ -60,6 +60,7 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 				w.ForgetCrashes()
 			}
 		}
+		t.restartStuck(ctx, list)
 		isWaiting := slices.ContainsFunc(list, func(w *restore.Watch) bool { return !w.Runs && !w.IsHopeless(t.Clock.Now()) })
 		isWaiting = isWaiting || t.replaceDetachedTasks(ctx, list)
 		if t.seen.Swarm != nil && !isWaiting || !t.Clock.Now().Before(t.deadline) {

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply/internal/restore"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -33,6 +34,12 @@ func (t *task) withheld() Withheld {
 		if image.Pin != "" && len(record.Sources) > 0 { // without sources no step releases a service
 			w.Services = append(w.Services, image.Service)
 		}
+	}
+	for _, tie := range t.plan.Recovery.Ties {
+		if w.Tied == nil {
+			w.Tied = map[string]state.Home{}
+		}
+		w.Tied[tie.Service] = tie.Home
 	}
 	slices.Sort(w.Services)
 	w.Services = slices.Compact(w.Services)

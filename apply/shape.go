@@ -16,16 +16,18 @@ import (
 // can be begun anew, and the probe of each sees its effect, so that a run that was
 // cut anywhere is gone on with by what is there.
 var shapeKinds = map[plan.Kind]kind{
-	plan.Join:        joinNodeKind.addingManager().needing(saysRole),
-	plan.Promote:     shaping{"Promoting the node", "%s is a reachable manager", guardPromote, Shaper.SetRole, Shaper.HasRole}.kind().addingManager().needing(saysEntry),
-	plan.Demote:      demoteKind.needing(saysEntry),
-	plan.Leave:       leaveKind.needing(saysLeaving),
-	plan.RemoveNode:  removeNodeKind.needing(saysEntry),
-	plan.UpdateNode:  updateNodeKind.needing(saysChange),
-	plan.UpdateSwarm: updateSwarmKind.needing(saysSetting),
-	plan.Rebalance:   rebalanceKind.needing(saysService),
-	plan.Start:       startAgainKind.needing(saysComing),
-	plan.Unlock:      unlockAgainKind.needing(saysComing),
+	plan.Join:          joinNodeKind.addingManager().needing(saysRole),
+	plan.Promote:       shaping{"Promoting the node", "%s is a reachable manager", guardPromote, Shaper.SetRole, Shaper.HasRole}.kind().addingManager().needing(saysEntry),
+	plan.Demote:        demoteKind.needing(saysEntry),
+	plan.Leave:         leaveKind.needing(saysLeaving),
+	plan.RemoveNode:    removeNodeKind.needing(saysEntry),
+	plan.UpdateNode:    updateNodeKind.needing(saysChange),
+	plan.UpdateSwarm:   updateSwarmKind.needing(saysSetting),
+	plan.Rebalance:     rebalanceKind.needing(saysService),
+	plan.TieService:    tieKind.needing(saysTie),
+	plan.AwaitServices: awaitPlacedKind.needing(saysWait),
+	plan.Start:         startAgainKind.needing(saysComing),
+	plan.Unlock:        unlockAgainKind.needing(saysComing),
 }
 
 var (
@@ -313,6 +315,8 @@ var (
 	saysChange  = payload{"what is to change of which node", func(s plan.Step) bool { return s.Change != nil && (s.Entry != "" || s.Node != "") }}
 	saysSetting = payload{"what is to change", func(s plan.Step) bool { return s.Settings != nil }}
 	saysService = payload{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
+	saysTie     = payload{"which service it ties", func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service != "" }}
+	saysWait    = payload{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
 	saysRole    = payload{"which host joins, in which role", func(s plan.Step) bool {
 		return s.Node != "" && s.Join != nil && (s.Join.Role == state.RoleManager || s.Join.Role == state.RoleWorker)
 	}}
@@ -345,7 +349,7 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 		if s.BringsObjects() && p.Objects == nil {
 			return errors.New("nothing here can bring objects back")
 		}
-		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt) && p.Applications == nil {
+		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil) && p.Applications == nil {
 			return errors.New("nothing here can load images or adapt services")
 		}
 		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0

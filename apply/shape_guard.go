@@ -31,7 +31,7 @@ func (t *task) guarded(ctx context.Context, check func() []plan.Change) error {
 		if h := t.seen.Host(t.step.Node); t.touchesHost() && (h == nil || h.Looked != state.Present) {
 			return false, fmt.Errorf("%s can't be reached", t.step.Node)
 		}
-		if list = append(t.otherSwarm(), t.otherMachine()...); len(list) == 0 {
+		if list = slices.Concat(t.otherSwarm(), t.otherMachine(), t.otherPlacement()); len(list) == 0 {
 			list = check()
 		}
 		missing := slices.ContainsFunc(list, func(c plan.Change) bool { return c.Kind == plan.ManagerLost })
@@ -301,7 +301,7 @@ func through(st *state.State, last func(*state.Host) bool) []Manager {
 
 // onNode tells whether the step is on its node, and not only goes through it.
 func (t *task) onNode() bool {
-	return t.step.Kind != plan.UpdateSwarm && t.step.Kind != plan.Rebalance && !t.step.RestoresData() && !t.step.BringsObjects()
+	return t.step.Kind != plan.UpdateSwarm && t.step.Kind != plan.Rebalance && t.step.Tie == nil && !t.step.RestoresData() && !t.step.BringsObjects()
 }
 
 // listed is the swarm's entry of a node as it was last seen, nil where it has none.

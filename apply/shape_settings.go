@@ -71,7 +71,7 @@ func (r *runner) readyShape(ctx context.Context) error {
 // waited for until its tasks have ended: what is removed next would run on unseen.
 var updateNodeKind = kind{
 	probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, nodeHas) },
-	guard: func(ctx context.Context, t *task) error { return t.stillHolds(ctx) },
+	guard: guardPlacement,
 	act: func(ctx context.Context, t *task) error {
 		return t.tell(ctx, "Updating the node", Shaper.ChangeNode)
 	},
@@ -105,7 +105,7 @@ func waitNode(ctx context.Context, t *task) (seen string, err error) {
 // which step it was.
 var rebalanceKind = kind{
 	probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, converged) },
-	guard: func(ctx context.Context, t *task) error { return t.stillHolds(ctx) },
+	guard: guardPlacement,
 	act: func(ctx context.Context, t *task) error {
 		return t.tell(ctx, "Updating the service "+t.step.Service+" with force", Shaper.ForceService)
 	},

@@ -50,6 +50,12 @@ func (p *planner) choose(n *cluster.Need) (choice, *Unmet) {
 	if len(fit) == 0 {
 		return choice{}, p.nobody(n, others, codes)
 	}
+	strays := map[*cluster.Voter]int{}
+	for _, v := range fit {
+		if !live {
+			strays[v] = len(p.strays(v))
+		}
+	}
 	sort.SliceStable(fit, func(i, j int) bool {
 		if a, b := p.refuses(fit[i]), p.refuses(fit[j]); a != b {
 			return b
@@ -57,7 +63,7 @@ func (p *planner) choose(n *cluster.Need) (choice, *Unmet) {
 		if live && fit[i].Leader != fit[j].Leader {
 			return fit[j].Leader
 		}
-		if a, b := p.cluster.LeaveData(fit[i]), p.cluster.LeaveData(fit[j]); !live && fit[i].Node.Back == fit[j].Node.Back && a != b {
+		if a, b := strays[fit[i]], strays[fit[j]]; fit[i].Node.Back == fit[j].Node.Back && a != b {
 			return a < b
 		}
 		return preferred(fit[i], fit[j])
@@ -67,6 +73,14 @@ func (p *planner) choose(n *cluster.Need) (choice, *Unmet) {
 		fit = fit[:len(fit)-1]
 	}
 	return choice{fit[0], whyThis(fit, others, len(p.cluster.Voters))}, nil
+}
+
+// copyLiveIfNeeded leaves the chosen manager running where its stop could part a service from its data.
+func (p *planner) copyLiveIfNeeded(n *cluster.Need, c *choice) {
+	if names := p.strays(c.voter); len(names) > 0 {
+		n.Block.Consistency = schema.ConsistencyLive
+		c.reason += fmt.Sprintf(". It is not stopped, because %s could then start without %s data", words.Some(names), words.Plural(len(names), "its", "their"))
+	}
 }
 
 // refuses tells whether no backup could be made of a manager lately.

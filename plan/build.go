@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -87,6 +88,12 @@ type planner struct {
 	// bringsApplications reports that the recovery goes on until the services run.
 	bringsApplications bool
 	judged             bool // the ladder said why the swarm is not brought back now
+
+	restraints restraints
+	isShaped   bool // the plan compares the swarm's shape with the configuration
+	// world is the swarm after the steps, and results are its services.
+	world   *forecast.World
+	results []forecast.Result
 }
 
 // Build decides what to do. The same input gives the same plan, byte for byte.
@@ -100,6 +107,21 @@ func Build(in Input) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	for restrained := (restraints{}); ; {
+		p, err := build(in, restrained)
+		if err != nil {
+			return nil, err
+		}
+		var isNew bool
+		if restrained, isNew = p.restrain(); !isNew {
+			return p.plan, nil
+		}
+	}
+}
+
+// build makes one plan, with the restraints that the plans before it have shown to be needed.
+func build(in Input, restrained restraints) (*planner, error) {
+	in.Config = restrained.withPostponed(in.Config, in.State)
 	asked := AskedBy(in.Restore, in.Only, in.Exclude)
 	id := cluster.Identify(in.Config, in.State)
 	if in.Restore != "" && in.wantsPart(PartSwarm) {
@@ -109,7 +131,7 @@ func Build(in Input) (*Plan, error) {
 	if in.Restore != "" && in.wantsPart(PartSwarm) {
 		c.ReplaceActing()
 	}
-	p := &planner{in: in, cluster: c, sim: simulation.Begin(c), plan: &Plan{
+	p := &planner{in: in, restraints: restrained, cluster: c, sim: simulation.Begin(c), plan: &Plan{
 		FormatVersion: FormatVersion, ToolVersion: in.ToolVersion,
 		Cluster: in.Config.Cluster.Name, SwarmID: c.Identity.ID, ConfigSHA256: in.Config.SHA256,
 		PlannedAt: in.Now.UTC().Round(0), Condition: c.Condition, Targets: in.Targets, AsOf: in.AsOf,
@@ -125,7 +147,7 @@ func Build(in Input) (*Plan, error) {
 		p.cutOver()
 		p.protectionChanges(nil)
 		p.plan.Fingerprint, p.plan.Summary = fingerprint(c, &Plan{}, nil), p.cutOverSummary()+p.protectionSummary()
-		return p.plan, nil
+		return p, nil
 	}
 	needs := p.decideWithHelpers()
 	if p.err != nil {
@@ -134,6 +156,7 @@ func Build(in Input) (*Plan, error) {
 	if p.in.Restore != "" {
 		p.plan.Asked = append(asked, AskedFiles(in.Files)...)
 	}
+	p.forecast()
 	p.causeFirst()
 	p.expires()
 	p.plan.Fingerprint = fingerprint(c, p.plan, needs)
@@ -146,7 +169,7 @@ func Build(in Input) (*Plan, error) {
 		return nil, fmt.Errorf("plan: %w", err)
 	}
 	p.plan.Picture = simulation.Picture(c, p.plan, drawn)
-	return p.plan, nil
+	return p, nil
 }
 
 // decide fills steps and unmet goals.
@@ -264,14 +287,16 @@ func (p *planner) decide() []*cluster.Need {
 		}
 	}
 	p.announceMove(move)
+	p.announcePostponed()
 	p.lateData(needs)
 	p.shape()
-	p.awaitHomes()
 	if p.isRecoveryRefused() { // other steps would make the plan look like one that recovers
 		p.scheduleLacks()
 		return needs
 	}
-	p.schedules() // before a copy, which can take a day: from then on others may change the cluster
+	if len(p.restraints.refusals) == 0 { // its runs would not back up a node that has lost its block
+		p.schedules() // before a copy, which can take a day: from then on others may change the cluster
+	}
 	p.copies(needs)
 	p.prune(needs)
 	return needs
@@ -285,7 +310,6 @@ func (p *planner) endFromPast(needs []*cluster.Need) {
 	}
 	p.notHealthy(nil)
 	p.shape()
-	p.awaitHomes()
 	if !p.defersSchedules() {
 		return
 	}
@@ -330,6 +354,9 @@ func (p *planner) backup(n *cluster.Need) {
 	if u != nil {
 		p.unmetNeed(n, *u)
 		return
+	}
+	if !isLive(n) {
+		p.copyLiveIfNeeded(n, &c)
 	}
 	n.Met = true
 	p.data.BackupSteps(n, c.voter.Node)

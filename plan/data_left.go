@@ -55,29 +55,6 @@ func (p *planner) resumeLeft() {
 		Reason: strings.Join(reasons, " ")})
 }
 
-// awaitHomes tells of services that are down until the node takes tasks that has their data, unless the plan sees to that.
-func (p *planner) awaitHomes() {
-	for _, s := range p.cluster.AwaitHome() {
-		home, brought := s.Home.Hostname(), false
-		for i := range p.cluster.Observed.Swarm.Nodes {
-			if n := &p.cluster.Observed.Swarm.Nodes[i]; s.Home.Is(n) {
-				home = n.Hostname
-			}
-		}
-		for _, n := range p.cluster.Nodes {
-			brought = brought || n.Host.Hostname == home && slices.ContainsFunc(p.plan.Steps, func(o Step) bool {
-				return o.Node == n.Declared.Name && (o.Kind.StartsEngine() || o.Kind == Join || o.Kind == UpdateNode)
-			})
-		}
-		if brought {
-			continue
-		}
-		p.unmet(Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "run " + s.Name},
-			Reason: fmt.Sprintf("%s has no task. It starts only on %s, which has its data and takes no tasks now.", s.Name, home),
-			Remedy: fmt.Sprintf("Let %s take tasks again, and %s starts by itself. If %[1]s is gone for good, name the node that takes its place (replaces in that node's block, or node in a volume block), and restore the data there: requeen plan -restore=latest -only=volume.NAME", home, s.Name)})
-	}
-}
-
 // AtRest are the services that a run has left without tasks, and that wait for no data.
 func AtRest(st *state.State) []string {
 	return (&cluster.Cluster{Observed: st}).AtRest()

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 	"sort"
 	"time"
 
@@ -18,6 +19,9 @@ func fingerprint(c *cluster.Cluster, p *Plan, needs []*cluster.Need) Fingerprint
 	}
 	f.Hosts = hostPrints(c, p)
 	f.Entries = entryPrints(c, p)
+	if slices.ContainsFunc(p.Steps, Step.ChangesPlacement) {
+		f.Placed = f.PlacedIn(c.Observed.Swarm)
+	}
 	if p.Recovery != nil {
 		for _, s := range p.Recovery.Survivors {
 			f.Survivors = append(f.Survivors, SurvivorPrint{Name: s.Node, Term: s.Term, Index: s.Index})

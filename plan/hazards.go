@@ -141,17 +141,12 @@ func (p *planner) stepHazards(s Step) {
 	case Join, Promote, Demote:
 		p.spareHazard(s)
 		p.snapshotHazard(s)
-		p.data.Vacates(s)
-	case UpdateNode:
-		p.data.Vacates(s)
 	case Leave:
 		p.leaveHazard(s)
 	case RemoveNode:
 		p.removalHazard(s)
 	case UpdateSwarm:
 		p.settingsHazards(s)
-	case Rebalance:
-		p.data.RebalanceHazard(s)
 	}
 }
 
@@ -170,9 +165,6 @@ func (p *planner) stopHazards(s Step) {
 	}
 	if count := v.Entry.RunningTasks; count > 0 {
 		p.stopHazard(diag.TasksOnManager, s, "%s on %s and %s when its engine stops", words.Capital(words.Count(count, "task runs", "tasks run")), s.Node, words.Plural(count, "ends", "end"))
-	}
-	for _, o := range p.cluster.AloneOn(v.Entry.ID) {
-		p.data.MayStray(s.ID, o, "while the engine of "+s.Node+" is down")
 	}
 	if p.cluster.Observed.Swarm == nil { // which would tell the tasks
 		p.othersEnd(s.ID, n)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -108,7 +109,7 @@ func (p *planner) cutOver() {
 func (p *planner) unknownTaken() string {
 	known := p.cluster.ApplicationNames()
 	for _, n := range p.cluster.Declared.Nodes {
-		if unknown := lists.Filter(n.Takes, func(name string) bool { return !slices.Contains(known, name) }); len(unknown) > 0 {
+		if unknown := lists.Filter(n.Takes, func(name string) bool { return !slices.Contains(known, name) && p.cluster.Application(name) == nil }); len(unknown) > 0 {
 			return fmt.Sprintf(" There is no application %s, only %s.", words.List(unknown), words.Few(known, restore.MostApplications))
 		}
 	}
@@ -136,7 +137,7 @@ func (p *planner) continueCutOver(m *state.Move) {
 func (p *planner) cutOverSteps(m *state.Move, from state.MovePhase) {
 	old, next := words.Some(m.Origins()), words.Some(m.Targets())
 	p.plan.Move = &Move{From: m.Origins(), To: m.Targets()}
-	p.plan.Expires = p.plan.PlannedAt.Add(document.Expiry)
+	p.plan.Expires, p.plan.Applications = p.plan.PlannedAt.Add(document.Expiry), forecast.Move(p.cluster, m, p.in.Move.Arriving)
 	joins, starts, retires := "", fmt.Sprintf("Restores what has changed on %s, and starts the applications there", next), "Makes a backup"
 	switch {
 	case m.Whole:

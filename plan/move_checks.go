@@ -110,7 +110,11 @@ func (p *planner) checkTaken(m *cluster.Move) {
 		}
 	}
 	for _, d := range p.cluster.MovableSources(m) {
-		others := lists.Filter(d.Applications, func(application string) bool { return !slices.Contains(m.Applications, application) })
+		others := lists.Filter(d.Applications, func(application string) bool {
+			users := lists.Filter(d.Services, func(name string) bool { return p.cluster.ApplicationOf(name) == application })
+			areAllTaken := len(users) > 0 && !slices.ContainsFunc(users, func(name string) bool { return !slices.Contains(m.Applications, name) })
+			return !slices.Contains(m.Applications, application) && !areAllTaken
+		})
 		switch {
 		case !slices.Contains(m.Sources, d.ID()):
 		case len(others) > 0:

@@ -272,7 +272,7 @@ func (s staging) pulls(n *cluster.Node, b *state.Backup) (digests []string) {
 			continue
 		}
 		for _, c := range from.Host.Storage.Containers {
-			isMoved := len(s.move.Applications) == 0 || slices.Contains(s.move.Applications, c.Application())
+			isMoved := len(s.move.Applications) == 0 || slices.Contains(s.move.Applications, c.Application()) || slices.Contains(s.move.Applications, c.Service)
 			isHeld := slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Image != nil && d.Image.ID == c.ImageID })
 			image := from.Host.Storage.Resolve(c.ImageID)
 			if c.Running && isMoved && !isHeld && image != nil && len(image.Digests) > 0 && n.Host.Storage.Resolve(image.Digests[0]) == nil {

@@ -54,6 +54,7 @@ type (
 	ContainerAt        = document.ContainerAt
 	VolumeAt           = document.VolumeAt
 	ServiceForecast    = document.ServiceForecast
+	Forecast           = document.Forecast
 	ServiceImage       = document.ServiceImage
 	LaterSchedule      = document.LaterSchedule
 	DataCommand        = document.DataCommand
@@ -124,6 +125,7 @@ const (
 	Leave             = document.Leave
 	UpdateSwarm       = document.UpdateSwarm
 	Rebalance         = document.Rebalance
+	TieService        = document.TieService
 	Quiesce           = document.Quiesce
 	ArchiveData       = document.ArchiveData
 	Resume            = document.Resume
@@ -251,6 +253,7 @@ const (
 	BackupNeeded         = stale.BackupNeeded
 	HostBack             = stale.HostBack
 	ServicesBack         = stale.ServicesBack
+	ServicesMoved        = stale.ServicesMoved
 	ConfigurationChanged = stale.ConfigurationChanged
 	AlreadyDone          = stale.AlreadyDone
 )

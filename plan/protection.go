@@ -123,6 +123,7 @@ func (p *planner) blockChanges(b *schema.Backup, n *cluster.Need) []ProtectionCh
 	if isOfManifests || slices.ContainsFunc(changes, findsLess) {
 		changes = append(p.leavingSources(b, isOfManifests), changes...)
 	}
+	changes = append(p.sourcesOfUndeclared(b), changes...)
 	if c := lists.Pointer(changes, func(c *ProtectionChange) bool { return c.Setting == protection.Keep }); c != nil {
 		p.countDeletions(c, n)
 	}
@@ -191,6 +192,28 @@ func (p *planner) leavingSources(b *schema.Backup, isOfManifests bool) []Protect
 		return nil
 	}
 	return []ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
+}
+
+// sourcesOfUndeclared returns the change that names what a block's newest backup holds of living nodes which stay in the
+// swarm, and have lost their node blocks.
+func (p *planner) sourcesOfUndeclared(b *schema.Backup) []ProtectionChange {
+	var ids, nodes []string
+	isUndeclared := func(nodeID string) bool {
+		entry := p.cluster.EntryOf(nodeID)
+		return entry != nil && !entry.Down() && p.cluster.DeclaredAs(nodeID) == nil && len(p.cluster.Unmatched()) == 0
+	}
+	if newest := p.newestBackups("")[b.Name]; newest != nil && !p.cluster.Declared.Cluster.PruneNodes {
+		for _, d := range newest.Data {
+			if d.Image == nil && !d.Shared && !d.Missing && isUndeclared(d.NodeID) {
+				ids, nodes = append(ids, d.ID()), lists.AppendNew(nodes, d.Node)
+			}
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true,
+		Effect: "No node block declares " + words.List(nodes) + " any more."}}
 }
 
 // scheduleChange says what another configuration means for an installed schedule.

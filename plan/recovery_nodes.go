@@ -24,8 +24,8 @@ func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Ta
 func (p *recovering) forceApplications(survivor *cluster.Node) {
 	if c := p.restores.FirstCopy(p.restores.NewestUsable(p.restores.ProtectsApplications)); c != nil {
 		p.restores.AfterForce(c, survivor, p.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
-	} else {
-		p.restores.AwaitUnprotected(survivor)
+	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
+		p.restores.AwaitUnprotected(survivor, p.recoveredTarget(&state.Backup{}, store))
 	}
 }
 

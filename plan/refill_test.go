@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 // withFound returns a backup of applications that holds sources, each written as "volume.pg w1".
@@ -102,13 +103,17 @@ func TestAReplacedHostIsFilledBeforeItJoins(t *testing.T) {
 
 func TestANewClusterNamesTheDataOfADeadManager(t *testing.T) {
 	g := edited(alone("force", "", lose).with(ruled(3, allRungs+"  assume_dead = [\"m2\", \"m3\"]\n", "")), func(st *state.State) {
-		st.Host("m1").SwarmDir.Store = &state.Store{Applications: []state.Application{dbService()}}
+		disk := &st.Host("m1").SwarmDir
+		disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{dbService()}}, []string{idOf("m1"), idOf("m2"), idOf("m3")}
 		keep(st, withFound(st, time.Hour, "volume.pg m2", "volume.unused m2"))
 	})
 	p := protected(t, g, "")
 	last := p.Steps[len(p.Steps)-1]
-	if last.Await == nil || len(last.Await.Lacks) != 1 || !strings.HasPrefix(last.Await.Lacks[0], "volume.pg was on m2, which is lost") {
-		t.Errorf("the run does not fail for the database's volume alone: %s, %+v", stepsOf(p), last.Await)
+	if last.Await == nil || len(last.Await.Lacks) != 1 || !strings.Contains(last.Await.Lacks[0], `replaces = ["m2"]`) || len(last.Await.Services) > 0 {
+		t.Errorf("the run does not fail at once, for the database's volume alone: %s, %+v", stepsOf(p), last.Await)
+	}
+	if want := []document.Tie{{Service: "db", Home: state.Home(idOf("m2"))}}; !slices.Equal(p.Recovery.Ties, want) {
+		t.Errorf("the new cluster may start the database without its data: %+v", p.Recovery.Ties)
 	}
 }
 
@@ -120,7 +125,7 @@ func TestANewClusterWithoutABackupWaitsForItsServices(t *testing.T) {
 			disk.Store, disk.Raft.ManagerNodes = &state.Store{Applications: []state.Application{db}}, []string{idOf("m1"), idOf("m2"), idOf("m3")}
 		})
 		p := protected(t, g, "")
-		if wait := p.Steps[len(p.Steps)-1].Await; wait == nil || !slices.Equal(wait.Services, []string{"db"}) || len(wait.Lacks) != lacks {
+		if wait := p.Steps[len(p.Steps)-1].Await; wait == nil || len(wait.Services) != 1-lacks || len(wait.Lacks) != lacks || len(p.Recovery.Ties) != 1 {
 			t.Errorf("with its volume on %s: %s, %+v", node, stepsOf(p), wait)
 		}
 	}

@@ -2,7 +2,6 @@ package plan_test
 
 import (
 	"encoding/json"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -63,18 +62,6 @@ func TestLostLabelsAreTold(t *testing.T) {
 		if len(found) != 1 || found[0].Risk != c.risk || !strings.HasSuffix(found[0].Reason, c.says) {
 			t.Errorf("%s: %+v", name, found)
 		}
-	}
-}
-
-// TestADrainPromisesNoMove: global services and those that are tied to the node start nowhere else.
-func TestADrainPromisesNoMove(t *testing.T) {
-	cfg := loadText(t, strings.Replace(config(3), `"worker"`, `"worker"`+"\n  availability = \"drain\"", 1))
-	p := built(t, cfg, observed(3))
-	says := func(s plan.Step) bool {
-		return s.Kind == plan.UpdateNode && strings.HasSuffix(s.Reason, "Its tasks end, and start on other nodes that may run them.")
-	}
-	if !slices.ContainsFunc(p.Steps, says) {
-		t.Errorf("%+v", p.Steps)
 	}
 }
 

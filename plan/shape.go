@@ -46,6 +46,13 @@ type shaping struct {
 func (p *planner) shape() {
 	s := &shaping{planner: p, reached: map[cluster.Goal]bool{}, refused: map[cluster.Goal]Unmet{}, left: map[string]bool{}}
 	wait := p.shapeWaits()
+	p.isShaped = true
+	if refusals := p.restraints.refusals; len(refusals) > 0 {
+		for _, u := range refusals {
+			p.unmet(u)
+		}
+		return
+	}
 	if wait.Reason == "" && p.cluster.Usable() {
 		s.steps()
 	}
@@ -75,6 +82,8 @@ func (s *shaping) steps() {
 	s.findMoves()
 	s.updateSwarm()
 	s.demoteDead()
+	s.restores.FillSteps()
+	s.tieServices()
 	s.joinHosts()
 	s.promote()
 	s.updateNodes()
@@ -82,11 +91,14 @@ func (s *shaping) steps() {
 	s.removeEntries()
 	s.restores.StartSteps()
 	s.rebalance()
+	s.awaitServices()
 }
 
 // shapeWaits says why the shape is not changed by this plan, with what comes before it.
 func (p *planner) shapeWaits() Unmet {
 	switch {
+	case len(p.restraints.refusals) > 0:
+		return p.restraints.refusals[0]
 	case p.plan.Recovery != nil || p.in.Restore != "":
 		return Unmet{Reason: "This is changed after the recovery.", Remedy: "Run requeen apply, then plan again."}
 	case len(p.busy) > 0:
@@ -145,9 +157,8 @@ func (s *shaping) refuse(goal cluster.Goal, node string, u Unmet) {
 }
 
 func (p *planner) leaveHazard(s Step) {
-	p.data.Vacates(s)
 	if entry := p.cluster.EntryOf(s.Entry); entry != nil && entry.RunningTasks > 0 {
-		p.hazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves. The swarm starts %s on other nodes", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"), words.Plural(entry.RunningTasks, "it", "them"))
+		p.hazard(diag.TasksOnManager, s.ID, s.Node, "%s on %s and %s when it leaves", words.Capital(words.Count(entry.RunningTasks, "task runs", "tasks run")), s.Where(), words.Plural(entry.RunningTasks, "ends", "end"))
 	}
 }
 
@@ -183,9 +194,6 @@ func (p *planner) removalHazard(s Step) {
 		return
 	}
 	text := fmt.Sprintf("%s (node %s) is removed by force, and can't come back with its certificate", s.Where(), s.Entry)
-	if entry.RunningTasks > 0 {
-		text += fmt.Sprintf(". The swarm starts its %s on other nodes", words.Count(entry.RunningTasks, "task", "tasks"))
-	}
 	p.hazard(diag.EntryRemoved, s.ID, s.Node, "%s", text)
 }
 
@@ -234,11 +242,13 @@ func (p *planner) shapeSummary() string {
 		names, seen = nil, map[string]bool{}
 	}
 	for _, s := range p.plan.Steps {
-		if !s.Shapes() || s.Kind == UpdateNode && s.Entry == "" {
+		if !s.Shapes() || s.Kind.Judges() || s.Kind == UpdateNode && s.Entry == "" {
 			continue
 		}
 		name := s.Where()
 		switch m := p.cluster.EntryOf(s.Entry); {
+		case s.Tie != nil:
+			name = s.Tie.Service
 		case s.Service != "":
 			name = s.Service
 		case s.Node == "" && m != nil:

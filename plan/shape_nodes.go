@@ -28,7 +28,6 @@ func (p *planner) emptyHosts() (hosts []*cluster.Node) {
 
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *shaping) joinHosts() {
-	s.restores.FillSteps()
 	for _, n := range s.emptyHosts() {
 		if u := cmp.Or(unjoinable(s.cluster, n), s.restores.RefillRefusal(n)); u != nil {
 			s.refuse(cluster.GoalJoined(n.Declared.Name), n.Declared.Name, *u)
@@ -167,7 +166,7 @@ func (s *shaping) update(n *cluster.Node, change NodeChange, goals []cluster.Goa
 	switch {
 	case change.Availability == schema.AvailabilityDrain:
 		risk = Interrupts
-		what += ". Its tasks end, and start on other nodes that may run them"
+		what += ". Its tasks end"
 	case len(lost) > 0:
 		risk = Interrupts
 		what += ". Tasks that need " + words.Plural(len(lost), "that label", "one of them") + " have to leave the node"
@@ -301,7 +300,7 @@ func (s *shaping) move(n *cluster.Node) {
 		s.at(m, n, Step{Kind: Demote, Risk: Interrupts, TimeoutSeconds: seconds(roleTimeout)}, "A manager can leave only as a worker. %s", s.demoted(m))
 	}
 	s.at(m, n, Step{Kind: Leave, Risk: Interrupts, TimeoutSeconds: seconds(leaveTimeout)},
-		"%s leaves the swarm. Its tasks end, and are started on other nodes", n.Declared.Name)
+		"%s leaves the swarm. Its tasks end", n.Declared.Name)
 	s.join(n, fmt.Sprintf("%s has left", n.Declared.Name), []*state.SwarmNode{&old})
 	s.at(m, n, Step{Kind: RemoveNode, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout)},
 		"Removes the old entry of %s, which is back under a new node ID", n.Declared.Name)
@@ -360,7 +359,7 @@ func (s *shaping) drain(d *drop) {
 		return
 	}
 	s.at(d.entry, d.node, Step{Kind: UpdateNode, Risk: Interrupts, TimeoutSeconds: seconds(drainTimeout), Change: &NodeChange{Availability: schema.AvailabilityDrain}},
-		"Ends all tasks of %s before it is removed. They start on other nodes that may run them", s.cluster.Called(d.entry, d.node))
+		"Ends all tasks of %s before it is removed", s.cluster.Called(d.entry, d.node))
 }
 
 // removeEntries takes entries out of the swarm's list that are no managers any more.

@@ -221,5 +221,8 @@ func verb(s Step) string {
 	if s.Kind == RemoveNode && s.Risk == Safe {
 		return "remove the old entry of"
 	}
+	if s.Tie != nil && s.Tie.Home == "" {
+		return "untie"
+	}
 	return s.Kind.Word()
 }

@@ -31,7 +31,7 @@ var nodeSpec = &blockSpec{
 			misuse: []string{"a key that is empty, or holds a blank, a control character or `=`", "a value with control characters other than tab and newline", "a sensitive value: labels are shown", "a private key or a token is a warning"}},
 		{name: "replaces", typ: "list of nodes' names", def: "none", doc: "Nodes that this one takes the place of. If such a node is still declared, that is a [move](../how-to/move.md). Lost nodes go by the names that they had in the configuration. A restore brings their data here, and points the placement constraints that named them to this node. A node that keeps its name needs none of this, whatever its new address and hostname.",
 			misuse: []string{"a node that another one replaces too", "a declared manager, if this node is a worker", "a declared node that itself replaces a declared one, or has no connection"}},
-		{name: "takes", typ: "list of applications' names", def: "none", doc: "Applications that [move](../how-to/move.md) to this node with their data.", effect: "`apply` copies their data ahead, and `apply -cut-over` moves them.",
+		{name: "takes", typ: "list of applications' names", def: "none", doc: "Applications, or single services of a stack, that [move](../how-to/move.md) to this node with their data.", effect: "`apply` copies their data ahead, and `apply -cut-over` moves them.",
 			misuse: []string{"an application that another node takes too"}},
 	},
 	blocks: []*blockSpec{connectionSpec, engineSpec},

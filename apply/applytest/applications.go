@@ -165,6 +165,9 @@ func (p *Process) AdaptService(_ context.Context, change ports.Adaptation) (chan
 		if next := state.WithSuccessors(a.constraints(), change.Successors); !slices.Equal(next, a.constraints()) {
 			a.Constraint, changes = next[0], append(changes, "other constraints")
 		}
+		if change.Tie != nil {
+			a.Home = *change.Tie
+		}
 		if change.Stop {
 			a.Scale, changes = 0, append(changes, "no tasks")
 			if a.Recorded != "" {

@@ -17,9 +17,10 @@ type App struct {
 	Scale int    // that it has now
 	// Image has to be in World.Images of its host, unless it is empty.
 	Image      string
-	Constraint string // on its placement, "" none
-	Spec       string // the ID of the backup whose spec it has got, "" for none
-	Crashes    bool   // its task ends at once
+	Constraint string     // on its placement, "" none
+	Home       state.Home // the node to which requeen has tied it, "" none
+	Spec       string     // the ID of the backup whose spec it has got, "" for none
+	Crashes    bool       // its task ends at once
 	// Recorded is the value of state.ScaleLabel, and Waits that of state.ScaleWaitsLabel.
 	Recorded string
 	Waits    string
@@ -30,9 +31,9 @@ type App struct {
 
 func (a *App) constraints() []string {
 	if a.Constraint == "" {
-		return nil
+		return state.WithHome(nil, a.Home)
 	}
-	return []string{a.Constraint}
+	return state.WithHome([]string{a.Constraint}, a.Home)
 }
 
 // AddApplication adds a service with so many replicas.
@@ -90,6 +91,7 @@ func (a *App) remember(scale string) {
 // resume gives the recorded scale back, unless somebody has given another one.
 func (a *App) resume() {
 	if a.Recorded == "" {
+		a.Home = ""
 		return
 	}
 	if a.Scale == 0 {
@@ -103,7 +105,8 @@ func (w *World) seenServices() []state.ServiceScale {
 	list := []state.ServiceScale{}
 	for _, name := range slices.Sorted(maps.Keys(w.Apps)) {
 		a := w.Apps[name]
-		list = append(list, state.ServiceScale{ID: "id-" + name, Name: name, Mode: "replicated", Replicas: uint64(a.Scale), Scale: a.Recorded, Waits: a.Waits})
+		list = append(list, state.ServiceScale{ID: "id-" + name, Name: name, Mode: "replicated", Replicas: uint64(a.Scale), Scale: a.Recorded, Waits: a.Waits,
+			Home: a.Home, ScaledBack: a.Home != ""})
 	}
 	return list
 }

@@ -53,4 +53,8 @@ type Adaptation struct {
 	Volumes []state.ServiceVolume
 	// Stop takes its tasks away for good, also beyond the end of a restore that it waits for.
 	Stop bool
+	// Tie is the node on which alone its next tasks start, "" for any; nil leaves that as it is.
+	Tie *state.Home
+	// Restart replaces its tasks.
+	Restart bool
 }

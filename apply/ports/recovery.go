@@ -78,6 +78,8 @@ type Withheld struct {
 	// On are the hosts of the paths, in the same order: a service may see one by another
 	// name there.
 	On []state.Host
+	// Tied are the services that start only on one node, by their names. None of them is withheld.
+	Tied map[string]state.Home
 }
 
 // Recoverer acts for recoveries. Every method may be called again for the same

@@ -60,19 +60,6 @@ func TestUnfulfilled(t *testing.T) {
 	}
 }
 
-// TestMayLeave: a service can leave a node if another one takes tasks and fulfils its constraints, as far as they can be judged.
-func TestMayLeave(t *testing.T) {
-	for constraint, may := range map[string]bool{"": true, "node.role==manager": true, "node.hostname==m1": false, "node.hostname==m3": false, "engine.labels.gpu==yes": false} {
-		c, s := joined("m1!", "m2", "m3-"), &state.ServiceScale{Name: "db"}
-		if constraint != "" {
-			s.Constraints = []string{constraint}
-		}
-		if got := c.MayLeave(s, "id-m1"); got != may {
-			t.Errorf("with the constraint %q: %v", constraint, got)
-		}
-	}
-}
-
 // TestClosedHostsAreToldApart: one that lets nobody in, and one whose login shell runs nothing.
 func TestClosedHostsAreToldApart(t *testing.T) {
 	for code, want := range map[string]string{

@@ -96,7 +96,8 @@ func (c *Cluster) takenBy(target *Node) (names []string, successors map[string]s
 	for _, a := range c.Observed.Swarm.Applications {
 		for _, t := range a.Tasks {
 			if a.Mode == state.ModeReplicated {
-				add(cmp.Or(a.Stack, a.Name), c.DeclaredAs(t.NodeID))
+				add(a.Stack, c.DeclaredAs(t.LastNodeID()))
+				add(a.Name, c.DeclaredAs(t.LastNodeID()))
 			}
 		}
 	}
@@ -117,7 +118,7 @@ func standalone(n *Node) []state.LocalContainer {
 	return lists.Filter(n.Host.Storage.Containers, func(o state.LocalContainer) bool { return o.IsStandalone() })
 }
 
-// concerns reports whether the move takes one of the applications from the old nodes.
+// concerns reports whether the move takes one of the applications or services from the old nodes.
 func (m *Move) concerns(applications ...string) bool {
 	return len(m.Applications) == 0 || slices.ContainsFunc(applications, func(name string) bool { return slices.Contains(m.Applications, name) })
 }
@@ -132,11 +133,11 @@ func (c *Cluster) addMovedServices(m *Move) {
 	for _, a := range c.Observed.Swarm.Applications {
 		application := cmp.Or(a.Stack, a.Name)
 		staysEverywhere := len(m.Applications) > 0 && a.Mode == state.ModeGlobal
-		if !m.concerns(application) || a.IsJob() || a.Finished || staysEverywhere {
+		if !m.concerns(application, a.Name) || a.IsJob() || a.Finished || staysEverywhere {
 			continue
 		}
-		s := state.MovedService{Name: a.Name, Ran: a.Ran(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}
-		nodes := lists.Set(lists.Map(a.Tasks, func(t state.PlannedTask) string { return t.NodeID }))
+		s := state.MovedService{Name: a.Name, Ran: a.Ran() || a.IsToRun() && len(m.Applications) > 0 && a.IsUnplaced(), Constraints: state.OwnConstraints(a.Constraints), Image: a.Image, Anonymous: map[string]string{}}
+		nodes := lists.Set(lists.Map(a.Tasks, state.PlannedTask.LastNodeID))
 		left := lists.Filter(m.Nodes, func(n state.MovedNode) bool { return slices.Contains(nodes, n.ID) })
 		data := lists.Filter(c.SourcesOf(m.Block), func(d *Source) bool {
 			isLeft := slices.ContainsFunc(left, func(n state.MovedNode) bool { return n.Name == d.Node })
@@ -183,7 +184,7 @@ func (c *Cluster) addMovedSources(m *Move) {
 	successors := m.Successors()
 	for _, d := range c.MovableSources(m) {
 		isOnShare := d.Shared && !m.Whole // every node of the swarm has it
-		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
+		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
 		switch {
 		case !isLeaving || d.Image != nil || d.Dump != nil || isOnShare:
 		case c.DataObstacle(d).Code != "":
@@ -204,14 +205,14 @@ func (c *Cluster) addMovedSources(m *Move) {
 	}
 	for _, d := range c.Sources { // that only other blocks declare
 		isSame := func(o *Source) bool { return o.Node == d.Node && o.Volume == d.Volume && o.Path == d.Path }
-		isLeaving := successors[d.Node] != "" && m.concerns(d.Applications...)
+		isLeaving := successors[d.Node] != "" && m.concerns(slices.Concat(d.Applications, d.Services)...)
 		if isLeaving && !d.Found && d.Dump == nil && !slices.ContainsFunc(c.SourcesOf(m.Block), isSame) {
 			m.Behind = append(m.Behind, d.ID())
 		}
 	}
 	need := &Need{Block: *c.Declared.Backup(m.Block), Sources: c.SourcesOf(m.Block)}
 	for _, s := range c.Inventory().Sources {
-		isMeant := successors[s.Node] != "" && s.Kind != state.DataImage && !s.Shared && m.concerns(c.ApplicationsOf(s)...)
+		isMeant := successors[s.Node] != "" && s.Kind != state.DataImage && !s.Shared && m.concerns(slices.Concat(c.ApplicationsOf(s), s.Services)...)
 		if isMeant && c.takenAs(need, s) == "" {
 			m.Behind = append(m.Behind, s.ID())
 		}

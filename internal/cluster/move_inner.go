@@ -11,15 +11,16 @@ import (
 // MovableSources returns the sources of a move's block. Of a found directory that applications share with others,
 // they take only their own paths along.
 func (c *Cluster) MovableSources(m *Move) (list []*Source) {
+	taken := lists.Map(m.Applications, c.ApplicationOf) // a single service takes the paths of its stack
 	for _, d := range c.SourcesOf(m.Block) {
-		isWhole := slices.ContainsFunc(m.Applications, func(name string) bool { return c.mountsWhole(name, d) })
+		isWhole := slices.ContainsFunc(taken, func(name string) bool { return c.mountsWhole(name, d) })
 		if len(m.Applications) == 0 || len(d.Owned) == 0 || !d.Found || isWhole || c.DataObstacle(d).Code != "" {
 			list = append(list, d)
 			continue
 		}
 		outer := state.BackupData{Kind: d.Kind, Name: d.Name, Path: d.Path}
 		isMoved := func(o state.OwnedPath) bool {
-			return m.concerns(o.Applications...) && c.storesFilesAt(d, path.Join(d.Path, o.Path))
+			return slices.ContainsFunc(taken, func(name string) bool { return slices.Contains(o.Applications, name) }) && c.storesFilesAt(d, path.Join(d.Path, o.Path))
 		}
 		for _, o := range state.Outermost(lists.Filter(d.Owned, isMoved)) {
 			inner, held := *d, outer.Inner(o)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -78,7 +77,7 @@ func (c *Cluster) serviceObstacle(d *Source) Obstacle {
 			return Obstacle{Code: diag.DataUnusable, Text: name + " still waits for data that an interrupted restore is to bring back; a backup now would hold the wrong data"}
 		case s.Job():
 			return Obstacle{Code: diag.NoSuchService, Text: fmt.Sprintf("%s is a job, which can't be stopped and started again", name)}
-		case len(s.RunsOn) == 1 && slices.Contains(c.AloneOn(s.RunsOn[0]), s):
+		case c.EntryOf(LoneNode(s)) != nil:
 			if n := c.EntryOf(s.RunsOn[0]); !n.TakesTasks() && !n.Down() {
 				return Obstacle{Code: diag.DataUnusable, Text: fmt.Sprintf("%s could not start again on %s, which has its volume and takes no new tasks. The next plan backs it up once %[2]s takes tasks again. To see to that now, type on a manager: docker node update --availability active %[2]s", name, n.Hostname)}
 			}

@@ -16,33 +16,6 @@ func LoneNode(s *state.ServiceScale) string {
 	return s.RunsOn[0]
 }
 
-// AloneOn are the services of which a node is the LoneNode.
-func (c *Cluster) AloneOn(nodeID string) []*state.ServiceScale {
-	if c.Observed.Swarm == nil || c.EntryOf(nodeID) == nil {
-		return nil
-	}
-	var list []*state.ServiceScale
-	for i := range c.Observed.Swarm.Services {
-		if s := &c.Observed.Swarm.Services[i]; LoneNode(s) == nodeID {
-			list = append(list, s)
-		}
-	}
-	return list
-}
-
-// MayLeave tells whether a service may be started on another node than one.
-func (c *Cluster) MayLeave(s *state.ServiceScale, nodeID string) bool {
-	return state.MayLeave(c.Observed.Swarm.Nodes, s.Constraints, nodeID)
-}
-
-// LeaveData counts the services that may be started without their data while a manager's engine is down.
-func (c *Cluster) LeaveData(v *Voter) int {
-	if v.Entry == nil {
-		return 0
-	}
-	return len(slices.DeleteFunc(c.AloneOn(v.Entry.ID), func(s *state.ServiceScale) bool { return !c.MayLeave(s, v.Entry.ID) }))
-}
-
 // UsersOf are those of the services that find their data in a volume once it is restored at home; it was read at
 // from. A replica has a volume of the same name on its own node, and keeps that: of several services it is those
 // that worked at home, else those that worked where the data were read, else all if they worked together.

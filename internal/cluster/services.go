@@ -17,30 +17,9 @@ func (c *Cluster) RestTraces() []string {
 	return c.servicesThat(func(s state.ServiceScale) bool { return (s.ScaledBack || s.FormerAtRest) && !c.awaitsHome(&s) })
 }
 
-// AwaitHome are the services that have their scale back, and start on the node alone that has their data. It
-// takes no tasks now, or is not in the swarm.
-func (c *Cluster) AwaitHome() (list []*state.ServiceScale) {
-	if c.Observed.Swarm == nil {
-		return nil
-	}
-	for i := range c.Observed.Swarm.Services {
-		if s := &c.Observed.Swarm.Services[i]; s.ScaledBack && c.awaitsHome(s) {
-			list = append(list, s)
-		}
-	}
-	return list
-}
-
+// awaitsHome reports whether a service is tied to a node that takes no tasks, or that the swarm does not have.
 func (c *Cluster) awaitsHome(s *state.ServiceScale) bool {
-	waits := s.Home.Comes() // a node that was removed is waited for by nobody
-	for i := range c.Observed.Swarm.Nodes {
-		n := &c.Observed.Swarm.Nodes[i]
-		if s.Home.Is(n) && n.Ready() && n.TakesTasks() {
-			return false
-		}
-		waits = waits || s.Home.Is(n)
-	}
-	return s.Home != "" && waits
+	return s.Home != "" && !slices.ContainsFunc(c.Observed.Swarm.Nodes, func(n state.SwarmNode) bool { return s.Home.Is(&n) && n.Ready() && n.TakesTasks() })
 }
 
 func (c *Cluster) servicesThat(are func(state.ServiceScale) bool) []string {

@@ -12,6 +12,10 @@ type Unmet struct {
 	Node   string `json:"node,omitempty"`
 	Reason string `json:"reason"`
 	Remedy string `json:"remedy"`
+	// HCL are the node blocks that the remedy names. They replace those of the same names.
+	HCL string `json:"hcl,omitempty"`
+	// Fails reports that an apply of the plan ends as a failure, also if all its steps succeed.
+	Fails bool `json:"fails,omitempty"`
 	// About is the goal itself, which logic asks. A plan file has its text alone.
 	About Goal `json:"-"`
 	// Because is what of the observation the reason repeats.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/applications"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
@@ -159,20 +158,4 @@ func (c *Cluster) IsUnused(d *Source) bool {
 	isChecked := n != nil && n.Host.Storage != nil
 	hasUser := len(d.Services) > 0 || slices.ContainsFunc(d.Containers, func(name string) bool { return c.containerNamed(name, d.Node) != nil })
 	return isChecked && !hasUser && d.Found && len(d.Containers) > 0
-}
-
-// MovedDatabaseWarnings returns a warning for each database that runs on another node than in the newest backup,
-// while its volume is still there. Only the next backup shows whether its data came along.
-func (c *Cluster) MovedDatabaseWarnings() (list []state.Problem) {
-	for _, d := range lists.Filter(c.Sources, func(d *Source) bool { return len(d.Databases) > 0 && d.Found && !d.Shared }) {
-		for _, old := range c.Sources {
-			isLeftBehind := old.Node != d.Node && old.Volume == d.Volume && old.Path == d.Path && len(old.Databases) == 0
-			if isLeftBehind && len(c.lastCopy(d.ID(), old.Node).Databases) > 0 {
-				list = lists.AppendNew(list, state.Problem{Code: diag.DataLeftBehind,
-					Text:   d.Databases[0].Words() + " has moved from " + old.Node + " to " + d.Node + " since the last backup, and may have started empty.",
-					Remedy: "To compare its data with the last good copy: requeen apply -backup"})
-			}
-		}
-	}
-	return list
 }

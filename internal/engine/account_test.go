@@ -60,7 +60,7 @@ func TestSwarmAccount(t *testing.T) {
 		Objects:  state.Objects{Nodes: 3, Services: 2, Networks: 1, Secrets: 1, Tasks: 5},
 		Services: []state.ServiceScale{{ID: "s2", Name: "db"}, {ID: "s1", Name: "web"}},
 
-		Applications: []state.Application{{Name: "db", Mode: "replicated"}, {Name: "web", Mode: "replicated"}},
+		Applications: []state.Application{{Name: "db", Mode: "replicated", NoPlacement: true}, {Name: "web", Mode: "replicated", NoPlacement: true}},
 		Nodes: []state.SwarmNode{
 			{ID: "n1aaaaaaaaaaaaaaaaaaaaaaa", Hostname: "m1", Role: "manager", Availability: "drain", Status: "ready",
 				Addr: "10.0.0.11", ManagerAddr: "10.0.0.11:2377", Reachability: "reachable", Leader: true,

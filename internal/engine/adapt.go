@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"path"
 	"slices"
 
@@ -19,6 +20,8 @@ type Adaptation struct {
 	Image, FormerImage string
 	Volumes            []state.ServiceVolume // the paths at which it gets a named volume
 	Stop               bool                  // it loses its tasks for good
+	Tie                *state.Home           // the node on which alone its next tasks start, "" for any
+	Restart            bool                  // its tasks are replaced
 }
 
 // AdaptService changes a service in one update. changes are what its owner would see of that.
@@ -26,6 +29,16 @@ func (c *Client) AdaptService(ctx context.Context, name string, a Adaptation) (c
 	err = c.rescale(ctx, "adapt a service", name, func(spec *swarm.ServiceSpec) error {
 		was := placedBy(spec)
 		changes = a.place(spec)
+		if a.Tie != nil {
+			if spec.TaskTemplate.Placement == nil && *a.Tie != "" { // see homeOf
+				return errors.New(name + " has no placement in its spec, and can't be given one safely")
+			}
+			stayOn(spec, *a.Tie)
+		}
+		if a.Restart {
+			spec.TaskTemplate.ForceUpdate++
+			changes = append(changes, "new tasks")
+		}
 		if a.Stop && stop(spec) {
 			changes = append(changes, "no tasks")
 		}

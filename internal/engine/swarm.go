@@ -112,24 +112,26 @@ func nodeOf(n swarm.Node) state.SwarmNode {
 	return node
 }
 
+// addServicesAndTasks takes all tasks in one listing without a filter: the number of all
+// of them is wanted besides the number of those that run on each node.
 func (c *Client) addServicesAndTasks(ctx context.Context, s *state.Swarm) error {
-	services, err := c.addServices(ctx, s)
+	services, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
 	if err != nil {
 		return err
 	}
-	tasks, err := c.addTasks(ctx, s)
-	s.Applications = swarmobjects.Applications(services, tasks)
+	tasks, err := callWith(ctx, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{})
+	DescribeServices(s, services, tasks)
 	return err
 }
 
-// addTasks takes all tasks in one listing without a filter: the number of all
-// of them is wanted besides the number of those that run on each node, and where those of
-// services with volumes are.
-func (c *Client) addTasks(ctx context.Context, s *state.Swarm) ([]swarm.Task, error) {
-	tasks, err := callWith(ctx, c, "list tasks", c.api.TaskList, swarm.TaskListOptions{})
-	if err != nil {
-		return nil, err
+// DescribeServices writes into a swarm with its nodes all that a manager's lists of services and tasks say.
+func DescribeServices(s *state.Swarm, services []swarm.Service, tasks []swarm.Task) {
+	s.Services = []state.ServiceScale{}
+	for _, o := range services {
+		seen(s, o.Version)
+		s.Services = append(s.Services, scaleOf(o))
 	}
+	sort.Slice(s.Services, func(i, j int) bool { return s.Services[i].Name < s.Services[j].Name })
 	running, on, unplaced := make(map[string]int), make(map[string][]string), make(map[string]int)
 	for _, t := range tasks {
 		if t.DesiredState == swarm.TaskStateRunning && t.Status.State == swarm.TaskStateRunning {
@@ -151,20 +153,8 @@ func (c *Client) addTasks(ctx context.Context, s *state.Swarm) ([]swarm.Task, er
 	for i := range s.Nodes {
 		s.Nodes[i].RunningTasks = running[s.Nodes[i].ID]
 	}
-	s.Objects.Tasks = len(tasks)
-	return tasks, nil
-}
-
-func (c *Client) addServices(ctx context.Context, s *state.Swarm) ([]swarm.Service, error) {
-	list, err := callWith(ctx, c, "list services", c.api.ServiceList, swarm.ServiceListOptions{})
-	s.Services = []state.ServiceScale{}
-	for _, o := range list {
-		seen(s, o.Version)
-		s.Services = append(s.Services, scaleOf(o))
-	}
-	sort.Slice(s.Services, func(i, j int) bool { return s.Services[i].Name < s.Services[j].Name })
-	s.Objects.Services = len(list)
-	return list, err
+	s.Objects.Services, s.Objects.Tasks = len(services), len(tasks)
+	s.Applications = swarmobjects.Applications(services, tasks)
 }
 
 // addNetworks counts the networks of swarm scope; the API tells no version of

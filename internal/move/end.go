@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
 	"github.com/requeen/requeen/internal/lists"
@@ -109,6 +110,9 @@ func (c *cutOver) outcome(m *state.Move, newSide *Mover) (text string, left []pl
 	}
 	if len(m.Applications) > 0 {
 		add(document.TaskOptional, fmt.Sprintf("Delete the old data on %s once you trust the move: %s.", old, words.Few(m.Sources, 8)))
+		if seen := newSide.Seen(); seen != nil && len(cluster.Differences(newSide.Config(), seen)) > 0 {
+			add(document.TaskRequired, "Make the changes of nodes that have waited for the move", "requeen apply")
+		}
 		return text, left
 	}
 	add(document.TaskRequired, fmt.Sprintf("Remove the block of %s from the configuration, and keep replaces. Where another block names %[1]s, write the new name. Then", old), "requeen apply")

@@ -55,7 +55,6 @@ func (l *look) swarm(ctx context.Context, rows []row) (*state.Swarm, *state.Prob
 	}
 	s.SeenFrom = best.host.Name
 	s.Lock = lockOf(rows, best)
-	s.Services = concerned(l.cfg, s.Services, s.Restores)
 	s.Nodes = withRivals(rows, best)
 	keepSides(rows, best, s.Nodes)
 	if s.Autolock {

@@ -3,7 +3,6 @@ package observe
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/requeen/requeen/internal/state"
@@ -46,42 +45,4 @@ func (l *look) volume(parent context.Context, r *row, name string) state.Volume 
 		return state.Volume{Name: name, Problem: &state.Problem{Text: plain(err), Remedy: "Look again once the engine answers."}}
 	}
 	return v
-}
-
-// concerned keeps the services that the configuration's data sources name, and those
-// whose scale requeen has changed or a restore of data is about: a swarm's other services
-// are nobody's business.
-func concerned(cfg *schema.Config, all []state.ServiceScale, restores []state.RestoreRecord) []state.ServiceScale {
-	if all == nil {
-		return nil
-	}
-	named := map[string]bool{}
-	for _, r := range restores {
-		for name := range r.Services {
-			named[name] = true
-		}
-	}
-	for _, b := range cfg.Backups {
-		for _, d := range b.Data {
-			for _, s := range d.Quiesce {
-				named[s] = true
-			}
-			for _, c := range []*schema.Command{d.Before, d.After} {
-				if c != nil {
-					named[c.Service] = true
-				}
-			}
-		}
-	}
-	list := []state.ServiceScale{}
-	for _, s := range all {
-		if named[s.Name] || s.Scale != "" || s.FormerScale != "" || s.Waits != "" || s.FormerAtRest || s.Home != "" {
-			list = append(list, s)
-		}
-	}
-	slices.SortFunc(list, func(a, b state.ServiceScale) int { return strings.Compare(a.Name, b.Name) })
-	if len(list) == 0 && len(named) == 0 {
-		return nil // nobody asked
-	}
-	return list
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-// TestDataIsLookedAt: of volumes and services those that backups name, and services whose
-// scale was changed, whoever names them; a swarm's others are left out.
+// TestDataIsLookedAt: of the volumes those that backups name, and every service, as the engine's client returns it.
+// The planner's tests rely on that.
 func TestDataIsLookedAt(t *testing.T) {
 	cfg := declare("m1", "w1")
 	cfg.Backups = []schema.Backup{{Name: "state", Data: []schema.Data{
@@ -28,7 +28,7 @@ func TestDataIsLookedAt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff([]state.ServiceScale{{Name: "app"}, {Name: "cut", Scale: "2"}, {Name: "db", Replicas: 3}}, s.Swarm.Services); d != "" {
+	if d := cmp.Diff([]state.ServiceScale{{Name: "other"}, {Name: "db", Replicas: 3}, {Name: "cut", Scale: "2"}, {Name: "app"}}, s.Swarm.Services); d != "" {
 		t.Error(d)
 	}
 	want := []state.Volume{{Name: "db_pgdata", Looked: state.Present, Driver: "local"}, {Name: "gone", Looked: state.Absent}}
@@ -37,26 +37,5 @@ func TestDataIsLookedAt(t *testing.T) {
 	}
 	if len(s.Host("m1").Volumes) != 0 {
 		t.Errorf("m1 was asked for %+v", s.Host("m1").Volumes)
-	}
-}
-
-// TestAServiceThatIsTiedIsLookedAt: a recovery has restored pgdata, for which a dump is made before
-// each backup, so that quiesce names nobody. Its service is tied to the node that has it, and carries
-// no label any more. Plans have to see it, to untie it.
-func TestAServiceThatIsTiedIsLookedAt(t *testing.T) {
-	cfg := declare("m1", "w1")
-	cfg.Backups = []schema.Backup{{Name: "state", Data: []schema.Data{
-		{Kind: schema.DataVolume, Name: "pgdata", Node: "w1", Volume: "db_pgdata", Before: &schema.Command{Args: []string{"dump"}}}}}}
-	w := healthyWorld(cfg)
-	tied := state.ServiceScale{Name: "db", Replicas: 1, Home: state.HomeNamed("w1"), ScaledBack: true} // as the engine's client tells it
-	for _, m := range w.machines {
-		m.engine.swarm.Services = []state.ServiceScale{{Name: "other"}, tied}
-	}
-	s, err := read(t.Context(), cfg, w.ports(), Options{Now: func() time.Time { return observedAt }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if d := cmp.Diff([]state.ServiceScale{tied}, s.Swarm.Services); d != "" {
-		t.Error(d)
 	}
 }

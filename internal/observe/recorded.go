@@ -82,12 +82,17 @@ func knownAgain(cfg *schema.Config, seen *state.Swarm) *state.Swarm {
 			values[key] = append(values[key], value)
 		}
 	}
-	for _, s := range seen.Services {
-		for _, c := range s.Constraints {
-			key, value, _ := strings.Cut(strings.Replace(c, "!=", "==", 1), "==")
-			if key, of := strings.CutPrefix(strings.TrimSpace(key), "node.labels."); of {
-				values[key] = append(values[key], strings.TrimSpace(value))
-			}
+	var constraints []string
+	for _, s := range seen.Services { // older observations have no Applications
+		constraints = append(constraints, s.Constraints...)
+	}
+	for _, a := range seen.Applications {
+		constraints = append(constraints, a.Constraints...)
+	}
+	for _, c := range constraints {
+		key, _, value := state.SplitConstraint(c)
+		if key, of := strings.CutPrefix(key, "node.labels."); of {
+			values[key] = append(values[key], value)
 		}
 	}
 	swarm, d := *seen, digests{}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -83,6 +84,10 @@ func (s *Session) applied(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	s.extensions().Listener.AfterPlan(p, began, err)
 	if p.Move != nil && (err == nil || len(s.made) > 0 && !IsInterruption(err)) { // a source that is lacking keeps no other from being copied
 		err = errors.Join(err, s.extensions().Moves.CopyAhead(ctx, p))
+	}
+	if u := lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Fails }); err == nil && u.Fails {
+		return diag.Diagnostic{Severity: diag.Error, Code: u.Code, Summary: "The steps are done, but this goal is not reached: " + u.Goal, Detail: u.Reason,
+			Remedy: "to see what to do: requeen plan"}
 	}
 	return err
 }

@@ -21,6 +21,8 @@ type Withheld struct {
 	// with Paths as text, whatever links and mounts lead to them; nil knows none.
 	Beside   func(dirs []string) map[string][]string
 	Services []string // names
+	// Tied are the services that keep their scale and start only on one node, by their names. None of them is withheld.
+	Tied map[string]state.Home
 	// Restore is what they wait for. It stands in their labels, and with the scale that
 	// each is to have in the swarm's own spec.
 	Restore state.RestoreRecord
@@ -42,6 +44,9 @@ func (w Withheld) concerned(services []*api.Service) []*api.Service {
 		names = w.Beside(slices.Compact(dirs))
 	}
 	return slices.DeleteFunc(slices.Clone(services), func(s *api.Service) bool {
+		if w.Tied[s.Spec.Annotations.Name] != "" {
+			return true
+		}
 		return !slices.Contains(w.Services, s.Spec.Annotations.Name) && !slices.ContainsFunc(mountsOf(s), func(m api.Mount) bool {
 			standsFor := func(name string) bool { return state.SourceMatches(m.Source, name) }
 			if m.Type == api.MountTypeVolume && slices.ContainsFunc(w.Volumes, standsFor) {
@@ -106,13 +111,16 @@ func device(o *api.Mount_VolumeOptions) string {
 func (n *successor) withhold(src *source, w Withheld) error {
 	record := w.Restore
 	record.Services = map[string]string{}
-	if record.Waits() == "" {
+	if record.Waits() == "" && len(w.Tied) == 0 {
 		return nil
 	}
 	return src.swarm.store.Update(func(tx store.Tx) error {
 		services, err := store.FindServices(tx, store.All)
 		if err != nil {
 			return storeError(fileRaft, "its services can't be listed", err)
+		}
+		if err := tie(tx, services, w.Tied); err != nil || record.Waits() == "" {
+			return err
 		}
 		for _, s := range w.concerned(services) {
 			name, next := s.Spec.Annotations.Name, s.Copy()
@@ -142,6 +150,22 @@ func (n *successor) withhold(src *source, w Withheld) error {
 		slices.Sort(n.jobs)
 		return recordRestore(tx, src.cluster.ID, record)
 	})
+}
+
+// tie gives services the constraint for the node with their data.
+func tie(tx store.Tx, services []*api.Service, homes map[string]state.Home) error {
+	for _, s := range services {
+		name := s.Spec.Annotations.Name
+		if homes[name] == "" || s.Spec.Task.Placement == nil {
+			continue
+		}
+		next := s.Copy()
+		next.Spec.Task.Placement.Constraints = state.WithHome(s.Spec.Task.Placement.Constraints, homes[name])
+		if err := store.UpdateService(tx, next); err != nil {
+			return storeError(fileRaft, "its service "+name+" can't be changed", err)
+		}
+	}
+	return nil
 }
 
 // recordRestore writes what is still to be restored where only requeen writes.

@@ -1,6 +1,7 @@
 package raftdir_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,4 +39,20 @@ func TestAServiceRemembersTheManagerThatJoinsAnew(t *testing.T) {
 		return
 	}
 	t.Error("there is no app")
+}
+
+func TestATiedServiceKeepsItsScaleInThePreparedState(t *testing.T) {
+	const home = "w1old00000000000000000000"
+	app := dataService("app", nil, 1, api.Mount{Type: api.MountTypeVolume, Source: "uploads", Target: "/data"})
+	app.Spec.Task.Placement = &api.Placement{Constraints: []string{"node.role==worker"}}
+	p := preparation()
+	p.UnlockKey, p.Withheld = nil, raftdir.Withheld{Tied: map[string]state.Home{"app": home}}
+	_, out := prepare(t, build(t, raftdirtest.Options{Extra: []api.StoreObject{app}}), p)
+	specs, err := raftdir.Specs(t.Context(), out, nil)
+	must(t, err)
+	fields := specs[slices.IndexFunc(specs, func(s state.Spec) bool { return s.Kind == "service" && s.Name == "app" })].Fields
+	constraints := strings.Split(fields["constraints"].Value, ", ")
+	if state.HomeIn(constraints) != home || !slices.Contains(constraints, "node.role==worker") || fields["replicas"].Value != "1" {
+		t.Errorf("app has %+v", fields)
+	}
 }

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,6 +36,12 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// MaxPerNode is the most tasks that one node gets, 0 for any number.
+	MaxPerNode uint64 `json:"max_per_node,omitempty"`
+	// Reserves reports that a task needs free memory or processors on its node.
+	Reserves bool `json:"reserves,omitempty"`
+	// NoPlacement reports that its spec has no placement. requeen can give it no constraint then.
+	NoPlacement bool `json:"no_placement,omitempty"`
 	// MayShrink is the value of its label io.requeen.may_shrink.
 	MayShrink string `json:"may_shrink,omitempty"`
 	// Finished reports that its tasks have completed, and its restart condition starts no others.
@@ -59,7 +66,12 @@ type PlannedTask struct {
 	Slot    int    `json:"slot,omitempty"`    // 0 of a global service
 	NodeID  string `json:"node_id,omitempty"` // empty while the swarm finds no node for it
 	Running bool   `json:"running,omitempty"` // as its node reported last
+	// FormerNodeID is the node that ran its slot last, of a task without a node.
+	FormerNodeID string `json:"former_node_id,omitempty"`
 }
+
+// LastNodeID returns the node of the task, or else the one that ran its slot last.
+func (t PlannedTask) LastNodeID() string { return cmp.Or(t.NodeID, t.FormerNodeID) }
 
 // The types of a DataMount.
 const (

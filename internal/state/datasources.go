@@ -14,8 +14,7 @@ const (
 	ModeGlobal     = "global"
 )
 
-// ServiceScale is a service whose scale a backup of the applications' data changes, or
-// that carries ScaleLabel.
+// ServiceScale is the scale of a service, with the marks that a run has left on it.
 type ServiceScale struct {
 	ID       string `json:"id"`
 	Name     string `json:"name"`

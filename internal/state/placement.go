@@ -5,14 +5,6 @@ import (
 	"strings"
 )
 
-// MayLeave tells whether the swarm may start a service with these placement constraints on another node than
-// one. One that is tied by what can't be judged here, as by a label of an engine, may not.
-func MayLeave(nodes []SwarmNode, constraints []string, nodeID string) bool {
-	return !slices.ContainsFunc(constraints, unjudged) && slices.ContainsFunc(nodes, func(n SwarmNode) bool {
-		return n.ID != nodeID && n.TakesTasks() && len(Unfulfilled(&n, constraints)) == 0
-	})
-}
-
 // FitsElsewhere tells whether a service with these placement constraints could ever be started on another node
 // than one, also on a node that is away now. What can't be judged here keeps it from none.
 func FitsElsewhere(nodes []SwarmNode, constraints []string, nodeID string) bool {
@@ -34,7 +26,8 @@ func (a *Application) UnmetConstraints(nodes []SwarmNode) []string {
 	return own
 }
 
-func unjudged(constraint string) bool {
+// IsUnjudged reports whether a placement constraint asks for something that requeen does not observe, such as a label of the engine.
+func IsUnjudged(constraint string) bool {
 	_, judged := fulfils(&SwarmNode{}, constraint)
 	return !judged
 }

@@ -67,8 +67,8 @@ type Swarm struct {
 	Nodes        []SwarmNode `json:"nodes"` // sorted by ID
 	Objects      Objects     `json:"objects"`
 
-	// Services are those that data sources of backups name, and those that carry
-	// ScaleLabel, sorted by Name; nil where a recorded state does not tell them.
+	// Services are the scales of all services, sorted by Name. An older observation has only those that data sources
+	// name or a run has marked, and nil for none.
 	Services []ServiceScale `json:"services,omitzero"`
 
 	// Applications are all services, sorted by Name.

@@ -49,6 +49,16 @@ func fails(reason string) func(*status.Input) {
 	}
 }
 
+// strays has the swarm start db on m2, with a new volume.
+func strays(in *status.Input) {
+	newest(in).Data[0].NodeID, in.State.Swarm.Applications[0].Tasks[0].NodeID = host(in, "w1").NodeID(), host(in, "m2").NodeID()
+	host(in, "m2").Storage.Volumes = []state.LocalVolume{{Name: "db", Driver: "local"}}
+}
+
+func isDatabase(in *status.Input) {
+	newest(in).Data[0].Databases = []state.Database{{Kind: state.SQLite, Name: "db"}}
+}
+
 func TestApplications(t *testing.T) {
 	type changes = []func(*status.Input)
 	for name, c := range map[string]struct {
@@ -71,17 +81,20 @@ func TestApplications(t *testing.T) {
 		"a node with tasks is not declared": {changes{protect, backUp, func(in *status.Input) {
 			in.Config.Nodes = slices.DeleteFunc(in.Config.Nodes, func(n schema.Node) bool { return n.Name == "w1" })
 		}}, status.Attention, diag.NodeNotChecked, "db is not backed up: w1 is in the swarm, but not in the configuration"},
-		"shrunk":            {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db has shrunk from 7.0 GiB to 700.0 MiB"},
-		"a removed stack":   {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
-		"excluded since":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
-		"images left out":   {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Images = schema.ImagesNone }}, status.Fine, "", "needs a registry for db:1"},
-		"a misspelt expect": {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "bd"}} }}, status.Fine, "", `expect "bd"`},
-		"a right expect":    {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "db"}} }}, status.Fine, "", ""},
-		"no image":          {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},
-		"no bind source":    {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
-		"no node":           {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
-		"its program fails": {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
-		"scaled to 0 since": {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
+		"shrunk":                         {changes{protect, backUp, func(in *status.Input) { newest(in).Data[0].ShrunkFrom = 7 << 30 }}, status.Attention, diag.DataShrunk, "volume.db has shrunk from 7.0 GiB to 700.0 MiB"},
+		"a removed stack":                {changes{protect, backUp, func(in *status.Input) { in.State.Swarm.Applications = nil }}, status.Fine, "", "-restore=20250309T220000Z-0a1b2c -only=missing"},
+		"excluded since":                 {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Exclude = []string{"volume.db"} }}, status.Fine, "", ""},
+		"images left out":                {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Applications.Images = schema.ImagesNone }}, status.Fine, "", "needs a registry for db:1"},
+		"a misspelt expect":              {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "bd"}} }}, status.Fine, "", `expect "bd"`},
+		"a right expect":                 {changes{protect, backUp, func(in *status.Input) { in.Config.Backups[0].Expect = []schema.Expectation{{Application: "db"}} }}, status.Fine, "", ""},
+		"no image":                       {changes{protect, backUp, fails("No such image: db:1")}, status.Attention, diag.ServiceWontRun, "the image is missing: db (db:1)"},
+		"no bind source":                 {changes{protect, backUp, fails(`invalid mount config for type "bind": bind source path does not exist: /etc/db`)}, status.Attention, diag.ServiceWontRun, "db (/etc/db)"},
+		"no node":                        {changes{protect, backUp, fails("no suitable node (scheduling constraints not satisfied on 4 nodes)")}, status.Attention, diag.ServiceWontRun, "not satisfied on 4 nodes"},
+		"it has started on another node": {changes{protect, backUp, strays}, status.Attention, diag.DataLeftBehind, "db runs on m2 without volume.db, which is on w1"},
+		"nothing ties a database":        {changes{protect, backUp, isDatabase}, status.Fine, diag.DataLeftBehind, "Nothing ties the database db to w1"},
+		"a database is tied":             {changes{protect, backUp, isDatabase, func(in *status.Input) { in.State.Swarm.Applications[0].Constraints = []string{"node.hostname==w1"} }}, status.Fine, "", ""},
+		"its program fails":              {changes{protect, backUp, fails("task: non-zero exit (1)")}, status.Fine, "", ""},
+		"scaled to 0 since":              {changes{protect, backUp, fails("No such image: db:1"), func(in *status.Input) { in.State.Swarm.Applications[0].Replicas = 0 }}, status.Fine, "", ""},
 	} {
 		r := judged(t, "fresh", func(in *status.Input) {
 			for _, change := range append(changes{shop}, c.changes...) {

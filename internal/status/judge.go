@@ -48,9 +48,7 @@ func Judge(in Input) (*Report, error) {
 	j.backups()
 	j.protection()
 	j.applications()
-	for _, w := range j.cluster.MovedDatabaseWarnings() {
-		j.find(NeedsHand, w.Code, "", w.Text, w.Remedy)
-	}
+	j.placement()
 	for _, w := range j.cluster.StartFirstWarnings() {
 		j.find(Note, w.Code, "", w.Text, w.Remedy)
 	}

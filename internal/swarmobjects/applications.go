@@ -74,7 +74,11 @@ func application(s *swarm.Service) state.Application {
 	}
 	a.StartsFirst = s.Spec.UpdateConfig != nil && s.Spec.UpdateConfig.Order == swarm.UpdateOrderStartFirst
 	if p := s.Spec.TaskTemplate.Placement; p != nil {
-		a.Constraints = slices.Clone(p.Constraints)
+		a.Constraints, a.MaxPerNode = slices.Clone(p.Constraints), p.MaxReplicas
+	}
+	a.NoPlacement = s.Spec.TaskTemplate.Placement == nil
+	if r := s.Spec.TaskTemplate.Resources; r != nil && r.Reservations != nil {
+		a.Reserves = r.Reservations.MemoryBytes > 0 || r.Reservations.NanoCPUs > 0 || len(r.Reservations.GenericResources) > 0
 	}
 	c := s.Spec.TaskTemplate.ContainerSpec
 	if c == nil {
@@ -113,7 +117,7 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 			failed = t
 		}
 		if t.DesiredState == swarm.TaskStateRunning || t.DesiredState == swarm.TaskStateReady {
-			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning})
+			list = append(list, state.PlannedTask{ID: t.ID, Slot: t.Slot, NodeID: t.NodeID, Running: t.Status.State == swarm.TaskStateRunning, FormerNodeID: formerNode(t, tasks)})
 		}
 	}
 	slices.SortFunc(list, func(a, b state.PlannedTask) int {
@@ -124,6 +128,21 @@ func plannedTasks(tasks []swarm.Task) (list []state.PlannedTask, failed *swarm.T
 		return list, nil
 	}
 	return list, failed
+}
+
+// formerNode returns the node of the newest task that had a container in the slot of one without a node, or "".
+func formerNode(of *swarm.Task, tasks []swarm.Task) string {
+	if of.NodeID != "" {
+		return ""
+	}
+	var last swarm.Task
+	for _, t := range tasks {
+		hadContainer := t.Status.ContainerStatus != nil && t.Status.ContainerStatus.ContainerID != ""
+		if t.Slot == of.Slot && hadContainer && t.CreatedAt.After(last.CreatedAt) {
+			last = t
+		}
+	}
+	return last.NodeID
 }
 
 // WorkDone counts the tasks that came to a good end by themselves, and that the service's restart

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -106,7 +107,7 @@ func TestPlansOfApplications(t *testing.T) {
 	formats["html"] = html
 	for format, text := range formats {
 		for _, s := range r.Plan.Services[170:] {
-			if !strings.Contains(text, s.Name+",") && !strings.Contains(text, s.Name+":") && !strings.Contains(text, s.Name+"**") {
+			if !regexp.MustCompile(s.Name + `(,|:|\*\*|\s+and)`).MatchString(text) {
 				t.Errorf("%s does not name the problem of %s", format, s.Name)
 			}
 		}

@@ -3,7 +3,6 @@ package view
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -12,132 +11,140 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// forecast is what a plan says of the services after a restore, as every format shows it.
-type forecast struct {
-	title    string // counts them; empty where the plan has no forecast
-	troubles []trouble
-	rows     [][]string // under forecastHead, of the services without problems
+// outcomeWords go with a count: for one, and for several.
+var outcomeWords = map[document.Outcome][2]string{
+	document.WithoutData: {"lacks its data", "lack their data"},
+	document.NoNode:      {"has no node", "have no node"},
+	document.Waits:       {"is down", "are down"},
+	document.MayNotRun:   {"may not run", "may not run"},
+	document.Unmanaged:   {"stays outside the swarm", "stay outside the swarm"},
+	document.Restored:    {"is restored", "are restored"},
+	document.Moves:       {"moves", "move"},
+	document.Stops:       {"loses tasks", "lose tasks"},
+	document.Restarts:    {"restarts", "restart"},
+	document.Starts:      {"starts", "start"},
 }
 
-// trouble is what keeps some services from running as they did.
-type trouble struct{ services, problems string }
+// effect is one outcome, as every format shows it, for all services and containers that have it.
+type effect struct {
+	applications, names, text, remedy string
+	isTrouble                         bool
+}
 
-var forecastHead = []string{"SERVICE", "NODES", "IMAGE FROM", "RESTORED DATA"}
-
-var imagePlaces = map[string]string{document.ImageFromBackup: "the backup", document.ImageOnNodes: "its nodes", document.ImageFromRegistry: "its registry"}
-
-func forecastOf(p *plan.Plan) (f forecast) {
-	var troubled []plan.ServiceForecast
-	var idle [][]string
+// forecastsOf returns the plan's forecast. That of a recovery which an older release has planned is in Services.
+func forecastsOf(p *plan.Plan) []plan.Forecast {
+	if len(p.Applications) > 0 {
+		return p.Applications
+	}
+	var troubles, others []plan.Forecast
 	for _, s := range p.Services {
-		row := []string{plain(s.Name), plain(dash(someOf(s.Nodes))), dash(imagePlaces[s.Image]), plain(dash(someOf(s.Data)))}
-		switch {
-		case len(s.Problems) > 0:
-			troubled = append(troubled, s)
-		case s.Ran:
-			f.rows = append(f.rows, row)
-		case s.Finished:
-			row[0] += " (had finished)"
-			idle = append(idle, row)
-		default:
-			row[0] += " (did not run)"
-			idle = append(idle, row)
+		if len(s.Problems) > 0 {
+			troubles = append(troubles, plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.MayNotRun, Text: "may not run: " + strings.Join(s.Problems, "; ") + "."})
+		} else if s.Ran {
+			others = append(others, plan.Forecast{Name: s.Name, Application: s.Name, Outcome: document.Starts, Text: "runs afterwards."})
 		}
 	}
-	counts := slices.Concat(countIfAny(len(troubled), "has problems", "have problems"), countIfAny(len(f.rows), "will run", "will run"),
-		countIfAny(len(idle), "did not run before", "did not run before"))
-	f.title, f.rows = strings.Join(counts, ", "), append(f.rows, idle...)
-	for _, group := range words.Alike(troubled, func(s plan.ServiceForecast) string { return strings.Join(s.Problems, "\n") }) {
-		names := lists.Map(group, func(s plan.ServiceForecast) string { return s.Name })
-		f.troubles = append(f.troubles, trouble{plain(strings.Join(names, ", ")), plain(strings.Join(group[0].Problems, "; "))})
-	}
-	return f
+	return append(troubles, others...)
 }
 
-// afterSteps says what the same apply does after the steps, "" for nothing.
-func afterSteps(p *plan.Plan) string {
-	text := firstBackups(p)
-	if p.AsOf != "" {
-		text = plain("The steps read the backups as of "+p.AsOf+".") + " " + text
+// effectsOf returns the plan's forecast, the worst first.
+func effectsOf(p *plan.Plan) (list []effect) {
+	for _, group := range words.Alike(forecastsOf(p), func(f plan.Forecast) string { return fmt.Sprint(f.Text, f.Remedy, f.Unjudged, f.Refused) }) {
+		f := group[0]
+		most := mostRows
+		if f.Outcome.IsTrouble() {
+			most = len(group)
+		}
+		e := effect{text: f.Text, remedy: f.Remedy, isTrouble: f.Outcome.IsTrouble(),
+			applications: words.Few(lists.Set(lists.Map(group, func(f plan.Forecast) string { return f.Application })), mostRows),
+			names:        words.Few(lists.Map(group, func(f plan.Forecast) string { return f.Name }), most)}
+		if len(group) > 1 {
+			e.text = "each " + e.text
+		}
+		if len(f.Unjudged) > 0 {
+			e.text += " requeen can't judge " + words.List(f.Unjudged) + "."
+		}
+		if f.Refused {
+			e.text += " So the change is refused."
+		}
+		list = append(list, e)
 	}
-	for _, l := range p.LaterSchedules {
-		text += " " + plain(l.Text)
-	}
-	if p.Move != nil {
-		text += " " + plain(p.Move.Ahead)
-	}
-	return strings.TrimSpace(text)
+	return list
 }
 
-// firstBackups says which backups follow the steps, "" for none.
-func firstBackups(p *plan.Plan) string {
-	if len(p.FirstBackups) == 0 {
-		return ""
+// forecastCounts counts the services and containers by outcome, "" where the plan has no forecast.
+func forecastCounts(p *plan.Plan) string {
+	var parts []string
+	for _, outcome := range document.Outcomes {
+		if n := lists.Count(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome == outcome && !f.Refused }); n > 0 {
+			parts = append(parts, words.Count(n, outcomeWords[outcome][0], outcomeWords[outcome][1]))
+		}
 	}
-	if p.Recovery == nil {
-		return plain("Once the data are back, the same apply backs up " + words.List(words.Quoted(p.FirstBackups)) + ".")
+	if n := lists.Count(forecastsOf(p), func(f plan.Forecast) bool { return f.Refused }); n > 0 {
+		parts = slices.Insert(parts, 0, words.Count(n, "would be without its data", "would be without their data"))
 	}
-	return plain(fmt.Sprintf("Once the services run, the same apply makes the first %s of the new cluster: %s.",
-		words.Plural(len(p.FirstBackups), "backup", "backups"), words.List(words.Quoted(p.FirstBackups))))
+	if p.Untouched > 0 {
+		parts = append(parts, words.Count(p.Untouched, "is untouched", "are untouched"))
+	}
+	return strings.Join(parts, ", ")
 }
 
-// forecast writes every service with a problem, and the first of the others.
+func hasTrouble(p *plan.Plan) bool {
+	return slices.ContainsFunc(forecastsOf(p), func(f plan.Forecast) bool { return f.Outcome.IsTrouble() })
+}
+
+// forecast writes every trouble, and the first of the other outcomes. A plan that is shown by its outcome has said those.
 func (s Screen) forecast(p *plan.Plan) {
-	f := forecastOf(p)
-	if f.title == "" {
+	counts, effects := forecastCounts(p), effectsOf(p)
+	troubles := lists.Count(effects, func(e effect) bool { return e.isTrouble })
+	if counts == "" || s.showsOutcome(p) && p.Rollback != nil && troubles == 0 {
 		return
 	}
-	s.printf("%s %s\n", s.paint(bold, "Services:"), f.title)
-	for _, t := range f.troubles {
-		s.hanging("  ", "! "+t.services+": "+t.problems)
+	shown := len(effects)
+	if s.showsOutcome(p) || s.Compact {
+		shown = troubles
+	} else if !s.Verbose && shown > troubles+mostRows+1 {
+		shown = troubles + mostRows
 	}
-	if len(f.rows) > 0 && s.Verbose && !s.Compact {
-		shown, rest := firstRows(f.rows)
-		s.fittedTable("  ", slices.Concat([][]string{slices.Clone(forecastHead)}, shown))
-		s.more("  ", rest, s.wholePlan())
+	s.labelled("", "Services:", counts+".")
+	for _, e := range effects[:shown] {
+		mark := "- "
+		if e.isTrouble {
+			mark = "! "
+		}
+		s.hanging("  ", strings.TrimSpace(mark+e.names+": "+e.text+" "+e.remedy))
 	}
-	if s.Verbose || len(f.troubles) > 0 {
-		s.printf("\n")
+	if shown < len(effects) && shown > troubles {
+		s.more("  ", fmt.Sprintf("and %d more", len(effects)-shown), s.wholePlan())
 	}
+	s.gap(p)
 }
 
-// firstRows returns the rows that a table has room for, and a clause about the others.
-func firstRows(rows [][]string) (shown [][]string, rest string) {
-	if len(rows) <= mostRows+1 {
-		return rows, ""
-	}
-	return rows[:mostRows], fmt.Sprintf("and %d more", len(rows)-mostRows)
-}
+// roomEffects is how many bytes of markdown the forecast may take.
+const roomEffects = 20000
 
-// roomTroubles is how many bytes of markdown the services with problems may take.
-const roomTroubles = 30000
-
-func (m *markdown) forecast(r Review) {
-	f := forecastOf(r.Plan)
-	if f.title == "" {
-		return
-	}
-	if !m.add("\n### Services\n\n" + f.title + ".\n") {
-		m.cut = append(m.cut, "the services")
-		return
-	}
+func (m *markdown) forecast(p *plan.Plan) {
 	var rows []entry
-	for _, t := range f.troubles {
-		rows = append(rows, entry{fmt.Sprintf("| **%s** | %s |\n", prose(t.services, roomTroubles/2), prose(t.problems, 1500)), 0})
+	for _, e := range effectsOf(p) {
+		names := prose(e.names, roomEffects/2)
+		if e.isTrouble {
+			names = "**" + names + "**"
+		}
+		rows = append(rows, entry{fmt.Sprintf("| %s | %s | %s |\n", prose(e.applications, 1000), names, prose(e.text+" "+e.remedy, 1500)), 1 - boolInt(e.isTrouble)})
 	}
-	m.table("| service | problems |\n|---|---|\n", rows, roomTroubles, "problems of services")
-	shown, rest := firstRows(f.rows)
-	m.shortTable("", forecastHead, shown, rest, r, "services without problems")
+	m.table("### Applications\n\n| application | service or container | what happens |\n|---|---|---|\n", rows, roomEffects, "outcomes for applications")
 }
 
-func (m *markup) forecast(f forecast) {
-	if f.title == "" {
+func (m *markup) forecast(counts string, effects []effect) {
+	if counts == "" {
 		return
 	}
-	m.section("services", "Services")
-	m.put("\n<p>%s.</p>", f.title)
-	troubles := lists.Map(f.troubles, func(t trouble) string { return t.services + ": " + t.problems })
-	m.warn("These won't run as they did:", troubles)
-	m.table("Services without problems ("+strconv.Itoa(len(f.rows))+")", forecastHead, f.rows)
+	m.section("services", "Applications")
+	m.put("\n<p>Services: %s.</p>", counts)
+	line := func(e effect) string { return plain(strings.TrimSpace(e.names + ": " + e.text + " " + e.remedy)) }
+	m.warn("These won't run as they should:", lists.Map(lists.Filter(effects, func(e effect) bool { return e.isTrouble }), line))
+	if others := lists.Filter(effects, func(e effect) bool { return !e.isTrouble }); len(others) > 0 {
+		m.list(lists.Map(others, line))
+	}
 	m.put("\n</section>")
 }

@@ -49,7 +49,7 @@ type pageHazard struct {
 }
 
 // pageUnmet is a goal that is not reached.
-type pageUnmet struct{ Code, Goal, Reason, Remedy string }
+type pageUnmet struct{ Code, Goal, Reason, Remedy, HCL string }
 
 // page is what markup shows. All texts are plain ones: markup escapes them.
 type page struct {
@@ -67,7 +67,8 @@ type page struct {
 	Goals                                             int // that are not reached: a row may be about several
 	Steps                                             []pageStep
 	AfterSteps                                        string
-	Forecast                                          forecast
+	Counts                                            string
+	Effects                                           []effect
 	Evidence                                          bool
 	Survivors                                         []plan.Survivor
 	Unfenced, Endings                                 []string
@@ -89,12 +90,12 @@ func (r Review) page() *page {
 		d.Hazards = append(d.Hazards, pageHazardOf(h))
 	}
 	for _, u := range unreached(p.Unmet) {
-		d.Unmet = append(d.Unmet, pageUnmet{plain(u.Code), plain(goalOf(u)), plain(u.Reason), plain(u.Remedy)})
+		d.Unmet = append(d.Unmet, pageUnmet{plain(u.Code), plain(goalOf(u)), plain(u.Reason), plain(u.Remedy), lines(u.HCL)})
 	}
 	for _, fact := range r.facts() {
 		d.Facts = append(d.Facts, [2]string{plain(fact[0]), plain(fact[1])})
 	}
-	d.Goals, d.AfterSteps, d.Forecast = len(p.Unmet), afterSteps(p), forecastOf(p)
+	d.Goals, d.AfterSteps, d.Counts, d.Effects = len(p.Unmet), afterSteps(p), forecastCounts(p), effectsOf(p)
 	d.evidence(p.Recovery)
 	d.Overview = overview(p)
 	d.steps(p)
@@ -222,7 +223,7 @@ func (d *page) parts() {
 	}
 	add(true, "apply", "How to apply it")
 	add(len(d.Steps) > 0, "list", fmt.Sprintf("Steps (%d)", len(d.Steps)))
-	add(d.Forecast.title != "", "services", "Services")
+	add(d.Counts != "", "services", "Applications")
 	add(len(d.Hazards) > 0, "hazards", fmt.Sprintf("Hazards (%d)", len(d.Hazards)))
 	add(len(d.Unmet) > 0, "unmet", fmt.Sprintf("Not reached (%d)", d.Goals))
 	add(len(d.Overview) > 0, "cluster", "The cluster")

@@ -109,6 +109,10 @@ type PlanSummaryLine struct {
 	PlanDigest string    `json:"plan_digest"` // by which the plan is approved
 	PlannedAt  time.Time `json:"planned_at"`
 	Expires    time.Time `json:"expires,omitzero"` // until when a plan that destroys may be begun; absent where it destroys nothing
+	// Applications are the services and containers that the plan changes, the worst outcome first.
+	Applications []plan.Forecast `json:"applications,omitempty"`
+	// Untouched counts the other services, in a plan that changes nodes.
+	Untouched int `json:"untouched,omitempty"`
 	// Unprotected is what applications use and no backup block takes.
 	Unprotected []plan.UnprotectedSource `json:"unprotected,omitempty"`
 	// NotChecked are the nodes of which it is not known what applications keep there.
@@ -164,7 +168,7 @@ func PlanLines(p *plan.Plan, digest string, given ...any) []any {
 		lines = append(lines, UnmetLine{of(LineUnmet), u})
 	}
 	return append(lines, PlanSummaryLine{of(LinePlanSummary), len(p.Steps), len(p.Unmet), len(p.Hazards), p.Summary, digest, p.PlannedAt.UTC(), p.BegunUntil().UTC(),
-		p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection})
+		p.Applications, p.Untouched, p.Unprotected, p.NotChecked, p.Services, p.FirstBackups, p.LaterSchedules, p.Move, p.Protection})
 }
 
 // DiagnosticLines are what ended a command as lines.

@@ -31,6 +31,8 @@ func (r Review) Markdown() string {
 	foot := r.markdownApproval()
 	m.left -= len(foot) + roomLeftOut
 	m.add(r.markdownHead())
+	m.forecast(p)
+	m.add(r.markdownCondition())
 	m.otherProtection(p)
 	m.steps(p)
 	if text := afterSteps(p); text != "" {
@@ -38,7 +40,6 @@ func (r Review) Markdown() string {
 	}
 	m.hazards(r)
 	m.unmet(p)
-	m.forecast(r)
 	m.foundSources(r)
 	m.picture(p)
 	details := m.left
@@ -98,7 +99,13 @@ func (r Review) markdownHead() string {
 	if list := deleted(p); len(list) > 0 {
 		fmt.Fprintf(&b, "> [!WARNING]\n> %s\n\n", prose(strings.Join(list, " "), 1000))
 	}
-	fmt.Fprintf(&b, "**Condition:** %s. %s\n", prose(string(p.Condition.Name), 200), prose(words.Sentence(p.Condition.Reason), 2500))
+	return strings.TrimSuffix(b.String(), "\n")
+}
+
+func (r Review) markdownCondition() string {
+	p := r.Plan
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n**Condition:** %s. %s\n", prose(string(p.Condition.Name), 200), prose(words.Sentence(p.Condition.Reason), 2500))
 	if !p.UndecidedUntil.IsZero() {
 		fmt.Fprintf(&b, "\n**Undecided:** requeen can't tell before %s if the quorum is lost.\n", stamp(p.UndecidedUntil))
 	}
@@ -137,18 +144,22 @@ func (r Review) markdownApproval() string {
 		fmt.Fprintf(&b, "Nothing to apply. The plan's digest is %s.\n", code(r.Digest))
 		return b.String()
 	}
-	command := clip(r.Command(), 600)
-	fence := "```"
-	for strings.Contains(command, fence) {
-		fence += "`"
-	}
-	fmt.Fprintf(&b, "This command approves and runs exactly this plan:\n\n%ssh\n%s\n%s\n\n", fence, command, fence)
+	fmt.Fprintf(&b, "This command approves and runs exactly this plan:\n\n%s\n", fenced("sh", clip(r.Command(), 600)))
 	b.WriteString("If the swarm has changed since, requeen refuses it. Then plan and review again.")
 	if e := r.expires(); e != "" {
 		b.WriteString(" " + e)
 	}
 	b.WriteString("\n")
 	return b.String()
+}
+
+// fenced returns a text as a block of code, which it can't end.
+func fenced(language, text string) string {
+	fence := "```"
+	for strings.Contains(text, fence) {
+		fence += "`"
+	}
+	return fence + language + "\n" + text + "\n" + fence + "\n"
 }
 
 // expires says until when a plan may be begun, where that is bounded.

@@ -120,4 +120,9 @@ func (m *markdown) unmet(p *plan.Plan) {
 	if len(rows) > 0 {
 		m.table("### Not reached by this plan\n\n| code | goal | why | what to do |\n|---|---|---|---|\n", rows, roomUnmet, "goals that are not reached")
 	}
+	for _, u := range p.Unmet {
+		if u.HCL != "" && (len(u.HCL) > roomUnmet || !m.add("\n"+fenced("hcl", lines(u.HCL)))) {
+			m.cut = append(m.cut, "the node blocks to write")
+		}
+	}
 }

@@ -54,9 +54,9 @@ func (r Review) HTML(w io.Writer) error {
 	d, m := r.page(), &markup{}
 	m.head(d)
 	m.put("\n<main id=\"main\">")
+	m.forecast(d.Counts, d.Effects)
 	m.apply(d)
 	m.stepList(d)
-	m.forecast(d.Forecast)
 	m.hazards(d.Hazards)
 	m.unmet(d.Unmet)
 	m.cluster(d)
@@ -194,7 +194,11 @@ func (m *markup) unmet(list []pageUnmet) {
 	for _, u := range list {
 		m.put("\n<tr><th scope=\"row\">%s</th><td data-head=\"Goal\">%s</td><td data-head=\"Why\">%s</td><td data-head=\"What to do\">%s</td></tr>", u.Code, u.Goal, u.Reason, u.Remedy)
 	}
-	m.put("\n</tbody>\n</table>\n</section>")
+	m.put("\n</tbody>\n</table>")
+	for _, u := range list {
+		m.some("\n<pre><code>%s</code></pre>", u.HCL)
+	}
+	m.put("\n</section>")
 }
 
 func (m *markup) stepList(d *page) {

@@ -24,6 +24,7 @@ func (s Screen) Plan(p *plan.Plan, digest string) {
 	if isOutcome {
 		s.outcome(p)
 	}
+	s.forecast(p)
 	if !isOutcome || p.Rollback != nil && p.Condition.Name != plan.Healthy {
 		s.labelled("", "Condition:", s.withoutSoleQuorum(fmt.Sprintf("%s. %s", p.Condition.Name, p.Condition.Reason)))
 	}
@@ -76,7 +77,6 @@ var soleQuorum = regexp.MustCompile(`; (then )?1 of 1 manager( is reachable)?, q
 func (s Screen) verbosePlan(p *plan.Plan) {
 	s.noSteps(p)
 	s.steps(p)
-	s.forecast(p)
 	s.hazards(p)
 	s.unmet(p)
 	if len(p.Steps)+len(p.Unmet) > longPlan {
@@ -294,5 +294,11 @@ func (s Screen) goals(list []plan.Unmet) {
 		}
 		s.paragraph("      ", u.Reason)
 		s.labelled("      ", "What to do:", u.Remedy)
+		if u.HCL != "" {
+			s.printf("\n")
+			for line := range strings.Lines(u.HCL + "\n") {
+				s.printf("%s\n", strings.TrimRight("      "+line, " \n"))
+			}
+		}
 	}
 }

@@ -54,7 +54,6 @@ func (s Screen) shortPlan(p *plan.Plan) {
 	if !s.showsOutcome(p) {
 		s.Steps(p)
 	}
-	s.forecast(p)
 	// A suspect copy is a choice too, but an unattended recovery does not wait for it.
 	isChoice := func(h plan.Hazard) bool { return approvalNeeded(p, h) || h.Code == diag.DataShrunk }
 	// Standing advice belongs to init and status.

@@ -48,6 +48,17 @@ func Typed(dir, command string) string {
 
 // verdict is what the plan comes to, in one line.
 func (r Review) verdict() string {
+	counts := forecastCounts(r.Plan)
+	switch {
+	case counts == "":
+		return r.stepsVerdict()
+	case r.Plan.LessensProtection():
+		return r.stepsVerdict() + " Services: " + counts + "."
+	}
+	return "Services: " + counts + ". " + r.stepsVerdict()
+}
+
+func (r Review) stepsVerdict() string {
 	p := r.Plan
 	if len(p.Steps) == 0 {
 		if len(p.Unmet) > 0 {
@@ -56,6 +67,9 @@ func (r Review) verdict() string {
 		return nothingToDo(p)
 	}
 	parts := riskCounts(p.Steps)
+	if isAllSafe := !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Risk != plan.Safe }); isAllSafe && hasTrouble(p) {
+		parts = []string{"they stop nothing, but not all services run as they should"}
+	}
 	text := words.Count(len(p.Steps), "step", "steps") + ": " + strings.Join(parts, ", ") + "."
 	if p.LessensProtection() {
 		text = lessProtectionVerdict(p)

@@ -23,7 +23,7 @@ var activities = map[plan.Kind]string{
 	plan.RotateJoinTokens: "replacing the join tokens", plan.RotateUnlockKey: "replacing the unlock key",
 	plan.Join: "adding @ to the swarm", plan.Leave: "taking @ out of the swarm", plan.RemoveNode: "removing the old entry of @",
 	plan.Promote: "making @ a manager", plan.Demote: "making @ a worker", plan.UpdateNode: "setting the labels and availability of @",
-	plan.UpdateSwarm: "changing the swarm's settings", plan.Rebalance: "spreading services over the nodes",
+	plan.UpdateSwarm: "changing the swarm's settings", plan.Rebalance: "spreading services over the nodes", plan.TieService: "changing the constraints of @",
 	plan.Quiesce: "stopping @", plan.ArchiveData: "reading the data of @", plan.Resume: "starting @",
 	plan.RestoreVolume: "restoring @", plan.LoadImage: "loading images", plan.RestoreFiles: "putting files back on @",
 	plan.Adapt: "adapting services to their nodes and images", plan.MakeMounts: "making the mounts on @",
@@ -45,6 +45,8 @@ func activityOf(step plan.Step, node string, only []string) string {
 		subjects = []string{sourceID(step)}
 	case step.Adapt != nil && len(step.Adapt.Connections) > 0:
 		return "connecting to networks"
+	case step.Tie != nil:
+		subjects = []string{step.Tie.Service}
 	case step.Objects != nil:
 		subjects = []string{step.Objects.Kind + "s"}
 	case scales && step.RestoresData():

@@ -29,9 +29,14 @@ type Plan struct {
 	Targets []string `json:"targets,omitempty"`
 	// Asked are the flags that asked for single objects of a backup, such as -only=stack.shop. Whoever
 	// types the same again goes on with a run that was cut.
-	Asked []string        `json:"asked,omitempty"`
-	Steps []Step          `json:"steps"`
-	Unmet []cluster.Unmet `json:"unmet"`
+	Asked []string `json:"asked,omitempty"`
+	// Applications are the services and containers that the plan changes, the worst outcome first. A plan that changes
+	// nodes also lists those that were in trouble before.
+	Applications []Forecast `json:"applications,omitempty"`
+	// Untouched counts the other services, in a plan that changes nodes.
+	Untouched int             `json:"untouched,omitempty"`
+	Steps     []Step          `json:"steps"`
+	Unmet     []cluster.Unmet `json:"unmet"`
 	// Away are declared nodes that can't be looked at or take no part in the swarm, sorted,
 	// of a plan that has nothing to do: it does not say that all is there.
 	Away    []string `json:"away,omitempty"`
@@ -170,6 +175,8 @@ type Step struct {
 	Objects *ObjectsBack `json:"objects,omitempty"`
 	// Service is the name of the service that a rebalance step updates.
 	Service string `json:"service,omitempty"`
+	// Tie says of a tie step which service it ties to which node.
+	Tie *Tie `json:"tie,omitempty"`
 	// Command is what a check step runs, as it was reviewed with the plan.
 	Command string `json:"command,omitempty"`
 	// Live tells of an archive step, and of the verify step after it, that the engine runs on

@@ -19,7 +19,10 @@ type Fingerprint struct {
 	Hosts            []HostPrint    `json:"hosts"`    // of the hosts that steps touch, sorted by Name
 	// Entries are those of the swarm's list that steps on the shape change, sorted by
 	// NodeID.
-	Entries       []EntryPrint  `json:"entries,omitempty"`
+	Entries []EntryPrint `json:"entries,omitempty"`
+	// Placed are the tasks with mounts on those entries or on no node, as SERVICE@NODE-ID, sorted. It is absent in a plan
+	// that changes no node.
+	Placed        []string      `json:"placed,omitzero"`
 	NewestBackups []BackupPrint `json:"newest_backups"`
 	// Managers that a recovery starts from, and those that it fences.
 	Survivors []SurvivorPrint `json:"survivors,omitempty"`
@@ -83,4 +86,21 @@ type SurvivorPrint struct {
 	Name  string `json:"name"`
 	Term  uint64 `json:"term"`
 	Index uint64 `json:"index"`
+}
+
+// PlacedIn returns Placed as it is in a swarm.
+func (f *Fingerprint) PlacedIn(swarm *state.Swarm) []string {
+	placed, isChanged := []string{}, map[string]bool{"": true}
+	for _, e := range f.Entries {
+		isChanged[e.NodeID] = true
+	}
+	for _, a := range swarm.Applications {
+		for _, t := range a.Tasks {
+			if len(a.Mounts) > 0 && a.Mode == state.ModeReplicated && isChanged[t.NodeID] {
+				placed = append(placed, a.Name+"@"+t.NodeID)
+			}
+		}
+	}
+	slices.Sort(placed)
+	return slices.Compact(placed)
 }

@@ -44,6 +44,7 @@ const (
 	Leave       Kind = "leave"        // a worker's engine leaves the swarm, and its entry is down
 	UpdateSwarm Kind = "update-swarm" // the swarm's spec gets the declared settings
 	Rebalance   Kind = "rebalance"    // a service is updated with force, and converges
+	TieService  Kind = "tie"          // a service gets a placement constraint for the node with its data, or loses it
 
 	// Of the applications' data. Step.Data says which.
 	Quiesce     Kind = "quiesce"      // commands are run, and services scaled to 0 and seen without a task
@@ -177,6 +178,7 @@ var kinds = map[Kind]kindRow{
 	Demote:      {word: "demote", purposes: forShape, quorum: true},
 	Leave:       {word: "take out", purposes: forShape, throughSwarm: true},
 	UpdateSwarm: {word: "update the swarm's settings by", purposes: forShape, throughSwarm: true, unseen: true},
+	TieService:  {word: "tie", purposes: forShape, throughSwarm: true, unseen: true},
 	Rebalance:   {word: "spread", purposes: forShape, throughSwarm: true, unseen: true},
 
 	Quiesce:           {onData: true, word: "quiesce", commands: "run its commands before", purposes: forAnyData, writes: true, throughSwarm: true, unseen: true, unreviewed: true},
@@ -189,7 +191,7 @@ var kinds = map[Kind]kindRow{
 	MakeMounts:        {word: "make mounts on", purposes: []Purpose{ForData}, unseen: true},
 	StopContainers:    {word: "stop containers on", purposes: []Purpose{ForData}, unseen: true},
 	RestoreContainers: {word: "restore containers on", purposes: []Purpose{ForData}, unseen: true},
-	AwaitServices:     {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects}, throughSwarm: true, unseen: true, judges: true},
+	AwaitServices:     {word: "await services by", purposes: []Purpose{ForRecovery, ForData, ForObjects, ForShape}, throughSwarm: true, unseen: true, judges: true},
 
 	CreateObjects: {word: "create by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
 	UpdateService: {word: "update a service by", purposes: []Purpose{ForObjects}, throughSwarm: true, unseen: true},
@@ -266,6 +268,11 @@ func (s Step) RestoresSource() bool { return s.Kind == RestoreVolume || s.Kind =
 // Shapes reports whether the step is for the cluster's shape: it changes it, or has what
 // is declared up again.
 func (s Step) Shapes() bool { return s.Purpose() == ForShape }
+
+// ChangesPlacement reports whether the step changes on which nodes services may run.
+func (s Step) ChangesPlacement() bool {
+	return s.Shapes() && !s.BringsBack() && s.Kind != UpdateSwarm && !s.Kind.Judges()
+}
 
 // Schedules reports whether the step is for a schedule on a host. It changes nothing of
 // the swarm.

@@ -30,6 +30,8 @@ type Recovery struct {
 	Rung Rung   `json:"rung"`
 	// Node is the manager out of which the cluster is made, in the configuration.
 	Node string `json:"node,omitempty"`
+	// Ties are written into the new cluster's state, so that it starts no service away from its data.
+	Ties []Tie `json:"ties,omitempty"`
 	// Address is what it advertises, with its port.
 	Address      string `json:"address,omitempty"`
 	ListenAddr   string `json:"listen_addr,omitempty"`

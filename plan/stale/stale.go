@@ -36,6 +36,7 @@ const (
 	EntryBack      ChangeKind = "entry-back"      // a node is seen again that a step removes as lost
 	BackupNeeded   ChangeKind = "backup-needed"   // a backup that a step removes is the newest verified one now, or there is none
 	HostBack       ChangeKind = "host-back"       // a host can be reached again whose node a step removes as dead
+	ServicesMoved  ChangeKind = "services-moved"  // a service with mounts is not where the plan's forecast has it
 	ServicesBack   ChangeKind = "services-back"   // services run again that a restore of data keeps from it
 	// ConfigurationChanged: a command of the plan failed, and the configuration is
 	// another one since.

@@ -21,6 +21,8 @@ const (
 	// refuse its tasks, until no more waiting helps.
 	unplacedTime = 30 * time.Second
 	refusals     = 4
+	// stuckTime is how long all tasks of a service may stay pending while a node fits.
+	stuckTime = 5 * time.Second
 	// A program has failed once it has ended crashLimit times, over at least crashTime.
 	crashLimit = 4
 	crashTime  = 30 * time.Second
@@ -39,12 +41,14 @@ type Watch struct {
 	Reason   string // why it does not run
 	Failure  string // the engine's latest error, "" for none
 
-	running    map[string]time.Time // since when, by the ID of a task
-	refused    []string             // the IDs of tasks that their nodes refused
-	ended      []string             // the IDs of tasks that have ended
-	crashes    []time.Time          // when an end was observed
-	unplaced   time.Time            // since when the swarm finds no node
-	fitsNoNode bool                 // no node of the swarm fulfils its constraints
+	running      map[string]time.Time // since when, by the ID of a task
+	refused      []string             // the IDs of tasks that their nodes refused
+	ended        []string             // the IDs of tasks that have ended
+	crashes      []time.Time          // when an end was observed
+	unplaced     time.Time            // since when the swarm finds no node
+	fitsNoNode   bool                 // no node of the swarm fulfils its constraints
+	stuck        time.Time            // since when no task has a node, although one fits
+	wasRestarted bool
 }
 
 // ObserveService adds an observation in which the swarm has answered.
@@ -80,6 +84,15 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 	case w.unplaced.IsZero():
 		w.unplaced = now
 	}
+	isPending := len(a.Tasks) > 0 && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID != "" })
+	fits := func(n state.SwarmNode) bool {
+		return n.Ready() && n.TakesTasks() && len(state.Unfulfilled(&n, a.Constraints)) == 0
+	}
+	if !isPending || !slices.ContainsFunc(st.Swarm.Nodes, fits) {
+		w.stuck = time.Time{}
+	} else if w.stuck.IsZero() {
+		w.stuck = now
+	}
 	if a.IsRefused() {
 		w.refused = lists.AppendNew(w.refused, a.FailedTask)
 	}
@@ -91,6 +104,15 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 	case w.Reason == "":
 		w.Reason = noFailure(a, isAtRest)
 	}
+}
+
+// NeedsRestart reports, once, that the service's tasks have been pending for long although a node fits.
+func (w *Watch) NeedsRestart(now time.Time) bool {
+	if w.wasRestarted || w.stuck.IsZero() || now.Sub(w.stuck) < stuckTime {
+		return false
+	}
+	w.wasRestarted, w.unplaced = true, time.Time{}
+	return true
 }
 
 // ObserveContainer adds an observation of a container.

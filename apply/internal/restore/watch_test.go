@@ -73,3 +73,23 @@ func TestAProgramThatEndsAfterTwoSecondsDoesNotRun(t *testing.T) {
 		}
 	}
 }
+
+func TestAPendingTaskIsReplacedOnceIfANodeFits(t *testing.T) {
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for availability, want := range map[string]int{"active": 1, "drain": 0} {
+		st := &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{ID: "w1", Status: "ready", Availability: availability}},
+			Applications: []state.Application{{Name: "db", Mode: state.ModeReplicated, Replicas: 1, Tasks: []state.PlannedTask{{ID: "t1", Slot: 1}}}}}}
+		w, restarts := &Watch{Name: "db"}, 0
+		for waited := time.Duration(0); waited < time.Minute; waited += time.Second {
+			if w.ObserveService(st, began.Add(waited)); w.NeedsRestart(began.Add(waited)) {
+				restarts++
+				if waited < stuckTime {
+					t.Errorf("the scheduler has had only %s", waited)
+				}
+			}
+		}
+		if restarts != want {
+			t.Errorf("with a node that is %s, the task is replaced %d times", availability, restarts)
+		}
+	}
+}

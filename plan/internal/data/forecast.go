@@ -3,50 +3,166 @@ package data
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
 )
 
-// Forecast says for each service of a recovery whether it will be able to run.
-func (p *Planner) Forecast(r Restore) {
-	type problem struct{ text, service string }
-	var problems []problem
+// Forecast writes into the plan what a recovery does to each service and container. It returns the services to wait
+// for, and sentences on those that stay down or lack data because a manager is lost. r.From may be nil.
+func (p *Planner) Forecast(r Restore) (awaited, lacks []string) {
+	world := p.recovered(r)
+	if p.plan.Recovery.Rung == document.RungForce {
+		p.plan.Recovery.Ties = ties(r, world.Results())
+		world = p.recovered(r)
+	}
+	results, list := world.Results(), world.Containers()
+	problems := map[string][]string{}
 	for i := range r.To.Services {
 		a := &r.To.Services[i]
-		f := document.ServiceForecast{Name: a.Name, Ran: r.ran(a), Finished: a.StaysFinished()}
-		takers := r.To.Takers(a)
-		if len(takers) == 0 {
-			f.Problems = append(f.Problems, noNode(r.To.constraints(a)))
-		}
-		takers = p.forecastData(&f, a, r, takers)
-		p.forecastImage(&f, a, r, takers)
-		for _, n := range takers {
-			if n.Declared != nil {
-				f.Nodes = append(f.Nodes, n.Declared.Declared.Name)
-			}
-		}
-		if f.Finished {
-			f.Problems = nil
-		}
+		result := lists.Find(results, func(o forecast.Result) bool { return o.Name == a.Name })
+		f := p.serviceForecast(r, a, result)
 		p.plan.Services = append(p.plan.Services, f)
-		for _, text := range f.Problems {
-			if f.Ran {
-				problems = append(problems, problem{text, a.Name})
+		isOfLostManager := p.plan.Recovery.Rung == document.RungForce && slices.ContainsFunc(result.Homes, r.isLostManager)
+		switch {
+		case isOfLostManager && result.Outcome.IsTrouble():
+			result.Remedy = successorWords(world, result)
+			lacks = append(lacks, strings.TrimSpace(a.Name+" "+result.Text+" "+result.Remedy))
+		case f.Ran:
+			for _, text := range f.Problems {
+				problems[text] = append(problems[text], a.Name)
 			}
 		}
+		if isHeld := result.Outcome == document.Waits && (isOfLostManager || !result.Homes[0].IsLost()); f.Ran && !isHeld {
+			awaited = append(awaited, a.Name)
+		}
+		if !result.Outcome.IsTrouble() && len(f.Problems) > 0 && f.Ran {
+			result.Name, result.Application = a.Name, cmp.Or(a.Stack, a.Name)
+			result.Outcome, result.Text = document.MayNotRun, "may not run: "+strings.Join(f.Problems, "; ")+"."
+		}
+		if result.Outcome != "" && (f.Ran || result.Outcome.IsTrouble()) {
+			list = append(list, result.Forecast)
+		}
 	}
-	for _, group := range words.Alike(problems, func(o problem) string { return o.text }) {
-		names := lists.Map(group, func(o problem) string { return o.service })
-		p.hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), group[0].text)
+	for _, text := range slices.Sorted(maps.Keys(problems)) {
+		names := problems[text]
+		p.hazard(diag.ServiceWontRun, 0, "", "%s %s may not run: %s", words.Plural(len(names), "Service", "Services"), words.Few(names, 8), text)
 	}
+	p.plan.Applications = forecast.Sorted(list)
+	return awaited, lacks
+}
+
+// recovered returns the swarm at the end of the recovery.
+func (p *Planner) recovered(r Restore) *forecast.World {
+	swarm := forecast.Recovery{Services: r.To.Services, Constraints: r.To.constraints, Steps: p.plan.Steps, Ties: p.plan.Recovery.Ties,
+		Formers:  lists.Map(r.To.Formers, func(f cluster.Former) state.BackupNode { return f.BackupNode }),
+		IsSpared: func(m state.DataMount) bool { return p.isSpared(r, m) }}
+	for _, n := range r.To.Nodes {
+		if n.Declared != nil || !r.wasManager(n.ID) {
+			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: n.SwarmNode, Declared: n.Declared, HasUnknownLabels: !n.LabelsKnown})
+		} else {
+			swarm.Formers = append(swarm.Formers, state.BackupNode{NodeID: n.ID, Hostname: n.Hostname})
+		}
+	}
+	for _, n := range p.cluster.Nodes {
+		if availability := n.Declared.Availability; availability != "" && availability != schema.AvailabilityActive && n.NodeID() != "" {
+			entry := state.SwarmNode{ID: n.NodeID(), Hostname: n.Host.Hostname, Role: n.Declared.Role, Availability: availability, Labels: n.Declared.Labels}
+			swarm.Nodes = append(swarm.Nodes, forecast.Node{SwarmNode: entry, Declared: n, HasUnknownLabels: n.Declared.Labels == nil})
+		}
+	}
+	return forecast.Recovered(p.cluster, swarm)
+}
+
+// wasManager reports whether the log of the manager that makes the new cluster lists a node as a manager.
+func (r Restore) wasManager(nodeID string) bool {
+	log := r.Through.Host.SwarmDir.Raft
+	return log != nil && slices.Contains(log.ManagerNodes, nodeID)
+}
+
+func (r Restore) isLostManager(n *forecast.Node) bool { return n.IsLost() && r.wasManager(n.ID) }
+
+// ties returns the services that a new cluster of a survivor could start away from their data, each with the node
+// that has them. A restore ties its own services.
+func ties(r Restore, results []forecast.Result) (list []document.Tie) {
+	for _, o := range results {
+		isParted := o.Outcome == document.WithoutData && o.Service.Mode == state.ModeReplicated && !o.Service.NoPlacement
+		switch {
+		case !isParted || o.IsRestored() || slices.Contains(r.stoppedServices(), o.Name):
+		case o.Keeper != nil:
+			list = append(list, document.Tie{Service: o.Name, Home: o.Keeper.Home()})
+		case len(o.Homes) == 1 && !o.IsGivenUp():
+			list = append(list, document.Tie{Service: o.Name, Home: o.Homes[0].Home()})
+		}
+	}
+	return list
+}
+
+// successorWords says how a service gets the data of a lost manager.
+func successorWords(world *forecast.World, r forecast.Result) string {
+	switch home := r.Homes[0]; {
+	case world.Successor(home) == nil:
+		return fmt.Sprintf("If %s is gone for good, remove its block, write replaces = [%[1]q] into that of its successor, and then: requeen apply", home.Name)
+	case r.Backup != "":
+		return fmt.Sprintf("To restore the data: requeen plan -restore=%s%s", r.Backup, Flags("only", r.Copies))
+	}
+	return ""
+}
+
+// serviceForecast returns a result in the form that plans of recoveries have always had, with the service's image.
+func (p *Planner) serviceForecast(r Restore, a *state.Application, result forecast.Result) document.ServiceForecast {
+	f := document.ServiceForecast{Name: a.Name, Ran: r.ran(a), Finished: a.StaysFinished()}
+	takers := lists.Filter(r.To.Takers(a), func(n TargetNode) bool {
+		return result.Service == nil || n.Declared == nil || slices.Contains(result.After, n.Declared.Declared.Name)
+	})
+	for _, n := range takers {
+		if n.Declared != nil {
+			f.Nodes = append(f.Nodes, n.Declared.Declared.Name)
+		}
+	}
+	for _, d := range r.List {
+		isFed := d.IsDump() && d.Place.Dump.Service == a.Name
+		if isFed || WorkedWith(a, &d.Place, d.Held) || Uses(a, &d.Place) && (len(a.Tasks) == 0 || d.Held.NodeID == "") {
+			f.Data = append(f.Data, d.Held.ID())
+		}
+	}
+	if result.Outcome.IsTrouble() {
+		f.Problems = append(f.Problems, "it "+words.Clause(result.Text))
+	}
+	for _, m := range a.Mounts {
+		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return d.Place.Path != "" && state.Within(m.Source, d.Place.Path) })
+		isNeeded := m.Type == state.MountBind && m.ReadOnly && applications.IsData(m.Source, "")
+		if isNeeded && areAllNew(takers) && !isRestored && !p.isSpared(r, m) {
+			f.Problems = append(f.Problems, m.Source+" is not restored, and has to be there on its host")
+		}
+	}
+	if r.From != nil {
+		p.forecastImage(&f, a, r, takers)
+	}
+	if f.Finished {
+		f.Problems = nil
+	}
+	return f
+}
+
+// isSpared reports whether a mount needs no restore: a new host has it, it is made empty, or the backup has left it out.
+func (p *Planner) isSpared(r Restore, m state.DataMount) bool {
+	isRestored := slices.ContainsFunc(r.List, func(d Restored) bool { return Uses(&state.Application{Mounts: []state.DataMount{m}}, &d.Place) })
+	if r.From == nil || isRestored {
+		return false
+	}
+	isThere := slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Fresh() && hasSource(n.Host.Storage, m) })
+	isDismissed := m.Directory() == "" && p.isDismissed(r.From.Backup, m.Source)
+	return p.isMadeEmpty(r, m.Directory()) || p.plan.Recovery.Rung == document.RungRestore && (isThere || isDismissed)
 }
 
 // ran reports whether a service worked at the backup's time, or only waited for something that the restore brings.
@@ -60,67 +176,9 @@ func isWithheld(a *state.Application) bool {
 	return !a.IsJob() && state.HomeIn(a.Constraints) != ""
 }
 
-func noNode(constraints []string) string {
-	if len(constraints) == 0 {
-		return "no node takes tasks"
-	}
-	return "no node that takes tasks fulfils " + words.List(constraints)
-}
-
-// forecastData notes the data that a service gets and lacks, and returns the nodes that it starts on then.
-func (p *Planner) forecastData(f *document.ServiceForecast, a *state.Application, r Restore, takers []TargetNode) []TargetNode {
-	var homes []*cluster.Node
-	isFed := false
-	for _, d := range r.List {
-		if d.IsDump() && d.Place.Dump.Service == a.Name {
-			f.Data, isFed = append(f.Data, d.Held.ID()), true
-		}
-		if !WorkedWith(a, &d.Place, d.Held) && (len(a.Tasks) > 0 && d.Held.NodeID != "" || !Uses(a, &d.Place)) {
-			continue
-		}
-		f.Data = append(f.Data, d.Held.ID())
-		switch {
-		case d.Held.Shared || slices.Contains(homes, d.Node):
-		case slices.ContainsFunc(takers, func(n TargetNode) bool { return n.Declared == d.Node }):
-			homes = append(homes, d.Node)
-		case len(takers) > 0:
-			f.Problems = append(f.Problems, fmt.Sprintf("%s goes to %s, where it can't start", d.Held.ID(), d.Place.Node))
-		}
-	}
-	if len(homes) > 1 && a.Mode == state.ModeReplicated {
-		f.Problems = append(f.Problems, fmt.Sprintf("its tasks have their data on %s, and the swarm chooses where each one starts", cluster.Names(homes)))
-	}
-	if len(homes) == 1 && a.Mode == state.ModeReplicated {
-		takers = slices.DeleteFunc(takers, func(n TargetNode) bool { return n.Declared != homes[0] })
-	}
-	if areAllNew(takers) && !isFed {
-		f.Problems = append(f.Problems, p.unrestored(a, r, takers)...)
-	}
-	return takers
-}
-
 // areAllNew reports whether there are nodes, and all are hosts that have nothing of a swarm.
 func areAllNew(nodes []TargetNode) bool {
 	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n TargetNode) bool { return n.Declared == nil || !n.Declared.Fresh() })
-}
-
-// unrestored says which mounts of a service nothing fills on new hosts.
-func (p *Planner) unrestored(a *state.Application, r Restore, takers []TargetNode) (problems []string) {
-	for _, m := range a.Mounts {
-		one := &state.Application{Mounts: []state.DataMount{m}}
-		isRestored := slices.ContainsFunc(r.List, func(d Restored) bool {
-			return Uses(one, &d.Place) && (m.Type == state.MountVolume || !state.Within(d.Place.Path, m.Source) || d.Place.Path == m.Source)
-		})
-		isThere := slices.ContainsFunc(takers, func(n TargetNode) bool { return hasSource(n.Declared.Host.Storage, m) })
-		switch {
-		case isRestored || isThere || p.isMadeEmpty(r, m.Directory()) || m.Shared:
-		case m.Directory() != "" && applications.IsData(m.Directory(), ""):
-			problems = append(problems, fmt.Sprintf("%s is not restored, and has to be there on its host", m.Directory()))
-		case m.Directory() == "" && !a.Excluded && !p.isDismissed(r.From.Backup, m.Source):
-			problems = append(problems, fmt.Sprintf("its volume %s is not restored, so it starts with an empty one", m.Source))
-		}
-	}
-	return problems
 }
 
 // isDismissed reports whether a backup of all applications does not list a volume: somebody has left it out.

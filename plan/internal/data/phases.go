@@ -165,7 +165,14 @@ func (p *Planner) Start(r Restore) {
 func (p *Planner) Await(r Restore) {
 	wait := r.Wait
 	wait.Containers = lists.AppendNew(wait.Containers, p.awaitedContainers(r)...)
-	wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
+	if r.Purpose == Recovery && r.To != nil {
+		awaited, lacks := p.Forecast(r)
+		if wait.Lacks = append(wait.Lacks, lacks...); !r.AwaitsNone {
+			wait.Services = lists.AppendNew(wait.Services, awaited...)
+		}
+	} else {
+		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
+	}
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
 	}
@@ -188,15 +195,11 @@ func (p *Planner) Await(r Restore) {
 	p.builder.Add(r.Through, s)
 }
 
-// awaitedServices returns the services that a restore has stopped or fed. A recovery and a rollback await those that
+// awaitedServices returns the services that a restore has stopped or fed. A rollback awaits those that
 // ran when the backup was made.
 func (p *Planner) awaitedServices(r Restore) (names []string) {
-	switch {
-	case r.Purpose == Rollback || r.To == nil:
+	if r.Purpose == Rollback || r.To == nil {
 		return nil
-	case r.Purpose == Recovery:
-		p.Forecast(r)
-		return lists.Map(lists.Filter(p.plan.Services, func(s document.ServiceForecast) bool { return s.Ran }), func(s document.ServiceForecast) string { return s.Name })
 	}
 	names = append(r.stoppedServices(), lists.Map(r.dumps(), func(d Restored) string { return d.Place.Dump.Service })...)
 	for _, load := range r.Images {

@@ -55,7 +55,6 @@ type Planner struct {
 	cluster *cluster.Cluster
 	plan    *document.Plan
 	builder Builder
-	strays  map[string]bool // services that already have a hazard about leaving their data
 }
 
 // NewPlanner returns a Planner for the plan to which builder adds steps.

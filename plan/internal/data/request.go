@@ -35,6 +35,7 @@ type Restore struct {
 	Containers    []Container
 	Objects       *Objects // nil where no object of the swarm is asked for
 	Replace       bool     // data that are in the way are moved aside
+	AwaitsNone    bool     // the backups are of the swarm alone, so no service is waited for
 	WithoutImages bool     // the backup can't be read for images and containers
 
 	Withheld  []string             // services that wait for the restore, whatever they mount

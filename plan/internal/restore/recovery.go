@@ -47,8 +47,8 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 			} else if text := p.data.EmptiedWords(c.Backup, held, n); text != "" {
 				lacks = append(lacks, text)
 			}
-		case !held.Shared && (n == nil || n.IsManager()) && mayMove(survivor.Host.SwarmDir.Store, held):
-			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service starts without it. To restore it on another node, remove the block of %[2]s, "+
+		case !held.Shared && (n == nil || n.IsManager()) && !to.Known: // else the forecast names its service
+			lacks = append(lacks, fmt.Sprintf("%s was on %s, which is lost, so its service may start without it. To restore it on another node, remove the block of %[2]s, "+
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
@@ -69,45 +69,12 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 }
 
 // AwaitUnprotected waits for the services of a swarm whose applications no backup holds: it has no backup block, as
-// init declares a broken one, or none has been made.
-func (p *Planner) AwaitUnprotected(survivor *cluster.Node) {
-	disk, blocks := survivor.Host.SwarmDir, p.cluster.Declared.Backups
+// init declares a broken one, or none has been made. No service is adapted to the nodes.
+func (p *Planner) AwaitUnprotected(survivor *cluster.Node, to *data.Target) {
+	blocks := p.cluster.Declared.Backups
 	takesSwarmAlone := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b schema.Backup) bool { return b.Applications != nil })
-	if disk.Store == nil || takesSwarmAlone {
-		return
-	}
-	isOnLostManager := func(t state.PlannedTask) bool {
-		isThere := slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool { return n.Host.IsNode(t.NodeID) })
-		return slices.Contains(disk.Raft.ManagerNodes, t.NodeID) && !isThere
-	}
-	isOwnVolume := func(m state.DataMount) bool { return m.Type == state.MountVolume && !m.Shared && !m.ReadOnly }
-	var wait document.ServiceWait
-	for _, a := range disk.Store.Applications {
-		if !a.Ran() {
-			continue
-		}
-		wait.Services = append(wait.Services, a.Name)
-		if at := slices.IndexFunc(a.Mounts, isOwnVolume); at >= 0 && a.Mode == state.ModeReplicated && slices.ContainsFunc(a.Tasks, isOnLostManager) {
-			text := fmt.Sprintf("Service %s had its volume %s on a lost manager, and may start without its data.", a.Name, a.Mounts[at].Source)
-			wait.Lacks = append(wait.Lacks, text)
-			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "No backup has these data. The swarm comes back, and the run ends as a failure."})
-		}
-	}
-	p.data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, Wait: wait})
-}
-
-// mayMove reports whether a service that the swarm would start elsewhere may use a source. store may be nil.
-func mayMove(store *state.Store, held state.BackupData) bool {
-	if store == nil {
-		return true
-	}
-	d := &cluster.Source{Kind: held.Kind, Volume: state.SourceSubject(held.Name), Path: state.SourceSubject(held.Name)}
-	if v, isOfService := held.ServiceVolume(); isOfService {
-		d.Replaces = &v
-	}
-	return slices.ContainsFunc(store.Applications, func(a state.Application) bool {
-		return a.Mode == state.ModeReplicated && a.Replicas > 0 && (!held.Found || data.Uses(&a, d))
-	})
+	to.Successions = nil
+	p.data.Await(data.Restore{Purpose: data.Recovery, Through: survivor, To: to, AwaitsNone: takesSwarmAlone})
 }
 
 // applicationSteps are the steps after the new cluster is made. lacks say which data

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
@@ -23,7 +24,9 @@ type refill struct {
 	// after has the dumps and containers, which need the swarm. The hosts are not empty by then, so the swarm records this
 	// restore before they join, and a new plan continues it like any other.
 	after data.Restore
-	unmet *cluster.Unmet // why the data can't come
+	// awaited are the IDs of the data that go to successors which are in the swarm already.
+	awaited []string
+	unmet   *cluster.Unmet // why the data can't come
 }
 
 // ProtectsApplications reports whether a backup is of a block that has applications, and holds all of them.
@@ -40,6 +43,7 @@ func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {
 	if !mayJoin || !p.Refills() {
 		return
 	}
+	hosts = append(hosts, p.heirs()...)
 	f, newest := &p.refill, p.NewestUsable(p.ProtectsApplications)
 	if newest == nil {
 		f.unmet = p.unreadRepository(needs)
@@ -103,6 +107,7 @@ func (p *Planner) RefillRefusal(n *cluster.Node) *cluster.Unmet {
 		return nil
 	}
 	u := *p.refill.unmet
+	u.Fails = true
 	u.Reason = n.Declared.Name + " does not join yet, so that no service starts without its data. " + u.Reason
 	return &u
 }
@@ -125,12 +130,12 @@ func (p *Planner) bestCopy(listed state.BackupData) *lineage.Candidate {
 func (p *Planner) targetWith(b *state.Backup, hosts []*cluster.Node) *data.Target {
 	d := p.data.LiveTarget(b)
 	d.Arriving = hosts
-	for _, n := range hosts {
+	for _, n := range lists.Filter(hosts, (*cluster.Node).Fresh) {
 		entry := state.SwarmNode{ID: data.NewID(n), Hostname: n.Host.Hostname, Role: n.Declared.Role, Labels: n.Declared.Labels}
 		d.Nodes = append(d.Nodes, data.TargetNode{SwarmNode: entry, Declared: n, LabelsKnown: n.Declared.Labels != nil})
 	}
 	for _, f := range p.cluster.FormerNodes(b, nil) {
-		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && (old == nil || old.Lost()) {
+		if old := p.cluster.EntryOf(f.NodeID); slices.Contains(hosts, f.Successor) && f.Successor.Fresh() && (old == nil || old.Lost()) {
 			d.AddSuccessor(f, data.NewID(f.Successor), f.Successor.Host.Hostname)
 		}
 	}
@@ -182,7 +187,7 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 		after.InPlaceOf, after.Withheld = append(after.InPlaceOf, r.ID), append(after.Withheld, r.Waiting...)
 	}
 	lost, _ := p.data.ChooseContainers(&after, func(c data.Container) bool {
-		return slices.Contains(to.Arriving, c.Node) && c.IsLost() && p.wantsPart(c.Held.ID())
+		return slices.Contains(to.Arriving, c.Node) && p.isLost(c.Held.NodeID) && c.IsLost() && p.wantsPart(c.Held.ID())
 	})
 	after.List = p.lostDumps(to.Arriving, c, before.List) // the containers' files come before the join
 	after.Wait.Lacks = append(f.after.Wait.Lacks, lost...)
@@ -219,7 +224,14 @@ func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 	if !placed || held.Shared || held.Kind == state.DataImage {
 		return false
 	}
-	belongs := slices.Contains(hosts, p.cluster.Node(d.Node))
+	if !p.isLost(held.NodeID) {
+		return false
+	}
+	n := p.cluster.Node(d.Node)
+	belongs := slices.Contains(hosts, n)
+	if isHeir := belongs && !n.Fresh(); isHeir { // it has data of its own, and services that may use that place
+		return slices.Contains(p.refill.awaited, held.ID()) && n.Content(d).IsVacant()
+	}
 	if !belongs && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID)) {
 		h := document.Hazard{Code: diag.DataLeftBehind, Node: d.Node,
 			Text:   fmt.Sprintf("%s was on %s, whose host is lost. Its service works on %s now, without these data.", held.ID(), held.Node, d.Node),
@@ -227,6 +239,30 @@ func (p *Planner) wasLostWith(hosts []*cluster.Node, b *state.Backup, held state
 		p.plan.Hazards, p.refill.after.Wait.Lacks = append(p.plan.Hazards, h), append(p.refill.after.Wait.Lacks, h.Text+" "+h.Remedy)
 	}
 	return belongs
+}
+
+// isLost reports whether the node of an ID is down, or out of the swarm.
+func (p *Planner) isLost(nodeID string) bool {
+	entry := p.cluster.EntryOf(nodeID)
+	return entry == nil || entry.Down()
+}
+
+// heirs returns the nodes of the swarm that take the place of lost ones, and lack data for which a service is down.
+// It notes those data.
+func (p *Planner) heirs() (nodes []*cluster.Node) {
+	if p.in.HasTargets || len(p.cluster.PendingRestores()) > 0 || !slices.ContainsFunc(p.cluster.Observed.Swarm.Applications, p.lacksTask) {
+		return nil
+	}
+	world := forecast.Observed(p.cluster)
+	for _, r := range world.Results() {
+		if len(r.After) > 0 || r.Backup == "" || r.Keeper != nil && !r.Keeper.Down() {
+			continue
+		}
+		if n := world.Successor(r.Homes[0]); r.Homes[0].IsLost() && n != nil && n.Entry != nil && n.Entry.Ready() && n.Doubt == nil {
+			nodes, p.refill.awaited = lists.AppendNew(nodes, n), append(p.refill.awaited, r.Copies...)
+		}
+	}
+	return nodes
 }
 
 // FillSteps are the steps before the hosts join.
@@ -275,7 +311,7 @@ func serves(r data.Restore, a *state.Application) bool {
 // servers may have other data by now, or get newer files.
 func (p *Planner) lostDumps(hosts []*cluster.Node, c *lineage.Candidate, files []data.Restored) (list []data.Restored) {
 	for _, held := range c.Backup.Data {
-		wasThere := held.Dump != nil && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
+		wasThere := held.Dump != nil && p.isLost(held.NodeID) && slices.Contains(hosts, p.cluster.Successor(held.Node, held.NodeID))
 		if !wasThere || !p.wantsPart(held.ID()) || p.data.IsRedundant(c.Backup, held, p.wantsPart) {
 			continue
 		}

@@ -1,0 +1,378 @@
+package plan_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/docker/docker/api/types/swarm"
+
+	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
+)
+
+var byLabel = []string{"node.labels.db==true"}
+
+// shopOnW1 has a database that a label ties to w1, and a backup of it.
+func shopOnW1(w *team) {
+	w.label("w1", "db")
+	w.deploy("shop_db", "pg", byLabel, "w1")
+	w.deploy("shop_proxy", "", []string{"node.role==manager"}, "m1")
+	w.backUp()
+}
+
+// cacheOnW1 has a service with a volume that nothing ties to w1, and a backup of it.
+func cacheOnW1(w *team) {
+	w.deploy("redis", "keys", nil, "w1")
+	w.backUp()
+}
+
+func drains(w *team, node string) { w.set(node, `availability = "drain"`) }
+
+// ties gives a service requeen's own constraint.
+func ties(spec *swarm.ServiceSpec, home state.Home) {
+	spec.TaskTemplate.Placement.Constraints = state.WithHome(spec.TaskTemplate.Placement.Constraints, home)
+}
+
+// outcomesOf returns a plan's forecast as "name outcome nodes".
+func outcomesOf(p *plan.Plan) string {
+	return strings.Join(lists.Map(p.Applications, func(f plan.Forecast) string {
+		if f.Refused {
+			return f.Name + " refused"
+		}
+		return strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Name, f.Outcome, strings.Join(f.After, ",")))
+	}), "; ")
+}
+
+func unmetCodes(p *plan.Plan) string {
+	return strings.Join(lists.Map(p.Unmet, func(u plan.Unmet) string { return u.Code }), " ")
+}
+
+// shapeSteps returns the steps that are not those of a backup.
+func shapeSteps(p *plan.Plan) string {
+	return stepsOf(&plan.Plan{Steps: lists.Filter(p.Steps, func(s plan.Step) bool { return s.Backup == "" })})
+}
+
+func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit                             func(*team)
+		steps, outcomes, unmet, approval string
+		says                             string // in the forecast or an unmet goal
+	}{
+		"a drain restarts a service without data": {
+			edit:  func(w *team) { w.deploy("web", "", []string{"node.role==worker"}, "w1"); w.backUp(); drains(w, "w1") },
+			steps: "update-node w1, await-services m1", outcomes: "web restarts w2"},
+		"a drain keeps an untied service for its node": {
+			edit:  func(w *team) { cacheOnW1(w); drains(w, "w1") },
+			steps: "tie m1, update-node w1", outcomes: "redis waits", says: `takes = ["redis"]`},
+		"a drain keeps a service with a bind mount": {
+			edit:  func(w *team) { w.deploy("files", "/srv/files", nil, "w1"); w.backUp(); drains(w, "w1") },
+			steps: "tie m1, update-node w1", outcomes: "files waits"},
+		"a drain needs no tie for a service that fits nowhere else": {
+			edit:  func(w *team) { shopOnW1(w); drains(w, "w1") },
+			steps: "update-node w1", outcomes: "shop_db waits"},
+		"an excluded cache has nothing to lose": {
+			edit: func(w *team) {
+				cacheOnW1(w)
+				w.config = strings.Replace(w.config, "applications {}", `applications { exclude = ["volume.keys"] }`, 1)
+				drains(w, "w1")
+			}, steps: "update-node w1, await-services m1", outcomes: "redis restarts m1,m2,m3,w2"},
+		"a volume on a server has nothing to lose": {
+			edit:  func(w *team) { cacheOnW1(w); w.st.Host("w1").Storage.Volumes[0].Shared = true; drains(w, "w1") },
+			steps: "update-node w1, await-services m1", outcomes: "redis restarts m1,m2,m3,w2"},
+		"an empty start is asked for, and approved": {
+			edit:  func(w *team) { cacheOnW1(w); drains(w, "w1"); w.exclude = []string{"volume.keys"} },
+			steps: "update-node w1, await-services m1", outcomes: "redis without_data m1,m2,m3,w2", approval: diag.DataLeftBehind},
+		"tasks on two nodes can't be kept": {
+			edit:     func(w *team) { w.deploy("store", "parts", nil, "w1", "w2"); w.backUp(); drains(w, "w1") },
+			outcomes: "store refused", unmet: diag.DataStayBehind, says: "-exclude=volume.parts"},
+		"a task that no other node may get waits by itself": {
+			edit: func(w *team) {
+				w.deploy("store", "parts", []string{"node.role==worker"}, "w1", "w2").TaskTemplate.Placement.MaxReplicas = 1
+				w.backUp()
+				drains(w, "w1")
+			}, steps: "update-node w1, await-services m1", outcomes: "store stops w2"},
+		"a spec without a placement can't be kept": {
+			edit: func(w *team) {
+				w.deploy("redis", "keys", nil, "w1").TaskTemplate.Placement = nil
+				w.backUp()
+				drains(w, "w1")
+			},
+			outcomes: "redis refused", unmet: diag.DataStayBehind, says: "node.hostname==w1"},
+		"a global service loses a task": {
+			edit: func(w *team) {
+				w.deploy("agent", "metrics", nil, "m1", "m2", "m3", "w1", "w2").Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
+				w.backUp()
+				drains(w, "w1")
+			}, steps: "update-node w1", outcomes: "agent stops m1,m2,m3,w2"},
+		"the label of a global service moves": {
+			edit: func(w *team) {
+				w.label("w1", "db")
+				w.deploy("db", "pg", byLabel, "w1").Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
+				w.backUp()
+				w.set("w1", "labels = {}")
+				w.set("w2", `labels = { db = "true" }`)
+			}, outcomes: "db refused", unmet: diag.DataStayBehind, says: `replaces = ["w1"]`},
+		"the node is active again": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+				w.backUp()
+				w.evict("w1")
+				member(w.st, "w1").Availability = "drain"
+				w.set("w1", `availability = "active"`)
+			}, steps: "update-node w1, await-services m1", outcomes: "redis starts w1"},
+		"a drain that is declared leaves nothing to do": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+				w.backUp()
+				w.evict("w1")
+				member(w.st, "w1").Availability = "drain"
+				drains(w, "w1")
+			}},
+		"a drain by hand is an unmet goal": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+				w.backUp()
+				w.evict("w1")
+				member(w.st, "w1").Availability = "drain"
+			}, unmet: diag.ServiceWaits, says: "--availability active w1"},
+		"a run was interrupted between the tie and the drain": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+				w.backUp()
+				drains(w, "w1")
+			},
+			steps: "resume m1, tie m1, update-node w1", outcomes: "redis waits"},
+		"a proxy loses its label": {
+			edit: func(w *team) {
+				w.label("w1", "edge")
+				w.deploy("proxy", "", []string{"node.labels.edge==true"}, "w1")
+				w.backUp()
+				w.set("w1", "labels = {}")
+			}, steps: "update-node w1", outcomes: "proxy no_node"},
+		"a rule that can't be judged is named": {
+			edit: func(w *team) {
+				w.deploy("web", "", []string{"engine.labels.disk==ssd"}, "w1")
+				w.backUp()
+				drains(w, "w1")
+			},
+			steps: "update-node w1, await-services m1", outcomes: "web restarts m1,m2,m3,w2", says: "engine.labels.disk==ssd"},
+		"no other node has the image": {
+			edit: func(w *team) {
+				w.deploy("web", "", nil, "w1").TaskTemplate.ContainerSpec.Image = "localhost/web:1"
+				w.st.Host("w1").Storage.Images = []state.LocalImage{{ID: "sha256:1", Tags: []string{"localhost/web:1"}}}
+				w.backUp()
+				drains(w, "w1")
+			}, steps: "update-node w1", outcomes: "web no_node", says: "its image"},
+		"a service is spread over a new node": {
+			edit: func(w *team) {
+				cacheOnW1(w)
+				w.config = strings.Replace(w.config, "prune_nodes = true", `rebalance = ["redis"]`, 1)
+				w.boot("w3", "w3", "10.0.0.23", "worker")
+			}, steps: "tie m1, join w3, update-node w3, rebalance m1, update-node w3, await-services m1", outcomes: "redis restarts w1"},
+		"a manager changes its address": {
+			edit:  func(w *team) { w.deploy("redis", "keys", nil, "m3"); w.backUp(); elsewhere(w.st, "m3", "10.9.9.9") },
+			steps: "tie m1, update-node m3, demote m3, leave m3, join m3, remove-node m3, await-services m1", outcomes: "redis restarts m3"},
+		"a dead worker's successor gets its data": {
+			edit: func(w *team) {
+				shopOnW1(w)
+				w.kill("w1")
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+			}, steps: "restore-volume w3, join w3, update-node w3, remove-node w3, await-services m1", outcomes: "shop_db restored w3"},
+		"the successor is in the swarm already": {
+			edit: func(w *team) {
+				shopOnW1(w)
+				w.kill("w1")
+				w.remove("w1")
+				w.set("w2", `replaces = ["w1"]`)
+				w.set("w2", `labels = { db = "true" }`)
+			}, steps: "restore-volume w2, update-node w2, remove-node w2, await-services m1", outcomes: "shop_db restored w2"},
+		"a service that a recovery has kept goes to the successor": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.HomeNamed("w1"))
+				w.backUp()
+				w.kill("w1")
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+			}, steps: "restore-volume w3, tie m1, join w3, remove-node w3, await-services m1, await-services m1", outcomes: "redis restored w3"},
+		"a service stays tied to a node that was removed": {
+			edit: func(w *team) {
+				ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+				w.backUp()
+				w.kill("w1")
+				w.remove("w1")
+				w.st.Swarm.Nodes = slices.DeleteFunc(w.st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.Hostname == "w1" })
+			}, unmet: diag.ServiceWaits, says: `replaces = ["w1"]`},
+		"the successor lacks the label": {
+			edit: func(w *team) {
+				shopOnW1(w)
+				w.kill("w1")
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`, "labels = {}")
+			}, steps: "restore-volume w3, join w3, remove-node w3", outcomes: "shop_db no_node", unmet: diag.ServiceWaits},
+		"no backup has the data of a dead worker": {
+			edit: func(w *team) {
+				w.backUp()
+				w.label("w1", "db")
+				w.deploy("db", "pg", byLabel, "w1")
+				w.kill("w1")
+				w.remove("w1")
+				w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+			}, steps: "join w3, update-node w3, remove-node w3, await-services m1", outcomes: "db without_data w3", approval: diag.DataLeftBehind},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTeam(t)
+			c.edit(w)
+			p := w.plan()
+			have := []string{shapeSteps(p), outcomesOf(p), unmetCodes(p), strings.Join(apply.NeedsApproval(p), " ")}
+			if want := []string{c.steps, c.outcomes, c.unmet, c.approval}; !slices.Equal(have, want) {
+				t.Errorf("steps, outcomes, unmet goals and approvals are\n%q, want\n%q\n%+v\n%+v", have, want, p.Applications, p.Unmet)
+			}
+			if said := fmt.Sprint(p.Applications, p.Unmet); !strings.Contains(said, c.says) {
+				t.Errorf("the plan does not say %q: %s", c.says, said)
+			}
+		})
+	}
+}
+
+// TestTheBlocksOfARefusalMakeItAMove types the printed blocks, and plans the cut-over.
+func TestTheBlocksOfARefusalMakeItAMove(t *testing.T) {
+	for name, c := range map[string]struct {
+		edit  func(*team)
+		moves string
+	}{
+		"the label moves": {func(w *team) { shopOnW1(w); w.set("w1", "labels = {}"); w.set("w2", `labels = { db = "true" }`) }, "shop_db moves w2"},
+		"the label goes":  {func(w *team) { shopOnW1(w); w.set("w1", "labels = {}") }, "shop_db moves w2"},
+		"the node goes":   {func(w *team) { cacheOnW1(w); w.remove("w1") }, "redis moves w2"},
+		"its role changes": {func(w *team) {
+			w.deploy("redis", "keys", []string{"node.role==worker"}, "w1")
+			w.backUp()
+			w.set("w1", `role = "manager"`)
+		}, "redis moves w2"},
+		"it has moved before": {func(w *team) {
+			w.deploy("redis", "keys", []string{"node.hostname==w1"}, "w1")
+			w.backUp()
+			w.set("m2", `takes = ["other"]`)
+			w.remove("w1")
+		}, "redis moves w2"},
+		"a new host takes its place": {func(w *team) { cacheOnW1(w); w.remove("w1"); w.boot("w3", "w3", "10.0.0.23", "worker") }, "redis moves w3"},
+		"other services leave it too": {func(w *team) {
+			w.deploy("web", "", []string{"node.role==worker"}, "w1", "w2")
+			cacheOnW1(w)
+			w.boot("w1", "new", "10.0.0.23", "worker")
+		}, "redis moves new; web restarts new,w2"},
+		"it gets another address": {func(w *team) {
+			shopOnW1(w)
+			w.boot("w1", "new", "10.0.0.23", "worker", `labels = { db = "true" }`)
+		}, "shop_db moves new"},
+		"it gets another address, and nothing is pruned": {func(w *team) {
+			shopOnW1(w)
+			w.config = strings.Replace(w.config, "prune_nodes = true", "", 1)
+			w.boot("w1", "w1", "10.0.0.23", "worker")
+		}, "shop_db moves w1-new"},
+		"a new host replaces it without a move": {func(w *team) {
+			shopOnW1(w)
+			w.remove("w1")
+			w.boot("w3", "w3", "10.0.0.23", "worker", `replaces = ["w1"]`)
+		}, "shop_db moves w3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTeam(t)
+			c.edit(w)
+			refused := w.plan()
+			if shapeSteps(refused) != "" || unmetCodes(refused) != diag.DataStayBehind || !refused.Unmet[0].Fails {
+				t.Fatalf("it is not refused: %s; %+v", stepsOf(refused), refused.Unmet)
+			}
+			w.write(refused.Unmet[0].HCL)
+			ahead := w.plan()
+			if len(ahead.Unmet) > 0 || len(ahead.Applications) > 0 || ahead.Move == nil {
+				t.Fatalf("with\n%s\nthe plan is no copy ahead: %s; %+v; %+v", refused.Unmet[0].HCL, stepsOf(ahead), ahead.Unmet, ahead.Applications)
+			}
+			for _, s := range ahead.Steps {
+				if s.Change != nil {
+					member(w.st, s.Node).Labels = s.Change.Labels
+				}
+			}
+			in := w.input()
+			in.Move.CutOver = true
+			for _, n := range in.Config.Incoming {
+				h := w.st.Hosts[len(w.st.Hosts)-1]
+				h.Name = n.Name
+				in.Move.Arriving = append(in.Move.Arriving, h)
+			}
+			if cutOver := w.build(in); len(cutOver.Unmet) > 0 || outcomesOf(cutOver) != c.moves {
+				t.Errorf("with\n%s\nthe cut-over is %q, want %q; %+v", refused.Unmet[0].HCL, outcomesOf(cutOver), c.moves, cutOver.Unmet)
+			}
+		})
+	}
+}
+
+func TestADeadWorkersJoinIsHeldUntilItHasASuccessor(t *testing.T) {
+	for name, c := range map[string]struct{ constraint, labels string }{
+		"tied by a label":               {"node.labels.db==true", `labels = { db = "true" }`},
+		"the new host lacks that label": {"node.labels.db==true", ""},
+		"tied by the dead host's name":  {"node.hostname==w1", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newTeam(t)
+			w.label("w1", "db")
+			w.deploy("shop_db", "pg", []string{c.constraint}, "w1")
+			w.backUp()
+			w.kill("w1")
+			w.remove("w1")
+			if p := w.plan(); unmetCodes(p) != diag.ServiceWaits || !p.Unmet[0].Fails {
+				t.Errorf("the node's removal leaves shop_db down, and succeeds: %s; %+v", stepsOf(p), p.Unmet)
+			}
+			w.boot("w3", "w3", "10.0.0.23", "worker", c.labels)
+			refused := w.plan()
+			if shapeSteps(refused) != "" || outcomesOf(refused) != "shop_db refused" || unmetCodes(refused) != diag.DataStayBehind {
+				t.Fatalf("the join is not held: %s; %+v", stepsOf(refused), refused.Unmet)
+			}
+			w.write(refused.Unmet[0].HCL)
+			if p := w.plan(); outcomesOf(p) != "shop_db restored w3" || len(p.Unmet)+len(apply.NeedsApproval(p)) > 0 {
+				t.Errorf("with\n%s\nthe plan is %s; %+v", refused.Unmet[0].HCL, outcomesOf(p), p.Unmet)
+			}
+		})
+	}
+}
+
+func TestAStepThatLeavesAServiceWithoutANodeIsNotSafe(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("web", "", []string{"node.labels.gpu!=true", "node.hostname==w1"}, "w1")
+	w.backUp()
+	w.set("w1", `labels = { gpu = "true" }`)
+	if p := w.plan(); outcomesOf(p) != "web no_node" || p.Steps[0].Risk != plan.Interrupts || len(apply.NeedsApproval(p)) > 0 {
+		t.Errorf("%s: %+v", outcomesOf(p), p.Steps)
+	}
+}
+
+// TestNoManagerIsStoppedUnderItsVolumes: the swarm may start the tasks of a stopped engine elsewhere.
+func TestNoManagerIsStoppedUnderItsVolumes(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("redis", "keys", nil, "m2")
+	w.deploy("web", "", nil, "m3", "m3")
+	if p := w.plan(); lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.Stop }).Node != "m3" || outcomesOf(p) != "web restarts m1,m2,m3,w1,w2" {
+		t.Errorf("m3 is not the one that is stopped: %s; %s", stepsOf(p), outcomesOf(p))
+	}
+	w.deploy("files", "/srv/files", nil, "m3")
+	if p := w.plan(); slices.Contains(kindsOf(p), plan.Stop) || !slices.Contains(kindsOf(p), plan.Verify) || len(p.Applications) > 0 {
+		t.Errorf("no follower is copied while it runs: %s; %s", stepsOf(p), outcomesOf(p))
+	}
+}
+
+func TestANodeWithoutABlockLeavesTheBackup(t *testing.T) {
+	w := newTeam(t)
+	cacheOnW1(w)
+	w.config = strings.Replace(w.config, "prune_nodes = true", "", 1)
+	w.remove("w1")
+	isOfIt := func(c document.ProtectionChange) bool { return c.Less && slices.Contains(c.Old, "volume.keys") }
+	if p := w.plan(); lists.Count(p.Protection, isOfIt) != 1 {
+		t.Errorf("%+v", p.Protection)
+	}
+}

@@ -1,0 +1,178 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/forecast"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/schema"
+)
+
+// restraints keep the changes of nodes from parting a service from its data. Build finds them in the forecast of a
+// plan, and plans again with them.
+type restraints struct {
+	ties map[string]tie // by the name of the service
+	// postponed are the nodes that stay as they are until a declared move has taken their data away.
+	postponed []string
+	// refusals say why no node is changed at all, and refused is what the changes would have done.
+	refusals []Unmet
+	refused  []document.Forecast
+}
+
+// tie is a step that ties a service, or unties it.
+type tie struct {
+	home   state.Home
+	reason string
+}
+
+// restrain returns the restraints that the plan still needs, with those that it has. isNew reports whether there are more now.
+func (p *planner) restrain() (next restraints, isNew bool) {
+	next = restraints{ties: maps.Clone(p.restraints.ties), postponed: slices.Clone(p.restraints.postponed)}
+	if !p.isShaped || p.world == nil || p.shapeWaits().Reason != "" {
+		return next, false
+	}
+	if next.ties == nil {
+		next.ties = map[string]tie{}
+	}
+	var refused []forecast.Result
+	awaitsReplaces := func(r forecast.Result) bool { return r.IsOrphaned() && !p.isWaived(r) && p.joiningHeir(r) != nil }
+	for _, r := range p.results {
+		_, wasTried := p.restraints.ties[r.Name]
+		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() && !r.Service.NoPlacement
+		isParted := r.Outcome == document.WithoutData && r.IsChanged
+		switch {
+		case !r.Outcome.IsTrouble() || p.isInOtherHands(r):
+		case p.isWaived(r):
+			if r.Tie != "" && !wasTried {
+				next.ties[r.Name] = tie{reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name)}
+			}
+		case r.IsChanged && p.isTaken(r):
+			next.postponed = lists.AppendNew(next.postponed, r.Homes[0].Name)
+		case canBeTied && (isParted || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
+			next.ties[r.Name] = tie{r.Keeper.Home(), fmt.Sprintf("Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
+				r.Name, r.Keeper.Name, words.Some(r.Data))}
+		case isParted && !r.IsGivenUp(), r.IsChanged && leavesForGood(r), awaitsReplaces(r):
+			refused = append(refused, r)
+		}
+	}
+	refused = append(refused, lists.Filter(p.world.LostContainers(), awaitsReplaces)...)
+	if len(next.postponed) > len(p.restraints.postponed) { // the other restraints may be for the postponed changes
+		return restraints{postponed: next.postponed}, true
+	}
+	if next.refusals = p.refusals(refused); len(next.refusals) > 0 {
+		for _, r := range refused {
+			r.Refused = true
+			next.refused = append(next.refused, r.Forecast)
+		}
+		return next, true
+	}
+	return next, len(next.ties) > len(p.restraints.ties)
+}
+
+// isInOtherHands reports whether a run at work or an interrupted restore decides where a service starts.
+func (p *planner) isInOtherHands(r forecast.Result) bool {
+	s := p.cluster.Observed.Swarm.Service(r.Name)
+	return !r.IsChanged && (p.cluster.AtWork() != nil || s != nil && (s.Waits != "" || s.Scale != "" && !s.ScaledBack))
+}
+
+// isWaived reports whether a service has nothing to lose, or -exclude names all its data.
+func (p *planner) isWaived(r forecast.Result) bool {
+	if len(r.Data) == 0 {
+		return !r.HasData
+	}
+	return p.excludesAll(r.Data, r.Homes[0].Name) || len(r.Copies) > 0 && p.excludesAll(r.Copies, r.Homes[0].Name)
+}
+
+func (p *planner) excludesAll(ids []string, node string) bool {
+	return !slices.ContainsFunc(ids, func(id string) bool {
+		return !state.NamedBy(p.in.Exclude, id) && !state.NamedBy(p.in.Exclude, id+"@"+node)
+	})
+}
+
+// isTaken reports whether a declared move takes a service away from the node with its data, which is still to be changed.
+func (p *planner) isTaken(r forecast.Result) bool {
+	if !isMovable(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponed, r.Homes[0].Name) {
+		return false
+	}
+	return slices.ContainsFunc(p.cluster.Declared.Nodes, func(n schema.Node) bool {
+		return n.Name != r.Homes[0].Name && (slices.Contains(n.Takes, r.Name) || slices.Contains(n.Takes, r.Application))
+	})
+}
+
+// isMovable reports whether takes can move a service: all its data are on one living node.
+func isMovable(r forecast.Result) bool {
+	return r.Service.Mode == state.ModeReplicated && len(r.Homes) == 1 && !r.Homes[0].IsLost() && len(r.Before) <= 1
+}
+
+// leavesForGood reports whether a service is left without a node, and can't return to the living one with its data.
+func leavesForGood(r forecast.Result) bool {
+	return r.Outcome != document.WithoutData && r.Keeper == nil && slices.ContainsFunc(r.Homes, func(n *forecast.Node) bool {
+		return !n.IsLost() && (n.IsGone() || len(r.Unfulfilled(n)) > 0 || r.IsVolatile)
+	})
+}
+
+// withPostponed returns a configuration that declares the postponed nodes as they are.
+func (r restraints) withPostponed(cfg *schema.Config, st *state.State) *schema.Config {
+	if len(r.postponed) == 0 {
+		return cfg
+	}
+	now, next := cluster.Join(cfg, st), *cfg
+	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
+		if n := now.Node(d.Name); slices.Contains(r.postponed, d.Name) {
+			d.Role, d.Availability, d.Labels, d.Address = n.Entry.Role, "", nil, cmp.Or(n.OtherAddress(), d.Address)
+		}
+		return d
+	})
+	return &next
+}
+
+// announcePostponed says which nodes are changed only after the cut-over.
+func (p *planner) announcePostponed() {
+	if len(p.restraints.postponed) == 0 {
+		return
+	}
+	text := fmt.Sprintf("The changes of %s wait until the data there have moved.", words.Some(p.restraints.postponed))
+	if m := p.plan.Move; m != nil {
+		m.Ahead = text + " " + m.Ahead
+		return
+	}
+	p.unmet(refusalToPart("change "+words.Some(p.restraints.postponed), text, "To move them: requeen apply -cut-over"))
+}
+
+// tieServices plans the ties, before any node changes.
+func (s *shaping) tieServices() {
+	for _, name := range slices.Sorted(maps.Keys(s.restraints.ties)) {
+		if t, via := s.restraints.ties[name], s.cluster.Through(); via != nil {
+			s.on(via, Step{Kind: TieService, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout), Tie: &document.Tie{Service: name, Home: t.home}}, "%s", t.reason)
+		}
+	}
+}
+
+// awaitServices plans the wait for the services that the changes of nodes restart or start. They lose their ties then.
+func (s *shaping) awaitServices() {
+	via := s.throughAtEnd()
+	if via == nil || !s.shapes() {
+		return
+	}
+	var names []string
+	for _, r := range forecast.Observed(s.cluster).Follow(s.plan.Steps).Changes() {
+		isByShape := r.Step > 0 && s.plan.Steps[r.Step-1].Shapes() && s.plan.Steps[r.Step-1].Kind != Rebalance
+		keepsRunning := r.Service.Mode == state.ModeGlobal && slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
+		isAwaited := slices.ContainsFunc(s.plan.Steps, func(step Step) bool { return step.Await != nil && slices.Contains(step.Await.Services, r.Name) })
+		wasBroken := len(r.Before) > 0 && !r.Service.Ran()
+		if len(r.After) > 0 && (r.Tie != "" || isByShape && !keepsRunning && !isAwaited && !wasBroken) {
+			names = append(names, r.Name)
+		}
+	}
+	if limit := cmp.Or(s.cluster.Rules().ServiceTimeout, schema.DefaultServiceTimeout); len(names) > 0 {
+		s.on(via, Step{Kind: AwaitServices, Risk: Safe, TimeoutSeconds: seconds(limit), Await: &ServiceWait{Services: names}},
+			"Waits up to %s for %s. The run fails if one does not run, and says why", words.Span(limit), words.Some(names))
+	}
+}
