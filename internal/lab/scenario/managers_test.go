@@ -21,9 +21,11 @@ func TestThreeManagers(t *testing.T) {
 	r.tell("auto-lock", (*swarm).lockedRotates)
 	r.tell("a pull request", (*swarm).pullRequest)
 	r.tell("a recovery is killed and continued", func(s *swarm) { s.recoveryKilledAfter(11, true, []string{"m2", "m3"}) })
-	r.tell("two repositories, and data of stopped services", func(s *swarm) { // the last, since it leaves services behind
+	r.tell("two repositories, and data of stopped services", func(s *swarm) {
+		s.altered = true // it leaves services behind
 		k := s.fresh(s.t).keptTwice()
 		k.copies()
 		k.data()
 	})
+	r.tell("nodes are edited", func(s *swarm) { s.edits(1, 1) }) // the last, since it adds hosts
 }

@@ -1,0 +1,227 @@
+//go:build lab
+
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"github.com/requeen/requeen/internal/lab"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/testing/seed"
+	"github.com/requeen/requeen/schema"
+)
+
+// editedSwarm is a swarm of three managers and two workers, with the configuration that init writes.
+type editedSwarm struct {
+	*shop
+	random  *rand.Rand
+	image   []byte // of the applications
+	writer  *acknowledger
+	removed map[string]string // the node blocks that were removed, by their names
+	// backedUp are the writes that were acknowledged before the last backup. announced are the applications
+	// for which a plan has said that later writes are lost.
+	backedUp  map[string][]string
+	announced map[string]bool
+}
+
+// nodeEdit is a change of node blocks, with the events on hosts that lead to it.
+type nodeEdit struct {
+	name string
+	run  func(*editedSwarm)
+}
+
+var (
+	editsOfLivingNodes = []nodeEdit{
+		{"a node is drained, and active again", (*editedSwarm).drains},
+		{"a label goes to another node", (*editedSwarm).relabels},
+		{"a worker's block is removed, and another is added", (*editedSwarm).retires},
+		{"a worker gets another address", (*editedSwarm).readdresses},
+		{"a worker and a manager swap their roles", (*editedSwarm).swapsRoles},
+	}
+	editsOfDeadNodes = []nodeEdit{
+		{"a dead worker's successor is declared without replaces", func(e *editedSwarm) { e.replacesDead(false, "worker") }},
+		{"a dead worker's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "worker") }},
+		{"a dead worker's block gets another address", (*editedSwarm).readdressesDead},
+		{"a dead manager's successor is declared", func(e *editedSwarm) { e.replacesDead(true, "manager") }},
+		{"two managers and a worker are dead", func(e *editedSwarm) { e.replacesDead(true, "manager", "manager", "worker") }},
+	}
+)
+
+// edits makes some edits of each list, which the seed draws. The swarm has three managers and the worker w1.
+func (s *swarm) edits(living, dead int) {
+	e := &editedSwarm{shop: &shop{swarm: s}, random: rand.New(rand.NewPCG(uint64(seed.Value()), 74)), announced: map[string]bool{}, removed: map[string]string{},
+		writer: &acknowledger{addresses: map[string]bool{}, acknowledged: map[string][]string{}}}
+	s.altered = true
+	worker, err := s.lab.Add(s.ctx, lab.AddOptions{Role: "worker", Join: true})
+	must(s.t, err)
+	e.deploys(worker.Name)
+	ctx, stop := context.WithCancel(s.ctx)
+	var writing sync.WaitGroup
+	writing.Go(func() { e.writer.run(ctx) })
+	defer writing.Wait()
+	defer stop()
+	e.hasAllWrites()
+	e.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+e.address("m1"), "-repository", "file://"+s.repository(), "-identity", e.identity())
+	e.adopts("written/cluster.rq.hcl")
+	e.edit(fmt.Sprintf("cluster %q {", s.lab.Name()), fmt.Sprintf("cluster %q {\n  prune_nodes = true", s.lab.Name()))
+	e.converges()
+	for _, edit := range e.drawn(living, dead) {
+		s.t.Logf("=== %s", edit.name)
+		edit.run(e)
+		e.converges()
+		e.switchesOffUndeclared()
+		if e.hasAllWrites(); s.t.Failed() {
+			s.t.FailNow()
+		}
+	}
+}
+
+// drawn returns edits in a random order. None comes twice before all of its list have come.
+func (e *editedSwarm) drawn(living, dead int) []nodeEdit {
+	some := func(list []nodeEdit, n int) (edits []nodeEdit) {
+		for len(edits) < n {
+			edits = append(edits, lists.Map(e.random.Perm(len(list)), func(i int) nodeEdit { return list[i] })...)
+		}
+		return edits[:n]
+	}
+	edits := slices.Concat(some(editsOfLivingNodes, living), some(editsOfDeadNodes, dead))
+	e.random.Shuffle(len(edits), func(i, j int) { edits[i], edits[j] = edits[j], edits[i] })
+	return edits
+}
+
+func (e *editedSwarm) oneOf(nodes []schema.Node) schema.Node { return nodes[e.random.IntN(len(nodes))] }
+
+// withData returns one of the nodes with a role that run an application with data, or any with that role.
+func (e *editedSwarm) withData(role string) schema.Node {
+	tasks, err := e.placement()
+	must(e.t, err)
+	busy := lists.Filter(e.blocks(role), func(n schema.Node) bool {
+		return slices.ContainsFunc(journalApplications, func(a journalApplication) bool {
+			return slices.ContainsFunc(tasks[a.name], func(task string) bool { return strings.HasPrefix(task, e.hostOf(n)+" ") })
+		})
+	})
+	if len(busy) == 0 {
+		busy = e.blocks(role)
+	}
+	return e.oneOf(busy)
+}
+
+// newHost boots a host, and returns it as a block like another one.
+func (e *editedSwarm) newHost(like schema.Node) schema.Node {
+	host, err := e.lab.AddNode(e.ctx, like.Role)
+	must(e.t, err)
+	e.prepares(host.Name)
+	return schema.Node{Name: host.Name, Address: host.Address, Role: like.Role, Labels: like.Labels}
+}
+
+func (e *editedSwarm) declares(n schema.Node) {
+	e.writesBlocks(fmt.Sprintf("node %q {\n  address = %q\n  role = %q\n}", n.Name, n.Address, n.Role))
+	e.sets(n.Name, "labels", labelsValue(n.Labels))
+}
+
+func (e *editedSwarm) destroys(host string) {
+	e.writer.setHost(e.address(host), false)
+	must(e.t, e.lab.Break(e.ctx, host, lab.Destroy, lab.BreakOptions{}))
+}
+
+// switchesOffUndeclared destroys the hosts that have left the configuration, so that no application lives on there.
+func (e *editedSwarm) switchesOffUndeclared() {
+	hosts, err := e.lab.Nodes()
+	must(e.t, err)
+	for _, h := range hosts {
+		isDeclared := slices.ContainsFunc(e.blocks(""), func(n schema.Node) bool { return n.Address == h.Address })
+		if isRunning, _ := e.lab.Running(h.Name); isRunning && !isDeclared {
+			e.destroys(h.Name)
+		}
+	}
+}
+
+func (e *editedSwarm) drains() {
+	n := e.withData("")
+	e.sets(n.Name, "availability", cty.StringVal("drain"))
+	e.converges()
+	e.sets(n.Name, "availability", cty.StringVal("active"))
+}
+
+func (e *editedSwarm) relabels() {
+	from := lists.Find(e.blocks(""), func(n schema.Node) bool { return n.Labels["db"] != "" })
+	to := e.oneOf(lists.Filter(e.blocks(""), func(n schema.Node) bool { return n.Name != from.Name }))
+	labels := map[string]string{"db": "true"}
+	maps.Copy(labels, to.Labels)
+	delete(from.Labels, "db")
+	e.sets(from.Name, "labels", labelsValue(from.Labels))
+	e.sets(to.Name, "labels", labelsValue(labels))
+}
+
+func (e *editedSwarm) retires() {
+	old := e.withData("worker")
+	e.declares(e.newHost(old))
+	e.removesBlock(old.Name)
+}
+
+func (e *editedSwarm) readdresses() {
+	old := e.withData("worker")
+	e.sets(old.Name, "address", cty.StringVal(e.newHost(old).Address))
+}
+
+func (e *editedSwarm) swapsRoles() {
+	worker, manager := e.withData("worker"), e.withData("manager")
+	e.sets(worker.Name, "role", cty.StringVal("manager"))
+	e.sets(manager.Name, "role", cty.StringVal("worker"))
+}
+
+// dies destroys the hosts of some nodes after a backup.
+func (e *editedSwarm) dies(nodes ...schema.Node) {
+	e.backedUp = e.writer.sofar()
+	p, _ := e.plans("-backup")
+	e.followsForecast(p, 0)
+	for _, n := range nodes {
+		e.destroys(e.hostOf(n))
+	}
+}
+
+// awaitsDown waits until the swarm has noticed that a node is dead.
+func (e *editedSwarm) awaitsDown(dead schema.Node) {
+	manager := lists.Find(e.blocks("manager"), func(n schema.Node) bool { return n.Name != dead.Name })
+	e.succeeds(e.hostOf(manager), fmt.Sprintf("timeout 10 docker node ls | grep -w %s | grep -w Down", e.hostOf(dead)))
+}
+
+// replacesDead lets one node of each of some roles die, and declares new hosts in their places.
+func (e *editedSwarm) replacesDead(withReplaces bool, roles ...string) {
+	var dead []schema.Node
+	for _, role := range roles {
+		n := e.withData(role)
+		for slices.ContainsFunc(dead, func(o schema.Node) bool { return o.Name == n.Name }) {
+			n = e.oneOf(e.blocks(role))
+		}
+		dead = append(dead, n)
+	}
+	e.dies(dead...)
+	heirs := lists.Map(dead, e.newHost)
+	if len(dead) == 1 {
+		e.awaitsDown(dead[0])
+	}
+	for i, old := range dead {
+		e.declares(heirs[i])
+		if withReplaces {
+			e.sets(heirs[i].Name, "replaces", cty.ListVal([]cty.Value{cty.StringVal(old.Name)}))
+		}
+		e.removesBlock(old.Name)
+	}
+}
+
+func (e *editedSwarm) readdressesDead() {
+	old := e.withData("worker")
+	e.dies(old)
+	heir := e.newHost(old)
+	e.awaitsDown(old)
+	e.sets(old.Name, "address", cty.StringVal(heir.Address))
+}
