@@ -1,15 +1,19 @@
 package cli
 
 import (
+	"errors"
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/observe"
 	"github.com/requeen/requeen/internal/state/statefile"
+	"github.com/requeen/requeen/internal/testing/pages"
 	"github.com/requeen/requeen/internal/view"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/plan/planfile"
@@ -93,6 +97,51 @@ func TestReadme(t *testing.T) {
 	for _, target := range []string{"install", "demo", "test"} {
 		if !strings.Contains(page("README.md"), "make "+target) || !strings.Contains(page("Makefile"), "\n"+target+":") {
 			t.Errorf("make %s is not both in the README and in the Makefile", target)
+		}
+	}
+}
+
+func TestTheReadmeShowsARealPlan(t *testing.T) {
+	const command = "requeen -chdir=examples/review plan -state state.json"
+	t.Chdir(repositoryRoot)
+	readme, err := pages.Read("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block := func(lang string) string {
+		return lists.Find(readme.Blocks, func(b pages.Block) bool { return b.Lang == lang }).Text
+	}
+	if config, err := os.ReadFile("examples/review/shop.rq.hcl"); err != nil || block("hcl") != string(config) {
+		t.Errorf("the README's configuration is not that of the example: %v", err)
+	}
+	status, out, errOut := typed(strings.Fields(command)[1:]...)
+	oneLine := func(text string) string { return strings.Join(strings.Fields(text), " ") }
+	if status != 0 || block("text") == "" || !strings.Contains(oneLine(out), oneLine(block("text"))) {
+		t.Errorf("the README's plan is not that of %s:\n%s%s", command, out, errOut)
+	}
+	text, err := os.ReadFile(filepath.Join("..", "..", "README.md")) // -chdir has entered the example
+	if words := len(strings.Fields(string(text))); err != nil || words >= 800 || !strings.Contains(string(text), command) {
+		t.Errorf("the README has %d words, or lacks the command: %v", words, err)
+	}
+}
+
+func TestARefusalShowsItsNodeBlocksInEveryFormat(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("../../examples/review")); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(dir)
+	config, err := os.ReadFile("shop.rq.hcl")
+	relabelled := strings.NewReplacer(`{ db = "true" }`, "{}", `availability = "drain"`, `labels = { db = "true" }`).Replace(string(config))
+	if err := errors.Join(err, os.WriteFile("shop.rq.hcl", []byte(relabelled), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	takes := regexp.MustCompile(`takes += \[("|&#34;)shop_db`)
+	for _, command := range []string{"plan -state state.json -out a.plan", "show -format=markdown a.plan", "show -format=html a.plan"} {
+		status, out, _ := typed(strings.Fields(command)...)
+		isRefused := status == 1 || strings.HasPrefix(command, "show")
+		if !isRefused || !takes.MatchString(out) || !strings.Contains(out, "may start on w2 without") {
+			t.Errorf("%s: exit %d\n%s", command, status, out)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // keyFigures are the beginnings of the rows that the README shows.
-var keyFigures = []string{"first backup of a server", "its next backup", "its recovery", "storage that a backup", "pause in a backup",
-	"downtime in a rollback", "recovery from the loss", "size of the program"}
+var keyFigures = []string{"first backup of a server with 20 applications, on", "its next backup, 1 % changed, on", "its recovery from an empty host, on",
+	"pause in a backup", "recovery from the loss"}
 
 const readmeHead = "| what | requeen | to compare |\n|---|---|---|\n"
 

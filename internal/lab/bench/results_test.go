@@ -79,9 +79,9 @@ func TestMissingSectionIsShown(t *testing.T) {
 
 func TestKeyFiguresReplaceTheTable(t *testing.T) {
 	row := func(what, other string) Row { return compared(what, "s", []float64{12}, other, []float64{20}, nil) }
-	r := Results{Sections: []Section{{Rows: []Row{row("its recovery", theScript), row("its recovery", "the aim"), row("no key figure", theScript)}}}}
+	r := Results{Sections: []Section{{Rows: []Row{row("pause in a backup", theScript), row("pause in a backup", "the aim"), row("no key figure", theScript)}}}}
 	have := r.withKeyFigures(readmeHead + "| old | 1 s | |\n| older | 2 s | |\n\n| another table |\n")
-	if have != readmeHead+"| its recovery | 12.00 s | the script: 20.00 s |\n\n| another table |\n" {
+	if have != readmeHead+"| pause in a backup | 12.00 s | the script: 20.00 s |\n\n| another table |\n" {
 		t.Errorf("the README has\n%s", have)
 	}
 }

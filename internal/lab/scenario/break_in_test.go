@@ -41,7 +41,7 @@ func TestBreakIn(t *testing.T) {
 	alertURL := "ntfy://" + phone + "/swarm?scheme=http"
 	s.env = append(append(s.env, "ALERT_URL="+alertURL), objectstore.ServerKey.Env()...)
 	const withoutDrills = `sed -i "/^  drill {/,/^  }/d" cluster.rq.hcl; ` // they would take five minutes
-	s.typesBlock("../README.md", "first hour", 5, home, "apt install", ":", "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'", "s3://YOUR-BUCKET/swarm", "'"+protected.URL()+"'",
+	s.typesBlock("../README.md", "first hour", 4, home, "ntfy://ntfy.sh/YOUR-TOPIC", "'"+alertURL+"'", "s3://YOUR-BUCKET/swarm", "'"+protected.URL()+"'",
 		"AWS_ACCESS_KEY_ID=… AWS_SECRET_ACCESS_KEY=…", "", "root@m1", "root@"+s.address("m1"), "requeen apply", withoutDrills+"requeen apply -auto-approve")
 
 	// The nights

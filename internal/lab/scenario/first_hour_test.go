@@ -77,7 +77,7 @@ func TestFirstHour(t *testing.T) {
 	}
 }
 
-// types runs the README's first commands in one shell. The first installs the package, as TestPackage does.
+// types runs the README's first commands in one shell.
 func (s *shop) types(placeholders *strings.Replacer) {
 	s.t.Helper()
 	page, err := pages.Read("../../../README.md")
@@ -85,10 +85,10 @@ func (s *shop) types(placeholders *strings.Replacer) {
 	block, err := page.Marked("first hour")
 	must(s.t, err)
 	commands := strings.Split(strings.TrimSpace(strings.ReplaceAll(block.Text, "\\\n", "")), "\n")
-	if len(commands) > 5 || !strings.HasPrefix(commands[0], "apt install") {
-		s.t.Fatalf("the README needs more than five commands, or does not begin with the package: %q", commands)
+	if len(commands) > 4 {
+		s.t.Fatalf("the README needs more than four commands: %q", commands)
 	}
-	script := strings.Replace(placeholders.Replace(strings.Join(commands[1:], "\n")), "requeen apply", "requeen apply -auto-approve", 1)
+	script := strings.Replace(placeholders.Replace(strings.Join(commands, "\n")), "requeen apply", "requeen apply -auto-approve", 1)
 	shell := exec.CommandContext(s.ctx, "bash", "-evc", script)
 	shell.Dir, shell.Env = s.dir, slices.Concat(s.env, []string{"HOME=" + s.t.TempDir(), "PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH")})
 	out, err := shell.CombinedOutput()
