@@ -36,7 +36,7 @@ func (p *planner) forecast() {
 		case changesNodes:
 			p.plan.Untouched++
 		}
-		if p.isShaped && !isRefused {
+		if p.judgesPlacement() && !isRefused {
 			p.staysDown(r)
 		}
 	}

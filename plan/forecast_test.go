@@ -376,3 +376,52 @@ func TestANodeWithoutABlockLeavesTheBackup(t *testing.T) {
 		t.Errorf("%+v", p.Protection)
 	}
 }
+
+func TestAServiceThatIsDownOrShardedIsNotTakenFromItsDataEither(t *testing.T) {
+	drained := func(w *team) {
+		shopOnW1(w)
+		member(w.st, "w1").Availability = "drain"
+		w.evict("w1")
+	}
+	for name, edit := range map[string]func(*team){
+		"its drained node is removed":      func(w *team) { drained(w); w.remove("w1") },
+		"its drained node loses the label": func(w *team) { drained(w); w.set("w1", "labels = {}") },
+		"the node of one shard is removed": func(w *team) {
+			w.deploy("shard", "parts", []string{"node.role==worker"}, "w1", "w2").TaskTemplate.Placement.MaxReplicas = 1
+			w.backUp()
+			w.remove("w1")
+		},
+	} {
+		w := newTeam(t)
+		edit(w)
+		if p := w.plan(); shapeSteps(p) != "" || unmetCodes(p) != diag.DataStayBehind {
+			t.Errorf("%s: it is not refused: %s; %+v", name, stepsOf(p), p.Unmet)
+		}
+	}
+}
+
+func TestADrainTiesAServiceThatADownNodeCouldRunLater(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("redis", "keys", []string{"node.role==worker"}, "w1")
+	w.backUp()
+	w.kill("w2")
+	drains(w, "w1")
+	if p := w.plan(); !slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Tie != nil && s.Tie.Home == state.Home(idOf("w1")) }) {
+		t.Errorf("redis starts empty once w2 is back: %s", stepsOf(p))
+	}
+}
+
+func TestABackupLeavesAWaitingServiceAlone(t *testing.T) {
+	w := newTeam(t)
+	w.config = strings.Replace(w.config, "  applications {}\n", "  applications { exclude = [\"volume.cache\"] }\n  volume \"keys\" {\n node = \"w1\"\n quiesce = [\"redis\"]\n}\n", 1)
+	ties(w.deploy("redis", "keys", nil, "w1"), state.Home(idOf("w1")))
+	ties(w.deploy("cache", "cache", nil, "w1"), state.Home(idOf("w1")))
+	w.st.Host("w1").Volumes = []state.Volume{{Name: "keys", Looked: state.Present, Driver: "local"}}
+	member(w.st, "w1").Availability = "drain"
+	w.evict("w1")
+	in := w.input()
+	in.Targets, in.Backup = []string{"backup.state"}, true
+	if p := w.build(in); !strings.HasPrefix(stepsOf(p), "archive-data") || shapeSteps(p) != "" || len(p.Unmet) > 0 {
+		t.Errorf("the backup is %s; %+v", stepsOf(p), p.Unmet)
+	}
+}

@@ -194,15 +194,14 @@ func (p *planner) leavingSources(b *schema.Backup, isOfManifests bool) []Protect
 	return []ProtectionChange{{Backup: b.Name, Setting: "sources", Old: lists.Set(ids), New: []string{"left out"}, Less: true}}
 }
 
-// sourcesOfUndeclared returns the change that names what a block's newest backup holds of living nodes which stay in the
-// swarm, and have lost their node blocks.
+// sourcesOfUndeclared returns the change that names what a block's newest backup holds of living nodes without a node block.
 func (p *planner) sourcesOfUndeclared(b *schema.Backup) []ProtectionChange {
 	var ids, nodes []string
 	isUndeclared := func(nodeID string) bool {
 		entry := p.cluster.EntryOf(nodeID)
 		return entry != nil && !entry.Down() && p.cluster.DeclaredAs(nodeID) == nil && len(p.cluster.Unmatched()) == 0
 	}
-	if newest := p.newestBackups("")[b.Name]; newest != nil && !p.cluster.Declared.Cluster.PruneNodes {
+	if newest := p.newestBackups("")[b.Name]; newest != nil {
 		for _, d := range newest.Data {
 			if d.Image == nil && !d.Shared && !d.Missing && isUndeclared(d.NodeID) {
 				ids, nodes = append(ids, d.ID()), lists.AppendNew(nodes, d.Node)

@@ -35,7 +35,7 @@ type tie struct {
 // restrain returns the restraints that the plan still needs, with those that it has. isNew reports whether there are more now.
 func (p *planner) restrain() (next restraints, isNew bool) {
 	next = restraints{ties: maps.Clone(p.restraints.ties), postponed: slices.Clone(p.restraints.postponed)}
-	if !p.isShaped || p.world == nil || p.shapeWaits().Reason != "" {
+	if !p.judgesPlacement() || p.world == nil || p.shapeWaits().Reason != "" {
 		return next, false
 	}
 	if next.ties == nil {
@@ -47,18 +47,19 @@ func (p *planner) restrain() (next restraints, isNew bool) {
 		_, wasTried := p.restraints.ties[r.Name]
 		canBeTied := !wasTried && r.Keeper != nil && !r.Keeper.Down() && !r.Service.NoPlacement
 		isParted := r.Outcome == document.WithoutData && r.IsChanged
+		mayStrayLater := r.Outcome == document.Waits && r.IsChanged && r.FitsElsewhere()
 		switch {
-		case !r.Outcome.IsTrouble() || p.isInOtherHands(r):
+		case !r.Outcome.IsTrouble() && !r.IsLeftBehind || p.isInOtherHands(r):
 		case p.isWaived(r):
 			if r.Tie != "" && !wasTried {
 				next.ties[r.Name] = tie{reason: fmt.Sprintf("Lets %s start on any node that its own constraints allow.", r.Name)}
 			}
 		case r.IsChanged && p.isTaken(r):
 			next.postponed = lists.AppendNew(next.postponed, r.Homes[0].Name)
-		case canBeTied && (isParted || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
+		case canBeTied && (isParted || mayStrayLater || r.Tie != "" && !r.Tie.Is(&r.Keeper.SwarmNode)):
 			next.ties[r.Name] = tie{r.Keeper.Home(), fmt.Sprintf("Ties %s to %s, so that it starts on no node without %s. The constraint goes once it runs there again.",
 				r.Name, r.Keeper.Name, words.Some(r.Data))}
-		case isParted && !r.IsGivenUp(), r.IsChanged && leavesForGood(r), awaitsReplaces(r):
+		case isParted && !r.IsGivenUp(), r.IsLeftBehind, awaitsReplaces(r):
 			refused = append(refused, r)
 		}
 	}
@@ -74,6 +75,11 @@ func (p *planner) restrain() (next restraints, isNew bool) {
 		return next, true
 	}
 	return next, len(next.ties) > len(p.restraints.ties)
+}
+
+// judgesPlacement reports whether the plan answers for where the services run. A partial one does so only if it changes a node.
+func (p *planner) judgesPlacement() bool {
+	return p.isShaped && (!p.partial() || p.shapes() || len(p.restraints.refusals) > 0)
 }
 
 // isInOtherHands reports whether a run at work or an interrupted restore decides where a service starts.
@@ -109,13 +115,6 @@ func (p *planner) isTaken(r forecast.Result) bool {
 // isMovable reports whether takes can move a service: all its data are on one living node.
 func isMovable(r forecast.Result) bool {
 	return r.Service.Mode == state.ModeReplicated && len(r.Homes) == 1 && !r.Homes[0].IsLost() && len(r.Before) <= 1
-}
-
-// leavesForGood reports whether a service is left without a node, and can't return to the living one with its data.
-func leavesForGood(r forecast.Result) bool {
-	return r.Outcome != document.WithoutData && r.Keeper == nil && slices.ContainsFunc(r.Homes, func(n *forecast.Node) bool {
-		return !n.IsLost() && (n.IsGone() || len(r.Unfulfilled(n)) > 0 || r.IsVolatile)
-	})
 }
 
 // withPostponed returns a configuration that declares the postponed nodes as they are.

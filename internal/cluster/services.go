@@ -37,3 +37,9 @@ func (c *Cluster) servicesThat(are func(state.ServiceScale) bool) []string {
 	}
 	return names
 }
+
+// WaitsForHome reports whether a service has its scale but no task, because the node to which it is tied takes none.
+func (c *Cluster) WaitsForHome(name string) bool {
+	s := c.Observed.Swarm.Service(name)
+	return s != nil && s.ScaledBack && len(s.RunsOn) == 0 && c.awaitsHome(s)
+}

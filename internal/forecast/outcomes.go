@@ -30,6 +30,8 @@ type Result struct {
 	Copies []string
 	// HasData reports that a service in trouble has something to lose, also where Data does not know its node.
 	HasData bool
+	// IsLeftBehind reports that the changes take it for good from a living node with its data, and give it no other.
+	IsLeftBehind bool
 	// IsVolatile reports that some of them end with its container.
 	IsVolatile bool
 	Tie        state.Home // its tie in the end
@@ -95,7 +97,33 @@ func (s *service) result() Result {
 	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
 		r.Unjudged = s.unjudged(gained)
 	}
+	if r.IsLeftBehind = r.leavesForGood(); r.IsLeftBehind {
+		r.IsChanged = true
+	}
 	return r
+}
+
+// leavesForGood is IsLeftBehind. The data of a global service that selects no nodes are each node's own, and end with it.
+func (r *Result) leavesForGood() bool {
+	s := r.service
+	isOfEachNode := s.Mode == state.ModeGlobal && !s.selectsNodes()
+	if r.Outcome == document.WithoutData || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
+		return false
+	}
+	losesNode := r.Outcome.IsTrouble() || r.Outcome == document.Stops
+	return losesNode && slices.ContainsFunc(r.Homes, func(n *Node) bool {
+		if n.isLost {
+			return false
+		}
+		didFit := len(state.Unfulfilled(s.world.cluster.EntryOf(n.ID), s.own)) == 0
+		return n.isGone && !s.world.hasRejoined(n) || didFit && len(s.unfulfilled(n)) > 0 || r.IsVolatile && r.IsChanged
+	})
+}
+
+// FitsElsewhere reports whether a node without the service's data fulfils its constraints, even if that node takes no tasks now.
+func (r Result) FitsElsewhere() bool {
+	s := r.service
+	return s.Mode == state.ModeReplicated && slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return n != r.Keeper && !n.isGone && s.fits(n) })
 }
 
 // about notes the data of some tasks, and where they are.

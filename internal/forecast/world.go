@@ -163,6 +163,9 @@ func (w *World) named(name string) *Node {
 	return nil
 }
 
+// hasRejoined reports whether a node's host is in the swarm again, under another ID.
+func (w *World) hasRejoined(n *Node) bool { return n.Declared != nil && w.joined[n.Name] != nil }
+
 // Nodes returns the nodes that take tasks now.
 func (w *World) Nodes() []*Node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })

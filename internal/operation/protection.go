@@ -1,12 +1,14 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/parallel"
 	"github.com/requeen/requeen/internal/protection"
 	"github.com/requeen/requeen/internal/state"
@@ -35,11 +37,7 @@ func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
 		return have != nil && slices.EqualFunc(have.Blocks, record.Blocks, protection.Equal)
 	}
 	last := s.seen.AppliedProtection()
-	isChanged := func(old state.Protection) bool {
-		b := s.cfg.Backup(old.Backup)
-		return b == nil || len(protection.Compare(&old, s.cfg, b)) > 0
-	}
-	if hidesChange := last != nil && len(p.Protection) == 0 && slices.ContainsFunc(last.Blocks, isChanged); hidesChange {
+	if len(p.Protection) == 0 && s.mayHideChange(p, last) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
@@ -58,6 +56,20 @@ func (s *Session) recordProtection(ctx context.Context, p *plan.Plan) {
 			s.reportUnrecorded(s.seen.Hosts[i].Name, err)
 		}
 	}
+}
+
+// mayHideChange reports whether the protection may differ from the recorded one, although a plan has listed no change.
+// Without a record, only the plan of a recovery or of a whole backup has compared it.
+func (s *Session) mayHideChange(p *plan.Plan, last *state.AppliedProtection) bool {
+	if last == nil {
+		backsUp := slices.ContainsFunc(p.Steps, func(step plan.Step) bool { return step.Kind == plan.Verify })
+		return len(p.Targets) > 0 || p.Recovery == nil && (!backsUp || slices.ContainsFunc(p.Steps, plan.Step.RestoresData))
+	}
+	isRemoved := func(old state.Protection) bool { return s.cfg.Backup(old.Backup) == nil }
+	return slices.ContainsFunc(last.Blocks, isRemoved) || slices.ContainsFunc(s.cfg.Backups, func(b schema.Backup) bool {
+		old := lists.Pointer(last.Blocks, func(old *state.Protection) bool { return old.Backup == b.Name })
+		return len(protection.Compare(cmp.Or(old, protection.OfOtherBlocks(&b, last.Blocks), &state.Protection{}), s.cfg, &b)) > 0
+	})
 }
 
 func (s *Session) reportUnrecorded(where string, err error) {

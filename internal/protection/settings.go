@@ -86,6 +86,8 @@ func (s *settings) data(blocks []schema.Data) {
 		}
 		s.add(d.ID(), []string{place}, losesValue, "New backups hold other data under this name.")
 		s.add("node of "+d.ID(), valueIf(d.Node != "", d.Node), neutral, "")
+		precautions := slices.Concat(lists.Map(d.Quiesce, func(name string) string { return "quiesce " + name }), valueIf(d.Before != nil, "before"), valueIf(d.After != nil, "after"))
+		s.add("precautions of "+d.ID(), precautions, losesValue, "Its files may be read while they change.")
 		s.add("exclude of "+d.ID(), d.Exclude, gainsValue, "New backups lack the files that match.")
 	}
 }

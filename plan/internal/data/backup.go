@@ -129,6 +129,7 @@ func (p *Planner) BackupSteps(n *cluster.Need, fallback *cluster.Node) {
 
 func (p *Planner) dataGroupSteps(n *cluster.Need, g dataGroup, fallback *cluster.Node) {
 	at, with := p.dataNodes(g, fallback)
+	g.services = slices.DeleteFunc(g.services, p.cluster.WaitsForHome) // the end of a stop would untie them
 	step := func(kind document.Kind, risk document.Risk, timeout time.Duration, work document.DataWork, reason string) {
 		p.builder.Add(at, document.Step{Kind: kind, With: with, Backup: n.Block.Name, Repository: n.Block.Repository, Data: &work, Risk: risk,
 			TimeoutSeconds: seconds(timeout), Reason: words.Sentence(reason)})
