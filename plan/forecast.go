@@ -10,7 +10,6 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 )
@@ -29,7 +28,7 @@ func (p *planner) forecast() {
 		isRefused := slices.ContainsFunc(p.restraints.refused, func(f document.Forecast) bool { return f.Name == r.Name })
 		switch {
 		case isRefused:
-		case r.Outcome != "" && (r.IsChanged || changesNodes):
+		case r.Outcome != "" && (r.IsChanged || changesNodes), r.Outcome == document.WithoutData && p.judgesPlacement():
 			r.Remedy = cmp.Or(r.Remedy, p.otherWay(r))
 			list = append(list, r.Forecast)
 			p.raiseRisk(r)
@@ -38,6 +37,7 @@ func (p *planner) forecast() {
 		}
 		if p.judgesPlacement() && !isRefused {
 			p.staysDown(r)
+			p.staysWithoutData(r)
 		}
 	}
 	p.plan.Applications = forecast.Sorted(list)
@@ -66,8 +66,8 @@ func (p *planner) otherWay(r forecast.Result) string {
 		return ""
 	case r.Homes[0].IsLost():
 		return p.lostDataRemedy(r)
-	case r.Outcome == document.Waits && r.Service.Mode == state.ModeReplicated:
-		text := fmt.Sprintf("To move it with its data instead, write takes = [%q] into another node's block.", r.Name)
+	case r.Outcome == document.Waits && isMovable(r) && !slices.Contains(p.restraints.postponed, r.Homes[0].Name):
+		text := fmt.Sprintf("To move it with its data instead, write takes = [%s] into another node's block.", strings.Join(words.Quoted(r.Takes()), ", "))
 		if r.Tie != "" {
 			text += " A deployment takes requeen's constraint away, and the service then starts empty."
 		}
@@ -107,6 +107,7 @@ func (p *planner) staysDown(r forecast.Result) {
 		return
 	}
 	isAsDeclared := r.Keeper != nil && !r.Keeper.Down() && r.Keeper.Declared != nil && r.Keeper.Declared.Declared.Availability != ""
+	isAsDeclared = isAsDeclared || r.Keeper != nil && slices.Contains(p.restraints.postponed, r.Keeper.Name)
 	hasHeir := len(r.Homes) > 0 && r.Homes[0].IsLost() && p.world.Successor(r.Homes[0]) != nil
 	isExplained := slices.ContainsFunc(p.plan.Unmet, func(u Unmet) bool { return u.Fails && u.About.Aspect == cluster.InSwarm })
 	fails := hasHeir || r.IsOrphaned() && p.shapes()
@@ -118,6 +119,17 @@ func (p *planner) staysDown(r forecast.Result) {
 		u.Remedy = fmt.Sprintf("Let %s take tasks again. On a manager: docker node update --availability active %s", r.Keeper.Name, r.Keeper.Hostname)
 	}
 	u.Remedy = cmp.Or(u.Remedy, diag.Remedy(diag.ServiceWaits))
+	p.plan.Unmet = slices.Insert(p.plan.Unmet, len(p.plan.Unmet)-len(p.differs), u.Worded())
+}
+
+// staysWithoutData adds an unmet goal for a service that runs without its data already. If their node lives, the owner
+// may have copied them, and a backup settles that.
+func (p *planner) staysWithoutData(r forecast.Result) {
+	if r.Outcome != document.WithoutData || r.IsChanged || p.isWaived(r) {
+		return
+	}
+	u := Unmet{Code: diag.DataLeftBehind, About: cluster.Goal{Value: "run " + r.Name + " with its data"}, Reason: r.Name + " " + r.Text, Remedy: r.Remedy,
+		Fails: r.Homes[0].IsLost() || p.shapes()}
 	p.plan.Unmet = slices.Insert(p.plan.Unmet, len(p.plan.Unmet)-len(p.differs), u.Worded())
 }
 

@@ -96,7 +96,7 @@ func TestAChangeOfNodesPartsNoServiceFromItsData(t *testing.T) {
 				w.deploy("store", "parts", []string{"node.role==worker"}, "w1", "w2").TaskTemplate.Placement.MaxReplicas = 1
 				w.backUp()
 				drains(w, "w1")
-			}, steps: "update-node w1, await-services m1", outcomes: "store stops w2"},
+			}, steps: "update-node w1", outcomes: "store no_node w2"},
 		"a spec without a placement can't be kept": {
 			edit: func(w *team) {
 				w.deploy("redis", "keys", nil, "w1").TaskTemplate.Placement = nil
@@ -423,5 +423,56 @@ func TestABackupLeavesAWaitingServiceAlone(t *testing.T) {
 	in.Targets, in.Backup = []string{"backup.state"}, true
 	if p := w.build(in); !strings.HasPrefix(stepsOf(p), "archive-data") || shapeSteps(p) != "" || len(p.Unmet) > 0 {
 		t.Errorf("the backup is %s; %+v", stepsOf(p), p.Unmet)
+	}
+}
+
+func TestOneOfTwoReplicasWaitsForItsDrainedNode(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("kv", "parts", nil, "w1", "w2").TaskTemplate.Placement.MaxReplicas = 1
+	w.backUp()
+	drains(w, "w1")
+	if p := w.plan(); unmetCodes(p) != diag.DataStayBehind || !strings.Contains(p.Unmet[0].Remedy, `give m1, m2 and m3 availability = "pause"`) {
+		t.Fatalf("the drain is %s; %+v", stepsOf(p), p.Unmet)
+	}
+	for _, manager := range []string{"m1", "m2", "m3"} {
+		w.set(manager, `availability = "pause"`)
+	}
+	if p := w.plan(); outcomesOf(p) != "kv no_node w2" || len(p.Unmet) > 0 {
+		t.Fatalf("with the other nodes paused: %s; %+v", outcomesOf(p), p.Unmet)
+	}
+	w.evict("w1")
+	for _, node := range []string{"m1", "m2", "m3", "w1"} {
+		member(w.st, node).Availability = "pause"
+		w.set(node, `availability = "active"`)
+	}
+	in := w.input()
+	if p := w.build(in); unmetCodes(p) != diag.DataStayBehind || !strings.Contains(p.Unmet[0].Remedy, "-target=w1") {
+		t.Fatalf("the way back is %s; %+v", stepsOf(p), p.Unmet)
+	}
+	if in.Targets = []string{"w1"}; outcomesOf(w.build(in)) != "kv starts w1,w2" {
+		t.Errorf("with w1 first: %s", outcomesOf(w.build(in)))
+	}
+}
+
+func TestServicesThatShareAVolumeAreTakenTogether(t *testing.T) {
+	w := newTeam(t)
+	w.deploy("shop_jobs", "pg", nil, "w1")
+	shopOnW1(w)
+	w.set("w1", "labels = {}")
+	if p := w.plan(); !strings.Contains(p.Unmet[0].HCL, `= ["shop"]`) {
+		t.Errorf("the blocks are\n%s", p.Unmet[0].HCL)
+	}
+}
+
+func TestNoApplySucceedsWhileAServiceLacksTheDataOfALostNode(t *testing.T) {
+	w := newTeam(t)
+	cacheOnW1(w)
+	w.set("w1", `takes = ["redis"]`) // of a finished move
+	w.kill("w1")
+	w.services, w.tasks = nil, nil
+	w.deploy("redis", "keys", nil, "w2")
+	p := w.plan()
+	if u := lists.Find(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.DataLeftBehind }); !u.Fails || outcomesOf(p) != "redis without_data w2" || p.Move != nil {
+		t.Errorf("the plan is %s; %+v; %+v", outcomesOf(p), p.Unmet, p.Move)
 	}
 }

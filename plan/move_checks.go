@@ -9,9 +9,11 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
@@ -40,6 +42,11 @@ func (p *planner) checkMove(m *cluster.Move) {
 	for _, db := range p.cluster.Inventory().Homeless {
 		if slices.Contains(m.Users, p.cluster.ApplicationOf(db.Name)) {
 			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
+		}
+	}
+	for _, r := range forecast.Observed(p.cluster).Results() {
+		if r.Outcome == document.WithoutData && m.Stops(r.Name) && slices.Contains(m.Targets(), r.Homes[0].Name) {
+			p.refuseMove(m, r.Name+" "+r.Text+" The move would replace those data.", r.Remedy)
 		}
 	}
 	if len(m.Applications) > 0 {

@@ -137,7 +137,9 @@ func lostLabels(c NodeChange, m *state.SwarmNode) (list []string) {
 // updateNodes plans labels and availability of the nodes that are in the swarm and
 // stay, and takes the tasks off workers that go.
 func (s *shaping) updateNodes() {
-	for _, n := range s.cluster.Nodes {
+	isPaused := func(n *cluster.Node) bool { return n.Declared.Availability == schema.AvailabilityPause }
+	others := slices.DeleteFunc(slices.Clone(s.cluster.Nodes), isPaused)
+	for _, n := range append(lists.Filter(s.cluster.Nodes, isPaused), others...) { // a paused node is to get none of the tasks that end
 		if !s.wantsNode(n.Declared.Name) || n.Entry == nil || n.Doubt != nil || s.cluster.Dead(n) || s.moving(n) {
 			continue
 		}

@@ -90,6 +90,10 @@ func (p *planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 		return fmt.Sprintf("Its spec has no placement, so requeen can't keep it for that node. Give it the constraint node.hostname==%s where it is deployed from.", r.Keeper.Hostname)
 	case slices.Contains(p.cluster.Declared.Cluster.Rebalance, r.Name):
 		return "Take it out of cluster.rebalance."
+	case home.Declared != nil && !home.Declared.Entry.TakesTasks() && !r.IsLeftBehind:
+		return fmt.Sprintf(`Let %s take tasks first: give it availability = "active", and run requeen apply -target=%[1]s. Then apply the rest.`, home.Name)
+	case home.Drained() && !home.IsGone() && len(r.Strays) > 0:
+		return fmt.Sprintf(`To let it wait for %s, give %s availability = "pause" meanwhile.`, home.Name, words.List(lists.Map(r.Strays, func(n *forecast.Node) string { return n.Name })))
 	}
 	return fmt.Sprintf("To move all of %s to a new host, keep its block as it was, and write replaces = [%[1]q] into the new host's. If the data are a cache, name them in applications { exclude }.", home.Name)
 }
@@ -174,7 +178,7 @@ func (e *blockEdits) move(r forecast.Result, home *forecast.Node) bool {
 		}
 	}
 	b := e.block(target.Declared)
-	b.Takes = lists.AppendNew(b.Takes, r.Name)
+	b.Takes = lists.AppendNew(b.Takes, r.Takes()...)
 	e.addLabels(r, target)
 	return true
 }

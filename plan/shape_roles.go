@@ -89,8 +89,11 @@ func (s *shaping) findDrops() {
 			listed := func(d *drop) bool { return d.entry.ID == m.ID } // as another host's, whose address it has
 			joins := n.Fresh() && unjoinable(s.cluster, n) == nil && s.restores.RefillRefusal(n) == nil
 			if !slices.ContainsFunc(s.drops, listed) && (n.Entry != nil || joins) {
-				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.cluster, m), remove: true,
-					why: fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)})
+				why := fmt.Sprintf("%s no longer uses its old node entry %s.", n.Declared.Name, m.ID)
+				if len(n.Declared.Replaces) > 0 && m.Hostname != n.Host.Hostname {
+					why = fmt.Sprintf("%s takes the place of the lost host %s, whose node entry is %s.", n.Declared.Name, m.Hostname, m.ID)
+				}
+				s.drops = append(s.drops, &drop{entry: m, node: n, goal: cluster.GoalRemoved(s.cluster, m), remove: true, why: why})
 			}
 		}
 	}

@@ -114,7 +114,8 @@ func (p *planner) isTaken(r forecast.Result) bool {
 
 // isMovable reports whether takes can move a service: all its data are on one living node.
 func isMovable(r forecast.Result) bool {
-	return r.Service.Mode == state.ModeReplicated && len(r.Homes) == 1 && !r.Homes[0].IsLost() && len(r.Before) <= 1
+	isOnOneNode := len(r.Homes) == 1 && !slices.ContainsFunc(r.Before, func(name string) bool { return name != r.Homes[0].Name })
+	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.Homes[0].IsLost()
 }
 
 // withPostponed returns a configuration that declares the postponed nodes as they are.
@@ -166,7 +167,8 @@ func (s *shaping) awaitServices() {
 		keepsRunning := r.Service.Mode == state.ModeGlobal && slices.ContainsFunc(r.Before, func(name string) bool { return slices.Contains(r.After, name) })
 		isAwaited := slices.ContainsFunc(s.plan.Steps, func(step Step) bool { return step.Await != nil && slices.Contains(step.Await.Services, r.Name) })
 		wasBroken := len(r.Before) > 0 && !r.Service.Ran()
-		if len(r.After) > 0 && (r.Tie != "" || isByShape && !keepsRunning && !isAwaited && !wasBroken) {
+		isStarted := isByShape && !keepsRunning && !isAwaited && !wasBroken
+		if len(r.After) > 0 && r.Outcome != document.NoNode && (r.Tie != "" || isStarted) {
 			names = append(names, r.Name)
 		}
 	}

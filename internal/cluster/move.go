@@ -61,7 +61,7 @@ func (c *Cluster) DeclaredMove() *Move {
 	m := &Move{Move: state.Move{Epoch: c.Observed.Swarm.Epoch, Whole: c.Declared.MovesWholeSwarm()}}
 	successors := c.Declared.Successors()
 	for _, n := range c.Nodes {
-		if len(successors) == 0 {
+		if isDown := n.Entry != nil && n.Entry.Down(); len(successors) == 0 && !isDown { // its takes may be of a finished move
 			m.Applications, successors = c.takenBy(n)
 		}
 	}

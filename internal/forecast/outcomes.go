@@ -42,6 +42,21 @@ type Result struct {
 // Unfulfilled returns the owner's constraints that keep the service from a node.
 func (r Result) Unfulfilled(n *Node) []string { return r.service.unfulfilled(n) }
 
+// Takes returns the names by which takes moves the service: its own, or the applications of all that share its data.
+func (r Result) Takes() []string {
+	s := r.service
+	sharers := lists.Filter(s.world.services, func(o *service) bool {
+		return o != s && slices.ContainsFunc(s.tasks, func(t *task) bool {
+			d := s.dataOf(t)
+			return slices.ContainsFunc(d.places, o.uses) && slices.ContainsFunc(o.tasks, func(ot *task) bool { return o.dataOf(ot).home == d.home })
+		})
+	})
+	if len(sharers) == 0 {
+		return []string{r.Name}
+	}
+	return lists.Set(lists.Map(append(sharers, s), (*service).application))
+}
+
 // IsRestored reports whether a step restores any of the service's data.
 func (r Result) IsRestored() bool { return len(r.service.restores()) > 0 }
 
@@ -91,7 +106,8 @@ func (s *service) result() Result {
 		r.down(replicas)
 	case len(restores) > 0:
 		r.restored(restores)
-	case !r.strayed() && r.IsChanged:
+	case r.strayed(), r.lacksTasks():
+	case r.IsChanged:
 		r.placed(before, after, replicas)
 	}
 	if gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) }); len(gained) > 0 {
@@ -232,6 +248,25 @@ func (r *Result) down(tasks []*task) {
 	}
 }
 
+// lacksTasks reports whether no node can run some of a service's replicas, and makes that the result. More replicas than
+// nodes are often on purpose, so one that has not run counts only if it has data.
+func (r *Result) lacksTasks() bool {
+	s := r.service
+	unplaced := lists.Filter(s.tasks, func(t *task) bool {
+		fitsNone := len(t.on) == 0 && !slices.ContainsFunc(s.world.nodes, func(n *Node) bool { return s.mayStart(t, n) })
+		return fitsNone && (t.was != nil || t.last != nil && s.dataOf(t).home != nil)
+	})
+	if len(unplaced) == 0 {
+		return false
+	}
+	r.about(unplaced)
+	r.Outcome, r.Text = document.NoNode, fmt.Sprintf("has no node for %d of its %d tasks, and runs on %s.", len(unplaced), len(s.tasks), words.Some(r.After))
+	if len(r.Data) > 0 {
+		r.Text += " It needs " + r.whereData() + "."
+	}
+	return true
+}
+
 // restored is the result for a service that gets data from a backup.
 func (r *Result) restored(list []restored) {
 	r.Outcome, r.IsChanged, r.Data = document.Restored, true, sourceIDs(list)
@@ -253,9 +288,8 @@ func (r *Result) placed(before, after []*Node, replicas []*task) {
 	s := r.service
 	left := lists.Filter(r.Before, func(name string) bool { return !slices.Contains(r.After, name) })
 	gained := lists.Filter(after, func(n *Node) bool { return !slices.Contains(before, n) })
-	hasFewer := s.Mode == state.ModeGlobal || slices.ContainsFunc(replicas, func(t *task) bool { return len(t.on) == 0 && t.was != nil })
 	switch {
-	case len(left) > 0 && hasFewer:
+	case len(left) > 0 && s.Mode == state.ModeGlobal:
 		r.about(lists.Filter(replicas, func(t *task) bool { return len(t.on) == 0 && t.was != nil }))
 		r.Outcome, r.Text = document.Stops, fmt.Sprintf("stops on %s, and runs on %s.", words.Some(left), words.Some(r.After))
 		if len(r.Data) > 0 {

@@ -3,6 +3,7 @@ package operation
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/requeen/requeen/internal/diag"
@@ -114,6 +115,8 @@ func (s *Session) PrintPlan(p *plan.Plan, digest string) error {
 // planStatus is the exit status that the help of requeen plan promises.
 func planStatus(p *plan.Plan, detailed bool) error {
 	switch {
+	case slices.ContainsFunc(p.Unmet, func(u plan.Unmet) bool { return u.Code == diag.DataStayBehind }): // also if a backup is due
+		return terminal.ExitStatus(diag.ExitError)
 	case len(p.Steps) > 0 && detailed:
 		return terminal.ExitStatus(diag.ExitChanges)
 	case len(p.Steps) == 0 && len(p.Unmet) > 0:

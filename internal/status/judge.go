@@ -163,6 +163,12 @@ func (j *judge) goals() {
 		if u.Code == diag.NotHealthy && u.About == plan.GoalLeader(j.in.Config) || own[u.About] {
 			continue
 		}
+		if u.Code == diag.DataLeftBehind { // see placement
+			continue
+		}
+		if u.HCL != "" {
+			u.Remedy = "To see the node blocks that take the data along: requeen plan"
+		}
 		severity := NeedsHand
 		if u.Code == diag.RunInProgress {
 			severity = Note // which is over by itself

@@ -8,12 +8,15 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// placement reports the services that run without their data, and the databases that nothing ties to their nodes.
+// placement reports the services that run without their data or lack a task, and the databases that nothing ties to their nodes.
 func (j *judge) placement() {
 	world := forecast.Observed(j.cluster)
 	for _, r := range world.Results() {
-		if r.Outcome == document.WithoutData {
+		switch {
+		case r.Outcome == document.WithoutData:
 			j.find(NeedsHand, diag.DataLeftBehind, "", r.Name+" "+r.Text, r.Remedy)
+		case r.Outcome == document.NoNode && len(r.After) > 0: // blockedServices has those without any task
+			j.find(NeedsHand, diag.ServiceWontRun, "", r.Name+" "+r.Text, "Bring that node back, or make it active.")
 		}
 	}
 	for _, db := range world.UntiedDatabases() {

@@ -86,7 +86,7 @@ func (j *judge) blocked(list []BlockedService) {
 			names = append(names, s.Name)
 		}
 		const restore = " If a backup has it: requeen plan -restore=latest -only=missing."
-		why, fix := "no node fits", "Bring its node back, or change its placement."
+		why, fix := "no node fits", "Bring its node back, or make it active. On another node the service starts without the data that it has there."
 		switch group[0].Lacks {
 		case LacksImage:
 			why, fix = "the image is missing", "Push, build or load the image."+restore
