@@ -386,6 +386,17 @@ func TestAServiceThatIsDownOrShardedIsNotTakenFromItsDataEither(t *testing.T) {
 	for name, edit := range map[string]func(*team){
 		"its drained node is removed":      func(w *team) { drained(w); w.remove("w1") },
 		"its drained node loses the label": func(w *team) { drained(w); w.set("w1", "labels = {}") },
+		"it has strayed, and the node with its data is removed": func(w *team) {
+			cacheOnW1(w)
+			w.services, w.tasks = nil, nil
+			w.deploy("redis", "keys", nil, "w2")
+			w.remove("w1")
+		},
+		"the last node of a global service is removed": func(w *team) {
+			w.deploy("db", "pg", []string{"node.role==worker", "node.hostname!=w2"}, "w1").Mode = swarm.ServiceMode{Global: &swarm.GlobalService{}}
+			w.backUp()
+			w.remove("w1")
+		},
 		"the node of one shard is removed": func(w *team) {
 			w.deploy("shard", "parts", []string{"node.role==worker"}, "w1", "w2").TaskTemplate.Placement.MaxReplicas = 1
 			w.backUp()

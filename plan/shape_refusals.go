@@ -84,6 +84,8 @@ func (p *planner) joiningHeir(r forecast.Result) *cluster.Node {
 // withoutEdit says what helps a service whose data no edit of node blocks takes along.
 func (p *planner) withoutEdit(r forecast.Result, home *forecast.Node) string {
 	switch {
+	case r.Remedy != "":
+		return words.Sentence(r.Remedy)
 	case home.IsLost():
 		return words.Sentence(p.lostDataRemedy(r))
 	case r.Keeper != nil && r.Service.NoPlacement:

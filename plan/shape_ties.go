@@ -107,8 +107,9 @@ func (p *planner) isTaken(r forecast.Result) bool {
 	if !isMovable(r) || r.Homes[0].Declared == nil || slices.Contains(p.restraints.postponed, r.Homes[0].Name) {
 		return false
 	}
-	return slices.ContainsFunc(p.cluster.Declared.Nodes, func(n schema.Node) bool {
-		return n.Name != r.Homes[0].Name && (slices.Contains(n.Takes, r.Name) || slices.Contains(n.Takes, r.Application))
+	return slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool {
+		takes := slices.Contains(n.Declared.Takes, r.Name) || slices.Contains(n.Declared.Takes, r.Application)
+		return takes && n != r.Homes[0].Declared && (n.Entry == nil || !n.Entry.Down())
 	})
 }
 

@@ -122,8 +122,9 @@ func (s *service) result() Result {
 // leavesForGood is IsLeftBehind. The data of a global service that selects no nodes are each node's own, and end with it.
 func (r *Result) leavesForGood() bool {
 	s := r.service
-	isOfEachNode := s.Mode == state.ModeGlobal && !s.selectsNodes()
-	if r.Outcome == document.WithoutData || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
+	isOfEachNode := s.Mode == state.ModeGlobal && !s.selectsNodes() && len(r.After) > 0
+	isParted := r.Outcome == document.WithoutData && r.IsChanged
+	if isParted || r.Keeper != nil || isOfEachNode || s.world.isSpared != nil {
 		return false
 	}
 	losesNode := r.Outcome.IsTrouble() || r.Outcome == document.Stops
