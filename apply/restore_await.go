@@ -38,7 +38,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 			w.Runs, w.Reason = false, why
 		}
 	}
-	if err := t.complainOfServices(list); err != nil {
+	if err := t.complainOfServices(ctx, list); err != nil {
 		return "", err
 	}
 	return restore.Tally(list), nil
@@ -172,7 +172,7 @@ func (t *task) hasComplainedOf(w *restore.Watch) bool {
 	})
 }
 
-func (t *task) complainOfServices(list []*restore.Watch) error {
+func (t *task) complainOfServices(ctx context.Context, list []*restore.Watch) error {
 	for _, w := range lists.Filter(list, func(w *restore.Watch) bool { return !w.Runs && (w.Node == "" || !t.hasComplainedOf(w)) }) {
 		complaint := downComplaint(w.Name, w.Node, diag.Hide(w.Reason))
 		complaint.Text = words.Sentence(complaint.Text)
@@ -180,7 +180,7 @@ func (t *task) complainOfServices(list []*restore.Watch) error {
 			return err
 		}
 	}
-	for _, text := range slices.Concat(t.withoutData(), t.keptOut(), t.step.Await.Lacks) {
+	for _, text := range slices.Concat(t.withoutData(), t.faultsInside(ctx), t.keptOut(), t.step.Await.Lacks) {
 		if err := t.complain(text); err != nil {
 			return err
 		}
@@ -202,43 +202,6 @@ func (t *task) keptOut() (texts []string) {
 		}
 	}
 	return texts
-}
-
-// withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.
-func (t *task) withoutData() (texts []string) {
-	type mounted struct {
-		service, hostname string
-		plan.VolumeAt
-	}
-	var all []mounted
-	inUse := map[plan.VolumeAt]bool{}
-	for _, a := range t.seen.Swarm.Applications {
-		for _, task := range a.Tasks {
-			n := t.listed(task.NodeID)
-			for _, m := range a.Mounts {
-				if n != nil && m.Type == state.MountVolume {
-					at := plan.VolumeAt{Volume: state.FillTask(m.Source, task, n.Hostname), Node: t.nameOf(n.ID)}
-					all, inUse[at] = append(all, mounted{a.Name, n.Hostname, at}), true
-				}
-			}
-		}
-	}
-	for _, m := range all {
-		a := state.FindApplication(t.seen.Swarm.Applications, m.service)
-		unused := slices.IndexFunc(t.step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
-		if unused >= 0 && !slices.Contains(t.step.Await.Volumes, m.VolumeAt) {
-			v := t.step.Await.Volumes[unused]
-			texts = lists.AppendNew(texts, fmt.Sprintf("Service %s runs on %s without its data: the volume %s is on %s.", m.service, m.hostname, v.Volume, v.Node))
-		}
-	}
-	return texts
-}
-
-// sameMount reports whether one mount of a service stands for both volumes.
-func sameMount(a *state.Application, one, other string) bool {
-	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
-	})
 }
 
 // nameOf returns the name in the configuration of a node of the swarm, "" where it has none.
@@ -293,7 +256,7 @@ func complaintTexts(list []journal.Record) []string {
 
 // sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.
 func sentenceOrCommand(text string) string {
-	if strings.LastIndex(text, ": requeen ") > strings.LastIndex(text, ". ") {
+	if max(strings.LastIndex(text, ": requeen "), strings.LastIndex(text, ": docker "), strings.LastIndex(text, "\n$ ")) > strings.LastIndex(text, ". ") {
 		return text
 	}
 	return words.Sentence(text)

@@ -19,3 +19,9 @@ type TaskInspector interface {
 	// StopTasks stops such containers on the Shape's node.
 	StopTasks(ctx context.Context, s Shape, names []string) error
 }
+
+// MountInspector is an optional part of Applications.
+type MountInspector interface {
+	// LiveMounts returns some mounts of a node's running containers, as those see them.
+	LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error)
+}

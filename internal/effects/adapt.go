@@ -32,6 +32,25 @@ func (w *World) StopTasks(ctx context.Context, s ports.Shape, names []string) er
 	return w.onContainers(ctx, s, func(ctx context.Context, c *engine.Client) error { return c.KillContainers(ctx, names) })
 }
 
+var _ ports.MountInspector = (*World)(nil)
+
+// LiveMounts implements ports.MountInspector.
+func (w *World) LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error) {
+	mounts, err := fromEngine(ctx, w, node, callTimeout, func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
+		return c.LiveMounts(ctx, isWanted)
+	})
+	if err != nil || len(mounts) == 0 {
+		return nil, err
+	}
+	h, err := w.host(node)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	return h.Inside(ctx, machineID, mounts)
+}
+
 // AdaptService changes a service through a manager.
 func (w *World) AdaptService(ctx context.Context, a ports.Adaptation) (changes []string, err error) {
 	err = w.tells(ctx, a.Shape, func(ctx context.Context, c *engine.Client) (err error) {

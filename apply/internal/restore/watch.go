@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -49,6 +50,7 @@ type Watch struct {
 	fitsNoNode   bool                 // no node of the swarm fulfils its constraints
 	stuck        time.Time            // since when no task has a node, although one fits
 	wasRestarted bool
+	lacksTasks   bool // fewer tasks run than it needs
 }
 
 // ObserveService adds an observation in which the swarm has answered.
@@ -62,16 +64,20 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 	}
 	running := map[string]time.Time{}
 	w.HasEnded = a.Finished && a.LastTaskAt.Before(w.PlannedAt)
-	w.Runs = a.Finished && !w.HasEnded
+	steady := 0
 	for _, task := range a.Tasks {
-		if task.Running && slices.ContainsFunc(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.ID == task.NodeID && n.Ready() }) {
+		if task.Running && isOnReadyNode(st, task) {
 			since, known := w.running[task.ID]
 			if !known {
 				since = now
 			}
-			running[task.ID], w.Runs = since, w.Runs || now.Sub(since) >= steadyTime
+			if running[task.ID] = since; now.Sub(since) >= steadyTime {
+				steady++
+			}
 		}
 	}
+	needed := neededTasks(st, a)
+	w.Runs, w.lacksTasks = a.Finished && !w.HasEnded || steady >= needed, len(running) < needed
 	w.setRunning(running, a.FailedTask, now)
 	w.Reason, w.fitsNoNode = a.Failure, len(a.UnmetConstraints(st.Swarm.Nodes)) > 0
 	unmet := a.UnmetConstraints(lists.Filter(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
@@ -79,7 +85,7 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 		w.Reason = "no node that takes tasks fulfils " + words.List(unmet)
 	}
 	switch {
-	case len(running) > 0 || !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0:
+	case !w.lacksTasks || !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0:
 		w.unplaced = time.Time{}
 	case w.unplaced.IsZero():
 		w.unplaced = now
@@ -104,6 +110,24 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 	case w.Reason == "":
 		w.Reason = noFailure(a, isAtRest)
 	}
+	if len(running) > 0 && w.lacksTasks {
+		w.Reason = fmt.Sprintf("it has %d of its %d tasks. Of another one: %s", len(running), needed, w.Reason)
+	}
+}
+
+func isOnReadyNode(st *state.State, task state.PlannedTask) bool {
+	return slices.ContainsFunc(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.ID == task.NodeID && n.Ready() })
+}
+
+// neededTasks returns how many tasks of a service have to run. A replica that can write to a mount may have data of its
+// own, so each counts that has a node. One with a volume for its slot counts also without a node.
+func neededTasks(st *state.State, a *state.Application) int {
+	hasData := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return !m.ReadOnly && !m.Shared })
+	hasSlots := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") })
+	if a.Mode != state.ModeReplicated || !hasData {
+		return 1
+	}
+	return max(1, lists.Count(a.Tasks, func(task state.PlannedTask) bool { return hasSlots || isOnReadyNode(st, task) }))
 }
 
 // NeedsRestart reports, once, that the service's tasks have been pending for long although a node fits.
@@ -158,7 +182,7 @@ func (w *Watch) IsHopeless(now time.Time) bool {
 		patience = steadyTime
 	}
 	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= patience
-	getsNoTask := len(w.running) == 0 && (len(w.refused) >= refusals || findsNoNode)
+	getsNoTask := (len(w.running) == 0 || w.lacksTasks) && (len(w.refused) >= refusals || findsNoNode)
 	keepsCrashing := len(w.crashes) >= crashLimit && w.crashes[len(w.crashes)-1].Sub(w.crashes[0]) >= crashTime
 	return w.HasEnded || getsNoTask || keepsCrashing
 }

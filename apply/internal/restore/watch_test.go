@@ -93,3 +93,26 @@ func TestAPendingTaskIsReplacedOnceIfANodeFits(t *testing.T) {
 		}
 	}
 }
+
+func TestEachReplicaWithDataHasToRun(t *testing.T) {
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	crashing, pending := state.PlannedTask{ID: "t2", Slot: 2, NodeID: "m1"}, state.PlannedTask{ID: "t2", Slot: 2}
+	for name, c := range map[string]struct {
+		mounts []state.DataMount
+		second state.PlannedTask
+		runs   bool
+	}{
+		"without data, one task serves":      {nil, crashing, true},
+		"a replica with a volume crashes":    {[]state.DataMount{{Source: "kv"}}, crashing, false},
+		"there are more replicas than nodes": {[]state.DataMount{{Source: "kv"}}, pending, true},
+		"a slot has no node":                 {[]state.DataMount{{Source: "kv-{{.Task.Slot}}"}}, pending, false},
+	} {
+		a := state.Application{Name: "kv", Mode: state.ModeReplicated, Replicas: 2, Mounts: c.mounts, Tasks: []state.PlannedTask{{ID: "t1", Slot: 1, NodeID: "m1", Running: true}, c.second}}
+		st := &state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{ID: "m1", Status: "ready"}}, Applications: []state.Application{a}}}
+		w := &Watch{Name: "kv"}
+		w.ObserveService(st, began)
+		if w.ObserveService(st, began.Add(steadyTime)); w.Runs != c.runs || !c.runs && !strings.Contains(w.Reason, "1 of its 2 tasks") {
+			t.Errorf("%s: %+v", name, w)
+		}
+	}
+}

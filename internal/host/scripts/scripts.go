@@ -20,6 +20,7 @@ var (
 	Probe     = Join("first_line", "mounts", "list", "schedules", "logins", "access", "host_keys", "last_words", "failure", "restic_version", "probe")
 	Paths     = Join("paths")
 	Beside    = Guard + Join("beside")
+	Inside    = Guard + Join("inside")
 	Databases = Guard + Join("databases")
 	ReadLive  = Guard + Join("read_live")
 

@@ -172,6 +172,7 @@ func (p *Planner) Await(r Restore) {
 		}
 	} else {
 		wait.Services = lists.AppendNew(wait.Services, p.awaitedServices(r)...)
+		wait.Volumes = lists.AppendNew(wait.Volumes, p.volumesOfReplicas(r, wait.Services)...)
 	}
 	if !wait.All && len(wait.Services)+len(wait.Containers)+len(wait.Lacks) == 0 {
 		return
@@ -193,6 +194,30 @@ func (p *Planner) Await(r Restore) {
 		s.DataRestore = new(r.work())
 	}
 	p.builder.Add(r.Through, s)
+}
+
+// volumesOfReplicas returns the volumes of those services that have one for each task, with their nodes now. No constraint
+// leads such tasks to their volumes, so the run has to check that.
+func (p *Planner) volumesOfReplicas(r Restore, services []string) (list []document.VolumeAt) {
+	if r.To == nil || r.From == nil {
+		return nil
+	}
+	b := r.From.Backup
+	for _, held := range b.Data {
+		d, isPlaced := p.cluster.PlaceOf(b, held)
+		isLeftOver := held.Name != state.SourceSubject(held.Name) && b.Holds(held.Kind+"."+state.SourceSubject(held.Name))
+		isOfReplica := func(a state.Application) bool {
+			isOfSlot := slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+				return state.IsTemplate(m.Source) && state.SourceMatches(m.Source, d.Volume)
+			})
+			hasOneEach := isOfSlot && !isLeftOver || !isOfSlot && a.Replicas != 1 && b.HoldsPerNode(held)
+			return a.Mode == state.ModeReplicated && slices.Contains(services, a.Name) && Uses(&a, d) && hasOneEach
+		}
+		if isOnNode := held.Kind == state.DataVolume && !held.Shared && !held.Missing; isOnNode && isPlaced && slices.ContainsFunc(r.To.Services, isOfReplica) {
+			list = append(list, document.VolumeAt{Volume: d.Volume, Node: d.Node})
+		}
+	}
+	return list
 }
 
 // awaitedServices returns the services that a restore has stopped or fed. A rollback awaits those that

@@ -1,0 +1,151 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// The end of a restore asks whether each task and container has the restored data behind its mounts.
+
+// faultsInside names the containers that do not see a place which the run has restored, or can't use its files.
+func (t *task) faultsInside(ctx context.Context) (texts []string) {
+	inspector, canInspect := t.Applications.(ports.MountInspector)
+	if !canInspect {
+		return nil
+	}
+	restored := lists.Filter(t.plan.Steps, func(s plan.Step) bool {
+		done := t.journal.Outcomes[s.ID]
+		return s.Kind == plan.RestoreVolume && s.DataRestore.Dump == nil && t.journal.Done(s.ID) && !done.LeftOut && !done.Kept
+	})
+	nodes := lists.Filter(t.engineNodes(), func(node string) bool {
+		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
+	})
+	found := parallel.Map(nodes, parallel.All, func(node string) []string {
+		isRestored := func(m state.LiveMount) bool {
+			return slices.ContainsFunc(restored, func(s plan.Step) bool {
+				r := s.DataRestore
+				return s.Node == node && (r.Volume != "" && r.Volume == m.Volume || r.Path != "" && state.Within(m.Path, r.Path))
+			})
+		}
+		mounts, err := inspector.LiveMounts(ctx, node, t.host(node).MachineID, isRestored)
+		if err != nil {
+			return []string{fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, oneText(err))}
+		}
+		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node) })
+	})
+	return lists.Filter(lists.AppendNew(nil, slices.Concat(found...)...), func(text string) bool { return text != "" })
+}
+
+// mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
+func mountFault(m state.LiveMount, node string) string {
+	subject, restart := "Container "+m.Container, "On "+node+": docker restart "+m.Container
+	if m.Service != "" {
+		subject, restart = "Service "+m.Service, "On a manager: docker service update --force "+m.Service
+	}
+	switch {
+	case m.IsOutdated:
+		return fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
+	case m.HasForeignOwner && m.Volume != "": // the host's root often owns a bind mount
+		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
+			subject, node, m.Volume)
+	}
+	return ""
+}
+
+// placedVolume is a volume that a task mounts on its node.
+type placedVolume struct {
+	service, hostname string
+	plan.VolumeAt
+}
+
+// withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.
+func (t *task) withoutData() (texts []string) {
+	var all []placedVolume
+	inUse := map[plan.VolumeAt]bool{}
+	for _, a := range t.seen.Swarm.Applications {
+		for _, task := range a.Tasks {
+			n := t.listed(task.NodeID)
+			for _, m := range a.Mounts {
+				if n != nil && m.Type == state.MountVolume {
+					at := plan.VolumeAt{Volume: state.FillTask(m.Source, task, n.Hostname), Node: t.nameOf(n.ID)}
+					all, inUse[at] = append(all, placedVolume{a.Name, cmp.Or(at.Node, n.Hostname), at}), true
+				}
+			}
+		}
+	}
+	for _, mounted := range words.Alike(all, func(m placedVolume) string { return m.service }) {
+		a := state.FindApplication(t.seen.Swarm.Applications, mounted[0].service)
+		var nodes, places []string
+		for _, m := range mounted {
+			unused := lists.Filter(t.step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
+			if len(unused) > 0 && !slices.Contains(t.step.Await.Volumes, m.VolumeAt) {
+				nodes = lists.AppendNew(nodes, m.hostname)
+				places = lists.AppendNew(places, lists.Map(unused, func(v plan.VolumeAt) string { return "the volume " + v.Volume + " is on " + v.Node })...)
+			}
+		}
+		if len(nodes) > 0 {
+			texts = append(texts, fmt.Sprintf("Service %s runs on %s without its data: %s.%s", a.Name, words.Some(nodes), words.Few(places, mostPlaces), t.wayToVolumes(a)))
+		}
+	}
+	return texts
+}
+
+// mostPlaces is how many volumes of a service a message names.
+const mostPlaces = 6
+
+// wayToVolumes returns the command that starts each replica of a service on the node with its volume, "" for none. The
+// swarm has no constraint for a single task, so the replicas start one by one while only their own node takes tasks.
+func (t *task) wayToVolumes(a *state.Application) string {
+	homes := t.homesOfSlots(a)
+	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, "") {
+		return ""
+	}
+	if len(lists.Set(homes)) == 1 {
+		return fmt.Sprintf(" To bring it to them, on a manager: docker service update --constraint-add node.hostname==%s %s", homes[0], a.Name)
+	}
+	able := lists.Filter(t.seen.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() && len(state.Unfulfilled(&n, a.Constraints)) == 0 })
+	each := "for node in " + strings.Join(lists.Set(lists.Map(able, func(n state.SwarmNode) string { return n.Hostname })), " ") + "; do docker node update --availability %s $node; done"
+	return fmt.Sprintf(" To start each task on the node with its volume, on a manager:\n$ docker service scale %s=0; n=0; for home in %s; do %s; docker node update --availability active $home; "+
+		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(homes, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
+}
+
+// homesOfSlots returns the hostnames of the nodes with a service's volumes, in the order of its slots. One that takes no tasks is "".
+func (t *task) homesOfSlots(a *state.Application) (homes []string) {
+	bySlot := func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") }
+	mounts := slices.Concat(lists.Filter(a.Mounts, bySlot), a.Mounts)
+	left := slices.Clone(t.step.Await.Volumes)
+	for slot := 1; slot <= int(a.Replicas); slot++ {
+		at := -1
+		for i := 0; i < len(mounts) && at < 0; i++ {
+			at = slices.IndexFunc(left, func(v plan.VolumeAt) bool {
+				return v.Volume == state.FillTask(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
+			})
+		}
+		if at < 0 {
+			break
+		}
+		hostname := ""
+		if h := t.seen.Host(left[at].Node); h != nil && t.listed(h.NodeID()) != nil && t.listed(h.NodeID()).TakesTasks() {
+			hostname = t.listed(h.NodeID()).Hostname
+		}
+		homes, left = append(homes, hostname), slices.Delete(left, at, at+1)
+	}
+	return homes
+}
+
+// sameMount reports whether one mount of a service stands for both volumes.
+func sameMount(a *state.Application, one, other string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
+	})
+}

@@ -1,0 +1,21 @@
+# Reports what containers have behind their mounts, through their processes. Arguments: MACHINE. Standard input: three
+# lines for each mount: the process, the path in its container, and the path of the host.
+# Each answer is one line: NUMBER ID-INSIDE OWNER ID-ON-THE-HOST OWNER, and the first range of the process's user IDs.
+# A mount gets none if its process has ended, has another root, or reaches it through a link.
+need stat timeout
+guard_machine "$1"
+is_mount_point() { # PID PATH
+	while read -r _ _ _ _ point _; do
+		case $point in *\\*) point=$(printf '%b' "$point") ;; esac
+		[ "$point" != "$2" ] || return 0
+	done 2>/dev/null <"${proc:-/proc}/$1/mountinfo"
+	return 1
+}
+number=0
+while read -r pid && IFS= read -r target && IFS= read -r source; do
+	if is_mount_point "$pid" "$target" && read -r ids 2>/dev/null <"${proc:-/proc}/$pid/uid_map"; then
+		both=$(timeout -s KILL 5 stat -L --printf '%d:%i %u ' -- "${proc:-/proc}/$pid/root$target" "$source" 2>/dev/null) && echo "$number $both$ids"
+	fi
+	number=$((number + 1))
+done
+exit 0
