@@ -73,6 +73,9 @@ var painted = regexp.MustCompile(`\x1b\[(0|1|2|31|32|33|36)m`)
 // paragraph writes text wrapped to the screen's width, every line indented.
 func (s Screen) paragraph(indent, text string) {
 	for _, line := range strings.Split(text, "\n") {
+		if strings.HasPrefix(line, "$ ") { // it stays a marked command
+			line = "\n" + line
+		}
 		for _, part := range wrap(line, s.Width-utf8.RuneCountInString(indent)) {
 			s.printf("%s%s\n", indent, part)
 		}
