@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
 const (
@@ -33,7 +34,9 @@ func (p *planner) checkMove(m *cluster.Move) {
 		p.refuseMove(m, "A backup or a restore is at work, or was interrupted.", "Wait for it, or finish it: requeen apply")
 	}
 	p.checkOrigins(m)
-	p.checkTargets(m)
+	if p.checkTargets(m); len(p.plan.Unmet) == 0 {
+		p.compareTargets(m)
+	}
 	for _, s := range m.Stopped() {
 		if db := p.cluster.AnonymousDatabaseOf(s.Name); db != nil && !slices.Contains(slices.Collect(maps.Values(s.Anonymous)), db.Volume) {
 			p.refuseMove(m, "The service "+db.Reason(), db.Remedy()+".")
@@ -94,6 +97,35 @@ func (p *planner) checkTargets(m *cluster.Move) {
 			p.refuseMove(m, name+": "+h.Problem.Text, cmp.Or(h.Problem.Remedy, "Make the host reachable."))
 		case !h.Fresh():
 			p.refuseMove(m, name+" is in a swarm, or its Docker does not answer", fmt.Sprintf("A new host needs Docker and nothing else. If the swarm on %s is not needed, type there: docker swarm leave --force", name))
+		}
+	}
+}
+
+// compareTargets compares each new host with the one whose applications it gets.
+func (p *planner) compareTargets(m *cluster.Move) {
+	containers := p.cluster.ContainersOf(*p.cluster.Declared.Backup(m.Block))
+	for _, moved := range m.Nodes {
+		h := lists.Pointer(p.in.Move.Arriving, func(h *state.Host) bool { return h.Name == moved.To })
+		if n := p.cluster.Node(moved.To); n != nil {
+			h = &n.Host
+		}
+		s := newhost.Succession{Cluster: p.cluster.Declared.Cluster, Host: h,
+			Old:      state.BackupNode{Name: moved.Name, NodeID: moved.ID, Setup: p.cluster.Node(moved.Name).Host.Setup()},
+			Services: lists.Filter(p.cluster.Observed.Swarm.Applications, func(a state.Application) bool { return m.ReplacesNodes() || m.Whole || m.Stops(a.Name) }),
+			Containers: lists.Filter(containers, func(c state.BackupContainer) bool {
+				return slices.ContainsFunc(m.Containers, func(o state.MovedContainer) bool { return o.Name == c.Name && o.Node == c.Node })
+			})}
+		for _, d := range p.cluster.MovableSources(m) {
+			if d.Node != moved.Name || !slices.Contains(m.Sources, d.ID()) {
+				continue
+			}
+			s.HasData = true
+			if h.Storage != nil && h.Storage.Volume(d.Volume) != nil && !d.Shared {
+				p.hazard(diag.VolumeInTheWay, 0, "", "%s has a volume %s already. Its files are moved aside", h.Name, d.Volume)
+			}
+		}
+		for _, u := range p.data.CompareHost(s) {
+			p.unmet(u)
 		}
 	}
 }

@@ -97,6 +97,9 @@ func (p *recovering) restorable(c *lineage.Candidate, why string) *cluster.Node 
 		if _, u := p.data.WithSwarm(c); u != nil {
 			lacks = append(lacks, *u)
 		}
+		if p.plan.Move == nil { // a move has compared the hosts before its stop
+			lacks = append(lacks, p.data.CompareSuccessors(c.Backup, c.Backup.Opening.Applications(), p.cluster.Nodes)...)
+		}
 	}
 	for _, lack := range lacks {
 		p.unmet(lack)

@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
 // patience is for how long no leader must have been seen before a quorum is
@@ -258,6 +259,9 @@ func (p *recovering) notReadyToForce(n *cluster.Node) *Unmet {
 			return &Unmet{Code: o.Code, About: p.goalLeader(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
 				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}
+	}
+	if m := newhost.LackedAddress(p.cluster.Declared.Cluster, &n.Host); m != nil {
+		return &Unmet{Code: diag.HostUnfit, About: p.goalLeader(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	return p.withoutCertificate(n)
 }

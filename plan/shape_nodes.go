@@ -12,6 +12,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/newhost"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -48,6 +49,9 @@ func unjoinable(c *cluster.Cluster, n *cluster.Node) *Unmet {
 	if n.Host.HasLiveRestore() {
 		return &Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
 			Reason: fmt.Sprintf("%s's engine has live-restore turned on, and then it can't join a swarm.", name)}
+	}
+	if m := newhost.LackedAddress(c.Declared.Cluster, &n.Host); m != nil {
+		return &Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
 	}
 	for _, m := range c.Index.ByPlace[cluster.Canonical(n.Declared.Address)] {
 		if !m.Lost() {

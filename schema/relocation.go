@@ -3,6 +3,7 @@ package schema
 import (
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 
@@ -59,6 +60,7 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 	}
 	changes := r.rewriteRepository(lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "repository" }))
 	nodes := lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "node" && b.GetAttribute("for_each") == nil })
+	isRewritten := false
 	for _, h := range r.Hosts {
 		at := slices.IndexFunc(nodes, func(b editedBlock) bool { return b.name == h.Node })
 		if at < 0 {
@@ -75,8 +77,13 @@ func (r Relocation) Rewrite(files []File) ([]string, error) {
 			changes = append(changes, fmt.Sprintf("Node %s is gone. %s takes its place, and gets its data.", h.Node, h.Successor))
 			continue
 		}
+		former := nodes[at].literal("address")
 		h.rewrite(nodes[at])
 		changes = append(changes, fmt.Sprintf("Node %s is at %s now.", h.Node, h.Address))
+		if !isRewritten { // a second host may have had the first one's new address
+			own := h.rewriteCluster(blocks, former)
+			changes, isRewritten = append(changes, own...), len(own) > 0
+		}
 	}
 	for i, file := range parsed {
 		if text := file.Bytes(); string(text) != before[i] {
@@ -157,6 +164,23 @@ func (h NewHost) rewrite(node editedBlock) {
 		node.AppendNewline()
 	}
 	node.AppendBlock(block)
+}
+
+// rewriteCluster replaces the node's former address in the cluster block.
+func (h NewHost) rewriteCluster(blocks []editedBlock, former string) (changes []string) {
+	for _, b := range lists.Filter(blocks, func(b editedBlock) bool { return b.kind == "cluster" }) {
+		for _, name := range []string{"listen_addr", "data_path_addr"} {
+			address, value := b.literal(name), h.Address
+			if host, port, err := net.SplitHostPort(address); err == nil {
+				address, value = host, net.JoinHostPort(h.Address, port)
+			}
+			if address != "" && address == former && former != h.Address {
+				b.SetAttributeValue(name, cty.StringVal(value))
+				changes = append(changes, fmt.Sprintf("The cluster's %s is %s now.", name, value))
+			}
+		}
+	}
+	return changes
 }
 
 // source returns an attribute's expression as it is written, "" without one.

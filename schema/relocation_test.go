@@ -92,3 +92,17 @@ func TestARelocationDoesNotGuess(t *testing.T) {
 		}
 	}
 }
+
+func TestARelocationRewritesTheLostHostsOwnAddress(t *testing.T) {
+	for line, want := range map[string]string{
+		`listen_addr = "10.0.0.11:2400"`: `listen_addr = "10.0.0.12:2400"`,
+		`data_path_addr = "10.0.0.11"`:   `data_path_addr = "10.0.0.12"`,
+		`listen_addr = "eth0"`:           `listen_addr = "eth0"`,
+	} {
+		files := []File{{Name: "prod.rq.hcl", Bytes: []byte(strings.Replace(relocated, "{}", "{\n  "+line+"\n}", 1))}}
+		_, err := Relocation{Hosts: []NewHost{{Node: "m1", Address: "10.0.0.12", Local: true}, {Node: "w1", Address: "10.0.0.50", Local: true}}}.Rewrite(files)
+		if err != nil || !strings.Contains(string(files[0].Bytes), want) {
+			t.Errorf("want %s; got %v\n%s", want, err, files[0].Bytes)
+		}
+	}
+}

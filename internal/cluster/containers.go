@@ -24,7 +24,7 @@ func (c *Cluster) ContainersOf(block schema.Backup) (list []state.BackupContaine
 			isSettled := !c.isBeingRestored(state.ContainerID(o.Name, n.Declared.Name))
 			if o.IsStandalone() && !o.Excluded && isSettled && applications.TakesContainer(block.Applications, o.Name, n.Declared.Name) {
 				list = append(list, state.BackupContainer{Name: o.Name, Node: n.Declared.Name, NodeID: n.NodeID(), Machine: state.MachineMark(n.Host.MachineID),
-					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != ""})
+					Origin: o.Origin, Application: o.Application(), Image: imageReference(o, n, newest), Mounts: o.Mounts, Running: o.Running || o.Restarting, Restarting: o.Restarting, Unhealthy: o.Unhealthy, Guest: o.GuestOf != "", Ports: o.Ports})
 			}
 		}
 	}

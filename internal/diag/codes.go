@@ -92,6 +92,9 @@ const (
 	MoveLoses             = "RQ152"
 	MoveUnfit             = "RQ290"
 	MoveUnfinished        = "RQ291"
+	HostUnfit             = "RQ299"
+	HostDiffers           = "RQ478"
+	VolumeInTheWay        = "RQ479"
 	PastUnreadable        = "RQ294"
 	OldVersions           = "RQ461"
 	MoveFailed            = "RQ460"
@@ -286,6 +289,9 @@ var codes = []Code{
 	{LargeSnapshot, Destructive, "A new manager may not get the snapshot in time", "The quorum depends on the new manager at once, and the swarm commits nothing until it has the leader's snapshot. If the link is too slow for that, the transfer starts again and again, and only a new cluster gets the swarm back to one manager.", "Check that the link between the managers is fast enough, then approve. Or remove the configs and secrets that you don't need, and wait for the next snapshot."},
 	{NotMoved, Destructive, "Something does not move", "A move takes what the backup holds. The new side starts without the data and containers that the message names.", "To take them along, let the backup hold them. Otherwise approve this code."},
 	{MoveLoses, Destructive, "The interrupted cut-over goes on without some data", "The new side has not got all data, or has taken writes that the old side lacks.", "If you can do without them, approve this code. To return to the old side: requeen abandon"},
+	{HostUnfit, Refusal, "The host can't take the old one's place", "Its Docker gives containers other user IDs, or keeps its data elsewhere than a mount expects. Or a published port is taken there, or it lacks an address that the cluster block names.", "Set what the message says, then plan again."},
+	{HostDiffers, Destructive, "A new host changes addresses", "The swarm's traffic would take another network than before, such as the internet. Or containers would get other addresses.", "Set what the message says. If you want the change, approve this code."},
+	{VolumeInTheWay, Hazard, "The new node has a volume of that name", "No running container uses it. The cut-over moves its files aside, and deletes nothing.", "If you need those files, copy them first."},
 	{MoveUnfit, Refusal, "The move can't be made", "Writes would be lost, or the new side is not ready. Nothing was stopped.", "Do what the message says, then: requeen plan -cut-over"},
 	{MoveUnfinished, Refusal, "The swarm is in a move", "A cut-over is at work or was interrupted, or the applications have left this swarm. No other plan runs on it, and no backup is made.", "If no cut-over is at work, finish it with requeen apply -cut-over, or return to the old side: requeen abandon"},
 	{PastUnreadable, Refusal, "A repository can't be read as it was", "-as-of takes a time for an S3 bucket that keeps versions, or a snapshot's path for a directory or an SFTP server. The key must be allowed to list and read versions, and a backup must have existed then.", "Correct -as-of as the message says. To see which time requeen suggests: requeen backup list"},

@@ -2,10 +2,13 @@ package engine
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/api/types/system"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -34,6 +37,9 @@ func engineOf(info system.Info) state.Engine {
 		Containers:       info.ContainersRunning,
 	}
 	e.ContainerdImages = slices.Contains(info.DriverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
+	e.AddressPools = strings.Join(lists.Map(info.DefaultAddressPools, func(p system.NetworkAddressPool) string {
+		return fmt.Sprintf(`{"base": %q, "size": %d}`, p.Base, p.Size)
+	}), ", ")
 	if info.Swarm.Cluster != nil {
 		e.ClusterID = info.Swarm.Cluster.ID
 	}

@@ -131,6 +131,11 @@ func localContainer(s container.Summary, isTemporary bool) state.LocalContainer 
 		c.Origin, c.Temporary, c.Restarting = originOf(s.ID, s.Created, s.Labels), isTemporary, s.State == container.StateRestarting
 		c.Unhealthy, c.GuestOf = c.HealthCheck && !strings.HasSuffix(s.Status, "(healthy)"), container.NetworkMode(s.HostConfig.NetworkMode).ConnectedContainer()
 		c.Crashed = s.State == container.StateExited && !stoppedStatus.MatchString(s.Status)
+		for _, p := range s.Ports {
+			if port := state.FixedPort(p.IP, p.PublicPort, p.Type); port != "" {
+				c.Ports = lists.Set(append(c.Ports, port))
+			}
+		}
 		c.ProjectDirectory = s.Labels[composeDirectory]
 		c.ComposeFiles = projectPaths(c.ProjectDirectory, s.Labels[composeFiles])
 		c.ProjectFiles = slices.Concat(c.ComposeFiles, projectPaths(c.ProjectDirectory, cmp.Or(s.Labels[composeEnvFiles], ".env")))

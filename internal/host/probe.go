@@ -119,6 +119,7 @@ func (h *Host) look(ctx context.Context, o ProbeOptions, root string) (Facts, er
 	f.Host.HostKey = h.HostKey()
 	if box := h.Target().Sandbox; box != nil { // it has no systemd, and ends with its engine
 		f.Host.Service.Unit, f.Host.Service.ActiveState, f.Host.Service.FileState = "docker.service", "active", "enabled"
+		f.Host.IsSandbox = true
 		f.started = startedBy{unit: f.Host.Service.Unit, process: []string{"dockerd", "--host=unix://" + box.Socket()}}
 	}
 	if len(missing) > 0 {
@@ -202,6 +203,7 @@ func parseProbe(text, cluster string, before, after time.Time) (f Facts, missing
 		Service:   service(v, clock),
 		SwarmDir:  swarmDir(v),
 	}
+	readSetup(&f.Host, v)
 	f.Host.HostKeys, f.Host.LacksZones = ssh.Fingerprints(hostKeys), lackedZones
 	f.Host.Service.Holds, f.Host.Service.Databases = decodeAll(holds), databases
 	f.Host.SetAsides = append(setAsides(asides), parseDataAsides(dataAsides)...)

@@ -68,7 +68,7 @@ func (s *Session) ObserveArriving(ctx context.Context) *state.State {
 	if len(cfg.Incoming) == 0 {
 		return &state.State{}
 	}
-	st, _ := observe.Read(ctx, &schema.Config{Cluster: cfg.Cluster, Nodes: cfg.Incoming}, s.pool, observe.Options{Now: s.Now}) // its only error is the context's
+	st, _ := observe.Read(ctx, &schema.Config{Cluster: cfg.Cluster, Nodes: cfg.Incoming}, s.pool, observe.Options{Now: s.Now, Storage: true}) // its only error is the context's
 	if st == nil {
 		return &state.State{}
 	}

@@ -36,6 +36,10 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// Ports are those that it publishes on every node, as 8080/tcp.
+	Ports []string `json:"ports,omitempty"`
+	// HostPorts are those that it publishes on the nodes of its tasks.
+	HostPorts []string `json:"host_ports,omitempty"`
 	// MaxPerNode is the most tasks that one node gets, 0 for any number.
 	MaxPerNode uint64 `json:"max_per_node,omitempty"`
 	// Reserves reports that a task needs free memory or processors on its node.

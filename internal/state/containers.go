@@ -34,6 +34,7 @@ type BackupContainer struct {
 	Unhealthy   bool        `json:"unhealthy,omitempty"`  // its health check did not pass
 	Restarting  bool        `json:"restarting,omitempty"` // it ended again and again
 	Guest       bool        `json:"guest,omitempty"`      // it runs in the network of another container
+	Ports       []string    `json:"ports,omitempty"`      // that it published, as 80/tcp or 127.0.0.1:80/tcp
 	// Missing reports that the backup lacks its definition.
 	Missing bool `json:"missing,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.

@@ -30,6 +30,15 @@ type Host struct {
 	System   string   `json:"system,omitempty"` // "linux/amd64", in Go's names
 	Restic   Restic   `json:"restic,omitzero"`  // the host's own
 
+	// Addresses are those of its interfaces. A host without the program ip reports none.
+	Addresses []InterfaceAddress `json:"addresses,omitempty"`
+	// TakenPorts are those on which something listens, as 80/tcp or 127.0.0.1:80/tcp. A host without the program ss reports none.
+	TakenPorts []string `json:"taken_ports,omitempty"`
+	// IDRanges are those of its engine's userns-remap.
+	IDRanges IDRanges `json:"id_ranges,omitzero"`
+	// IsSandbox reports that it is the sandbox of a drill, whose settings nobody can change.
+	IsSandbox bool `json:"-"`
+
 	// ClockSkew is the host's clock minus the operator's, halved round trip
 	// allowed for.
 	ClockSkew time.Duration `json:"clock_skew"`
@@ -157,6 +166,8 @@ type Engine struct {
 	Containers       int      `json:"containers,omitempty"` // that run, of the swarm and others
 	// ContainerdImages reports that the engine keeps its images in containerd's store.
 	ContainerdImages bool `json:"containerd_images,omitempty"`
+	// AddressPools are the elements of default-address-pools, as daemon.json has them.
+	AddressPools string `json:"address_pools,omitempty"`
 }
 
 // InSwarm reports whether the engine takes part in a swarm, or tries to.

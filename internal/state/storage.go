@@ -56,6 +56,8 @@ type LocalContainer struct {
 	// The rest is known only of a container outside the swarm.
 
 	Origin string `json:"origin,omitempty"` // see BackupContainer
+	// Ports are those that it publishes while it runs, as 80/tcp or 127.0.0.1:80/tcp.
+	Ports []string `json:"ports,omitempty"`
 	// Temporary reports that it is removed when it ends, runs a single command of Compose, or was set aside by a restore.
 	Temporary  bool `json:"temporary,omitempty"`
 	Restarting bool `json:"restarting,omitempty"` // it has ended, and the engine starts it again

@@ -45,6 +45,14 @@ type Opening struct {
 	Damaged bool `json:"damaged,omitempty"`
 }
 
+// Applications returns the services of an opened backup, none where it was not opened.
+func (o *Opening) Applications() []Application {
+	if o.Content() == nil {
+		return nil
+	}
+	return o.Store.Applications
+}
+
 // Content is what an opened backup says is to run, nil where it was not opened.
 func (o *Opening) Content() *Store {
 	if o == nil {

@@ -2,6 +2,7 @@ package swarmobjects
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -80,6 +81,7 @@ func application(s *swarm.Service) state.Application {
 	if r := s.Spec.TaskTemplate.Resources; r != nil && r.Reservations != nil {
 		a.Reserves = r.Reservations.MemoryBytes > 0 || r.Reservations.NanoCPUs > 0 || len(r.Reservations.GenericResources) > 0
 	}
+	a.Ports, a.HostPorts = publishedPorts(s.Spec.EndpointSpec)
 	c := s.Spec.TaskTemplate.ContainerSpec
 	if c == nil {
 		return a
@@ -100,6 +102,23 @@ func application(s *swarm.Service) state.Application {
 		}
 	}
 	return a
+}
+
+// publishedPorts returns the ports that a spec names, on every node and on the nodes of its tasks.
+func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string) {
+	if endpoint == nil {
+		return nil, nil
+	}
+	for _, p := range endpoint.Ports {
+		switch port := fmt.Sprintf("%d/%s", p.PublishedPort, cmp.Or(p.Protocol, swarm.PortConfigProtocolTCP)); {
+		case p.PublishedPort == 0:
+		case p.PublishMode == swarm.PortConfigPublishModeHost:
+			onHosts = append(onHosts, port)
+		default:
+			everywhere = append(everywhere, port)
+		}
+	}
+	return everywhere, onHosts
 }
 
 // MountSource returns the source of a service's mount, with the placeholders filled in that are the same

@@ -202,6 +202,16 @@ config=${daemon_json:-/etc/docker/daemon.json}
 say_file daemon_json "$config" 65537
 [ -L "$config" ] && ! [ -e "$config" ] && say daemon_json_lost 1
 say data_root "$root"
+case ${root##*/} in [0-9]*.[0-9]*) # as with userns-remap
+	say_file subuid /etc/subuid 1048576
+	say_file subgid /etc/subgid 1048576
+	;;
+esac
+printf 'addresses='
+ip -o address 2>/dev/null | base64 -w 0
+printf '\nlisteners='
+ss -lntu 2>/dev/null | base64 -w 0
+echo
 [ "$load" != loaded ] || say_failure
 
 look() { # PATH: sets seen to present, absent, or why neither can be said

@@ -63,6 +63,8 @@ func (p *Planner) restorable(c *lineage.Candidate, wanted func(id string) bool, 
 		}
 		if d, refusal := p.restorableData(c.Backup, held, list); refusal != nil {
 			refusals = append(refusals, *refusal)
+		} else if m := p.otherOwners(c, d); m != nil {
+			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.HostUnfit, node: d.Place.Node, reason: m.Reason, remedy: m.Remedy + "."})
 		} else if lack := d.roomLack(list); mustFit && lack != "" {
 			refusals = append(refusals, dataRefusal{id: held.ID(), code: diag.NoRoom, node: d.Place.Node, reason: lack, remedy: state.WithAsideAdvice("Free space on "+d.Place.Node+".", d.Node.Host.SetAsides)})
 		} else {

@@ -52,6 +52,9 @@ func (p *Planner) AfterForce(c *lineage.Candidate, survivor *cluster.Node, to *d
 				"write replaces = [%[2]q] into that node's, and plan again. Afterwards it is: requeen plan -restore=%s -only=%s", held.ID(), held.Node, cmp.Or(held.Earlier, c.Backup.ID), words.Argument(held.ID())))
 		}
 	}
+	for _, u := range p.data.CompareSuccessors(c.Backup, to.Services, p.cluster.Nodes) { // the swarm does not wait for that
+		lacks = append(lacks, u.Reason+" "+u.Remedy)
+	}
 	r := data.Restore{From: c, Through: survivor, To: to}
 	list, u := p.data.Recoverable(c, func(id string) bool { return slices.Contains(lost, id) })
 	if why := p.Unreadable(c); why != "" || u != nil { // the swarm does not wait for that

@@ -161,6 +161,9 @@ func (p *Planner) chooseRefill(c *lineage.Candidate, to *data.Target) *cluster.U
 	if u = cmp.Or(p.data.UnmountedShares(b, p.wantsPart, to.Arriving), u); u != nil {
 		return u
 	}
+	if unfit := p.data.CompareSuccessors(b, to.Services, to.Arriving); len(unfit) > 0 {
+		return &unfit[0]
+	}
 	unreadable := func(held state.BackupData) string { return p.Unreadable(p.data.Holder(c, held.Earlier)) }
 	before := data.Restore{ID: p.data.NewRestoreID(c), From: c, To: to, Through: p.cluster.Through(), WithoutImages: p.Unreadable(c) != ""}
 	after := before

@@ -1,0 +1,123 @@
+package newhost
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// defaultBridge is the address of docker0 where no setting names one.
+const defaultBridge = "172.17.0.1/16"
+
+// sharedRange has the addresses of carriers' NATs and of mesh VPNs.
+var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
+
+func isPublic(address string) bool {
+	ip, err := netip.ParseAddr(address)
+	return err == nil && ip.IsGlobalUnicast() && !ip.IsPrivate() && !sharedRange.Contains(ip)
+}
+
+// isSpecific reports whether a setting names one address or interface.
+func isSpecific(setting string) bool {
+	return setting != "" && !net.ParseIP(state.HostOf(setting)).IsUnspecified()
+}
+
+// outwardAddresses returns the addresses of a host that others may reach.
+func outwardAddresses(h *state.Host) []state.InterfaceAddress {
+	return lists.Filter(h.Addresses, func(a state.InterfaceAddress) bool {
+		return a.Interface != "lo" && !strings.HasPrefix(a.Interface, "docker") && !strings.HasPrefix(a.Interface, "br-")
+	})
+}
+
+func describeAddresses(h *state.Host) string {
+	list := lists.Map(outwardAddresses(h), func(a state.InterfaceAddress) string { return a.Address() + " on " + a.Interface })
+	if len(list) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" %s has %s.", h.Name, words.Few(list, 6))
+}
+
+// clusterLine returns the line of the cluster block that names an interface of the host. It prefers the one with its
+// declared address, except in place of a separate network.
+func clusterLine(h *state.Host, name, former string, isSeparate bool) string {
+	outward := outwardAddresses(h)
+	declared := lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Address() == h.Address }).Interface
+	value := cmp.Or(declared, lists.Find(outward, func(state.InterfaceAddress) bool { return true }).Interface, "eth0")
+	if isSeparate {
+		value = cmp.Or(lists.Find(outward, func(a state.InterfaceAddress) bool { return a.Interface != value && !isPublic(a.Address()) }).Interface, value)
+	}
+	if _, port, err := net.SplitHostPort(former); err == nil {
+		value = net.JoinHostPort(value, port)
+	}
+	return fmt.Sprintf("%s = %q", name, value)
+}
+
+// LackedAddress returns why the engine of a host can't use an address or interface of the cluster block, or nil.
+func LackedAddress(c schema.Cluster, h *state.Host) *Difference {
+	for _, setting := range [][2]string{{"listen_addr", c.ListenAddr}, {"data_path_addr", c.DataPathAddr}} {
+		name, wanted := setting[0], state.HostOf(setting[1])
+		mayBeForwarded := name == "data_path_addr" && wanted == h.Address
+		hasIt := slices.ContainsFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Interface == wanted || a.Address() == wanted })
+		if isSpecific(wanted) && len(h.Addresses) > 0 && !h.IsSandbox && !hasIt && !mayBeForwarded {
+			return &Difference{Reason: fmt.Sprintf("cluster.%s names %s, which %s does not have.%s", name, wanted, h.Name, describeAddresses(h)),
+				Remedy: "Remove that line from the cluster block, or name an interface that all nodes have: " + clusterLine(h, name, setting[1], name == "data_path_addr")}
+		}
+	}
+	return nil
+}
+
+func (s Succession) publicAddress() *Difference {
+	h, was := s.Host, s.Old.Setup.Address
+	if net.ParseIP(was) == nil || isPublic(was) || !isPublic(h.Address) {
+		return nil
+	}
+	remedy := "Let only the nodes reach the ports 2377, 7946 and 4789, and approve this code."
+	if private := lists.Find(outwardAddresses(h), func(a state.InterfaceAddress) bool { return !isPublic(a.Address()) }); private.Prefix != "" {
+		remedy += fmt.Sprintf(" Or keep the connection of %s, and write into its block: address = %q", h.Name, private.Address())
+	}
+	return &Difference{MayBeWanted: true, Remedy: remedy, Reason: fmt.Sprintf("The swarm had the private address %s, and gets the public one %s on %s. Overlay networks are not encrypted by default.%s",
+		was, h.Address, h.Name, describeAddresses(h))}
+}
+
+const orApprove = "If you want that, approve this code. Otherwise write into the cluster block: "
+
+func (s Succession) listenAddress() *Difference {
+	was := s.Old.Setup.ListenAddr
+	if s.Cluster.ListenAddr != "" || !isSpecific(was) {
+		return nil
+	}
+	return &Difference{MayBeWanted: true, Remedy: orApprove + clusterLine(s.Host, "listen_addr", was, false),
+		Reason: fmt.Sprintf("The old manager listened only on %s. %s would listen on all its addresses.%s", was, s.Host.Name, describeAddresses(s.Host))}
+}
+
+func (s Succession) dataPath() *Difference {
+	was := s.Old.Setup.DataPathAddr
+	if s.Cluster.DataPathAddr != "" || was == "" || was == s.Old.Setup.Address {
+		return nil
+	}
+	return &Difference{MayBeWanted: true, Remedy: orApprove + clusterLine(s.Host, "data_path_addr", was, true),
+		Reason: fmt.Sprintf("Overlay traffic had a network of its own, at %s. On %s it would use %s.%s", was, s.Host.Name, s.Host.Address, describeAddresses(s.Host))}
+}
+
+// containerAddresses finds the settings by which the old engine kept its bridges out of other networks.
+func (s Succession) containerAddresses() *Difference {
+	was, now, line := s.Old.Setup, s.Host.Setup(), ""
+	switch {
+	case was.AddressPools != "" && was.AddressPools != now.AddressPools:
+		line = `"default-address-pools": [` + was.AddressPools + "]"
+	case was.Bridge != "" && now.Bridge != "" && was.Bridge != defaultBridge && was.Bridge != now.Bridge:
+		line = fmt.Sprintf(`"bip": %q`, was.Bridge)
+	default:
+		return nil
+	}
+	return &Difference{MayBeWanted: true, Remedy: "If you want that, approve this code. " + edit(s.Host, "you can instead write "+line+" into"),
+		Reason: fmt.Sprintf("Docker on %s gives containers other addresses than the old host did. They may hide a network that the applications need.", s.Host.Name)}
+}

@@ -1,0 +1,167 @@
+// Package newhost compares a host with the node whose place it takes, in a recovery, a refill or a move.
+package newhost
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
+)
+
+// Succession is a host with the node whose applications it gets.
+type Succession struct {
+	Cluster schema.Cluster
+	Old     state.BackupNode
+	Host    *state.Host
+	// Services and Containers are those that come, of any node.
+	Services   []state.Application
+	Containers []state.BackupContainer
+	HasData    bool // files come, and their owners are still to be compared
+}
+
+// Difference is one with the lines that remove it.
+type Difference struct {
+	Reason, Remedy string
+	MayBeWanted    bool // an approval lets it pass
+}
+
+// Differences returns all that matters to what comes.
+func (s Succession) Differences() (list []Difference) {
+	if s.Host.IsSandbox {
+		return nil
+	}
+	found := []*Difference{s.dataRoot(), s.takenPorts()}
+	if s.HasData {
+		found = append(found, OtherOwners(s.Old, s.Host))
+	}
+	if s.Host.Fresh() { // a member of the swarm keeps its addresses
+		found = append(found, LackedAddress(s.Cluster, s.Host), s.publicAddress(), s.listenAddress(), s.dataPath(), s.containerAddresses())
+	}
+	for _, d := range found {
+		if d != nil {
+			list = append(list, *d)
+		}
+	}
+	return list
+}
+
+// OtherOwners returns why the files of a node would belong to other users in the containers of a host, or nil.
+func OtherOwners(old state.BackupNode, h *state.Host) *Difference {
+	was, now := old.Setup, h.Setup()
+	if was.DataRoot == "" || now.DataRoot == "" || h.IsSandbox {
+		return nil
+	}
+	_, user, group := state.SplitDataRoot(was.DataRoot)
+	_, userNow, groupNow := state.SplitDataRoot(now.DataRoot)
+	areRangesKnown := was.IDRanges.UserIDs != "" && now.IDRanges.UserIDs != ""
+	if user == userNow && group == groupNow && (!areRangesKnown || was.IDRanges == now.IDRanges) {
+		return nil
+	}
+	const outcome = "Containers could not use their files."
+	if user == "" {
+		return &Difference{Reason: fmt.Sprintf("Docker has userns-remap on %s, and had none where the data were written. %s", h.Name, outcome),
+			Remedy: edit(h, `remove "userns-remap" from`)}
+	}
+	commands := []string{"sed -i /^dockremap:/d /etc/subuid /etc/subgid"}
+	for _, file := range [][2]string{{"/etc/subuid", cmp.Or(was.IDRanges.UserIDs, user+":65536")}, {"/etc/subgid", cmp.Or(was.IDRanges.GroupIDs, group+":65536")}} {
+		for ids := range strings.FieldsSeq(file[1]) {
+			commands = append(commands, "echo "+words.Argument("dockremap:"+ids)+" >>"+file[0])
+		}
+	}
+	has := "none"
+	if userNow != "" {
+		has = "other IDs"
+	}
+	return &Difference{Reason: fmt.Sprintf("The data were written with userns-remap, and Docker on %s has %s. %s", h.Name, has, outcome),
+		Remedy: edit(h, `write "userns-remap": "default" into`, commands...)}
+}
+
+// edit words a change of daemon.json. Where that moves the data root, a member of the swarm starts empty.
+func edit(h *state.Host, change string, commands ...string) string {
+	text := fmt.Sprintf("On %s, %s /etc/docker/daemon.json. Then type there, as root: %s", h.Name, change, strings.Join(append(commands, "systemctl restart "+h.Service.Typed()), "; "))
+	if !h.Fresh() {
+		return "Docker starts without its swarm and its volumes after this change, so prefer another host. " + text
+	}
+	return text
+}
+
+// ranThere reports whether a service had a task on the old node.
+func (s Succession) ranThere(a state.Application) bool {
+	return slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.LastNodeID() == s.Old.NodeID })
+}
+
+func (s Succession) containers() []state.BackupContainer {
+	return lists.Filter(s.Containers, func(c state.BackupContainer) bool { return c.Node == s.Old.Name })
+}
+
+// dataRoot finds the mounts of paths in the old data root, which the host does not use.
+func (s Succession) dataRoot() *Difference {
+	was, _, _ := state.SplitDataRoot(s.Old.Setup.DataRoot)
+	now, _, _ := state.SplitDataRoot(s.Host.Engine.DataRoot)
+	if was == "" || now == "" || was == now {
+		return nil
+	}
+	var users []string
+	isInRoot := func(m state.DataMount) bool { return state.Within(m.Directory(), was) }
+	for _, a := range s.Services {
+		if s.ranThere(a) && slices.ContainsFunc(a.Mounts, isInRoot) {
+			users = append(users, a.Name)
+		}
+	}
+	for _, c := range s.containers() {
+		if slices.ContainsFunc(c.Mounts, isInRoot) {
+			users = append(users, c.Name)
+		}
+	}
+	if len(users) == 0 {
+		return nil
+	}
+	return &Difference{Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.", words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
+		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + edit(s.Host, fmt.Sprintf(`write "data-root": %q into`, was))}
+}
+
+// takenPorts finds the published ports on which something else listens. On the same machine that may be the application itself.
+func (s Succession) takenPorts() *Difference {
+	h := s.Host
+	if s.Old.Setup.Machine != "" && s.Old.Setup.Machine == state.MachineMark(h.MachineID) {
+		return nil
+	}
+	var reasons, filters []string
+	check := func(user string, ports, taken []string) {
+		for _, wanted := range ports {
+			address, port := state.SplitPort(wanted)
+			if slices.ContainsFunc(taken, func(other string) bool {
+				otherAddress, otherPort := state.SplitPort(other)
+				return port == otherPort && (address == otherAddress || address == "" || otherAddress == "")
+			}) {
+				number, _, _ := strings.Cut(port, "/")
+				reasons = lists.AppendNew(reasons, fmt.Sprintf("%s publishes port %s, which is taken on %s.", user, port, h.Name))
+				filters = lists.AppendNew(filters, "sport = :"+number)
+			}
+		}
+	}
+	outward := lists.Filter(h.TakenPorts, func(port string) bool { return !strings.HasPrefix(port, "127.") && !strings.HasPrefix(port, "[::1]") })
+	for _, a := range s.Services {
+		if h.Fresh() { // the swarm routes such a port past a listener on loopback
+			check(a.Name, a.Ports, outward)
+		}
+		if runsHere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return h.IsNode(t.NodeID) }); s.ranThere(a) && !runsHere {
+			check(a.Name, a.HostPorts, h.TakenPorts)
+		}
+	}
+	for _, c := range s.containers() {
+		if namesake := h.Storage.Container(c.Name); namesake == nil || !namesake.Running {
+			check(c.Name, c.Ports, h.TakenPorts)
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return &Difference{Reason: strings.Join(reasons, " "),
+		Remedy: fmt.Sprintf("Stop what listens there, or give it another port. To see what that is, type on %s, as root: docker ps; ss -lntup '%s'", h.Name, strings.Join(filters, " or "))}
+}
