@@ -2,14 +2,15 @@
 SHELL   := /bin/bash
 GO      ?= go
 VERSION ?=
-LDFLAGS := -s -w -funcalign=16 $(if $(VERSION),-X main.version=$(VERSION))
+LDFLAGS := -s -w -funcalign=4 $(if $(VERSION),-X main.version=$(VERSION))
 # Left out are gRPC's pages for debugging, for which the linker keeps every method of the
 # program: a quarter of its size. go install works without the tag, too.
 TAGS    := grpcnotrace
-# Only the standard library and the packages through which the data pass are built with inlined functions, which keeps
-# the program under its bound.
+# Only the core of the standard library and the packages through which the data pass are built with inlined functions,
+# which keeps the program under its bound.
 GCFLAGS := $(patsubst %,-gcflags=%/...=-l,github.com go.etcd.io google.golang.org go.opentelemetry.io go.uber.org gocloud.dev gopkg.in \
-    cloud.google.com golang.org/x/net golang.org/x/oauth2 golang.org/x/text) \
+    cloud.google.com golang.org/x/net golang.org/x/oauth2 golang.org/x/text k8s.io \
+    debug text log mime database net/http encoding/gob encoding/xml encoding/asn1 crypto/x509 runtime/pprof) \
   $(patsubst %,-gcflags=github.com/%/...=,klauspost mikelolasagasti pkg/sftp \
     $(addprefix requeen/requeen/internal/,helper repository/restic repository/archive))
 BIN     := bin/requeen
