@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|force-unlock|host|init|node|plan|show|status)\b)|(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route) )`
+	program = `(?:requeen (?:-chdir=|(?:abandon|apply|backup|force-unlock|host|init|node|plan|show|status)\b)|(?:docker|systemctl|journalctl|timedatectl|sudo|mv|ip route|sed -i|echo dockremap:\S+|ss -lntup) )`
 	// arguments ends as early as it can. Punctuation belongs to it inside a word or quotes, and before a further program.
 	arguments = `(?:'[^']*'|"[^"]*"|\\.|[^'"()\\\n])*?`
 )
