@@ -2,6 +2,7 @@ package database
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -51,3 +52,9 @@ func StoreOf(file string) (dir string, isMarker bool) {
 	}
 	return "", false
 }
+
+// housekeeping matches what MinIO's scanner rewrites about once a minute, and the directories around that.
+var housekeeping = regexp.MustCompile(`(^|/)\.minio\.sys/(buckets$|(tmp|buckets/([^/]+/)?\.(usage|bloomcycle|background-heal)[^/]*)(/|$))`)
+
+// IsHousekeeping reports whether a store changes a file or directory without any client, and can do without it.
+func IsHousekeeping(file string) bool { return housekeeping.MatchString(file) }

@@ -33,6 +33,10 @@ func (opts BackupRunOptions) checkOnly() error {
 // runQuick is backup run with -only.
 func (s *Runner) runQuick(ctx context.Context, opts BackupRunOptions) error {
 	b, err := s.quickBackup(ctx, opts.Name, opts.Only)
+	if torn := lists.Filter(b.Data, func(d state.BackupData) bool { return d.Grade() == state.GradeTorn }); err == nil && len(torn) > 0 {
+		err = diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "Backup " + b.ID + " has no consistent copy of " + words.Some(lists.Map(torn, state.BackupData.ID)),
+			Detail: "The data have changed while they were read, so the application may not start from them.", Remedy: "fix what the note above names, then make the backup again"}
+	}
 	if err == nil {
 		s.Printf("To go back to this state: requeen apply -restore=%s -only=%s\n", b.ID, words.Argument(strings.Join(opts.Only, ",")))
 	}

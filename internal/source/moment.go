@@ -198,7 +198,11 @@ func (m *moment) pause(ctx context.Context, containers []string, aside settleReq
 func (it *item) markFlawed(cause error) {
 	why, d := causeOf(cause), &it.out.Data
 	if errors.Is(cause, host.ErrPauseLimit) {
-		why = fmt.Sprintf(`its changes can't be read in a pause of %s. Raise pause_max, exclude files, or set consistency = "live" in applications`, it.limit())
+		remedy := `exclude files, or set consistency = "live" in applications`
+		if it.hasDatabase || it.mayHaveDatabase { // that is paused whatever the setting
+			remedy = "or give the source a block with quiesce"
+		}
+		why = fmt.Sprintf("its changes can't be read in a pause of %s. Raise pause_max, %s", it.limit(), remedy)
 	}
 	d.Consistency, d.Disturbed, d.Busy, d.Failure = state.DataLive, true, !it.hasDatabase, why
 	for i := range d.Databases {

@@ -72,6 +72,7 @@ func (r *Reader) changedStores(ctx context.Context, node string, s stores, after
 	if err != nil { // as when a file vanishes meanwhile
 		return s.dirs
 	}
+	files = slices.DeleteFunc(files, database.IsHousekeeping)
 	return lists.Filter(s.dirs, func(dir string) bool {
 		return slices.ContainsFunc(files, func(file string) bool { return state.Within(file, dir) && !host.IsExcluded(file, s.ignored) })
 	})

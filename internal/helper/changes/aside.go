@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -203,18 +204,44 @@ func (t *Tree) copyFile(ctx context.Context, e *entry, s Step) (name string, err
 	if err := context.Cause(ctx); err != nil || cloneFile(to, from) {
 		return path.Base(to.Name()), err
 	}
-	if free := Free(s.Into); e.stat.Size > 0 && free < e.stat.Size+Reserve {
-		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file", s.Into, free/1e6, e.Path, (e.stat.Size+Reserve)/1e6)
+	needed := min(e.stat.Size, e.stat.Blocks*512)
+	if free := Free(s.Into); needed > 0 && free < needed+Reserve {
+		return "", fmt.Errorf("%s has %d MB free, and %s needs %d MB there. Make room, or exclude that file", s.Into, free/1e6, e.Path, (needed+Reserve)/1e6)
 	}
-	for left := e.stat.Size; left > 0 && err == nil; left -= copyPiece {
-		if _, err = io.CopyN(to, from, min(left, copyPiece)); err == nil {
-			err = context.Cause(ctx)
+	return path.Base(to.Name()), copyData(ctx, to, from, e.stat.Size)
+}
+
+// copyData copies size bytes, and leaves the holes of a sparse file as holes. A file that has shrunk is filled up
+// with zeros: its mark shows that.
+func copyData(ctx context.Context, to, from *os.File, size int64) error {
+	for at := int64(0); at < size; {
+		begin, end := nextData(from, at, size)
+		at = min(end, begin+copyPiece)
+		_, fromErr := from.Seek(begin, io.SeekStart)
+		_, toErr := to.Seek(begin, io.SeekStart)
+		if err := cmp.Or(fromErr, toErr, context.Cause(ctx)); err != nil {
+			return err
+		}
+		if _, err := io.CopyN(to, from, at-begin); err != nil && !errors.Is(err, io.EOF) {
+			return err
 		}
 	}
-	if errors.Is(err, io.EOF) { // it has shrunk, which its mark shows
-		err = nil
+	return to.Truncate(size)
+}
+
+// nextData returns the next range before size that is no hole. Where the file system can't say, that is all the rest.
+func nextData(f *os.File, at, size int64) (begin, end int64) {
+	begin, err := f.Seek(at, unix.SEEK_DATA)
+	if errors.Is(err, unix.ENXIO) {
+		return size, size
 	}
-	return path.Base(to.Name()), err
+	if err == nil {
+		end, err = f.Seek(begin, unix.SEEK_HOLE)
+	}
+	if err != nil || end <= begin {
+		return at, size
+	}
+	return min(begin, size), min(end, size)
 }
 
 // Free returns the bytes that are free on a directory's disk, 0 where that is not known.

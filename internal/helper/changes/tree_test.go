@@ -146,3 +146,24 @@ func TestAJournalIsAsNewAsTheFilesBesideIt(t *testing.T) {
 		t.Errorf("set aside: %q", names)
 	}
 }
+
+func TestHolesAreNotCopied(t *testing.T) {
+	const size, far = 1 << 40, 1 << 39
+	dir, into := t.TempDir(), t.TempDir()
+	f, err := os.Create(dir + "/data.mdb")
+	must(t, err)
+	_, err = f.WriteAt([]byte("page"), far)
+	must(t, errors.Join(err, f.Truncate(size), f.Close()))
+	copied, err := os.Create(into + "/copy")
+	must(t, err)
+	from, err := os.Open(f.Name())
+	must(t, err)
+	must(t, copyData(t.Context(), copied, from, size))
+	page := make([]byte, 5)
+	_, err = copied.ReadAt(page, far)
+	var st syscall.Stat_t
+	must(t, errors.Join(err, syscall.Stat(copied.Name(), &st), copied.Close(), from.Close()))
+	if string(page) != "page\x00" || st.Size != size || st.Blocks*512 > 16<<20 {
+		t.Errorf("the copy has %q, %d bytes and %d blocks", page, st.Size, st.Blocks)
+	}
+}
