@@ -41,6 +41,9 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 	if err := t.complainOfServices(ctx, list); err != nil {
 		return "", err
 	}
+	if err := t.rejoinStandbys(ctx, list); err != nil {
+		return "", err
+	}
 	return restore.Tally(list), nil
 }
 

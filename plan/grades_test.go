@@ -118,3 +118,26 @@ func TestADeletedStackGetsNoSuspectCopy(t *testing.T) {
 		t.Errorf("%v, %+v", err, p)
 	}
 }
+
+func TestFilesWithoutTheirImageNameTheRollback(t *testing.T) {
+	for image, isNamed := range map[string]bool{"postgres:15.1": false, "postgres:17": true} {
+		var newest, older state.Backup
+		p := protected(t, of("grades", "", func(st *state.State) {
+			newest, older = withFound(st, 5*time.Hour, "volume.pg w1"), withFound(st, 25*time.Hour, "volume.pg w1")
+			newest.Data[0].Suspect, newest.Data[0].Crashing = "can't start", []string{"pgtag"}
+			older.Data[0].Application, older.Data[0].Databases = "shop", []state.Database{{Kind: state.PostgreSQL, Name: "pgtag", Method: state.ByBaseBackup}}
+			newest.TaskImages, older.TaskImages = []state.TaskImage{{Service: "pgtag", Reference: image}}, []state.TaskImage{{Service: "pgtag", Reference: "postgres:15"}}
+			lost(st)
+			for _, node := range []string{"m1", "m2", "m3"} {
+				wiped(st, node)
+			}
+			keep(st, newest, older)
+		}).with(ruled(3, allRungs, "")), "")
+		namesRollback := func(h plan.Hazard) bool {
+			return h.Task.Commands == "requeen apply -restore="+older.ID+" -only=application.shop"
+		}
+		if slices.ContainsFunc(p.Hazards, namesRollback) != isNamed {
+			t.Errorf("%s: %+v", image, p.Hazards)
+		}
+	}
+}

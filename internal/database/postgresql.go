@@ -14,6 +14,22 @@ const (
 //go:embed postgresql.sh
 var postgreSQLScript string
 
+//go:embed postgresql_standby.sh
+var standbyScript string
+
+// Unreachable is the output of a StandbyCommand that has failed because no network leads to the primary.
+const Unreachable = "unreachable\n"
+
+// StandbyCommand fails unless the PostgreSQL of a data directory follows its primary, or is no standby. With refills
+// it replaces a standby's data by the primary's instead, and makes its slot. It runs as the server's user.
+func StandbyCommand(directory string, refills bool) []string {
+	kind := postgreSQL
+	if kind.Script += standbyScript; refills {
+		return kind.command("refill", directory)
+	}
+	return kind.command("follows", directory)
+}
+
 var postgreSQL = Kind{
 	Name: PostgreSQL, Title: "PostgreSQL", Script: postgreSQLScript,
 	Server: Server{

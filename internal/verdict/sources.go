@@ -217,7 +217,16 @@ func (j *judge) isRestoredSince(d *state.BackupData) bool {
 }
 
 func (j *judge) suspectRemedy(n *cluster.Need, d *state.BackupData, from string) string {
-	restore := "If data are lost: " + j.restoreCommand(from, cmp.Or(shrunkParts(d), d.ID()))
+	part := cmp.Or(shrunkParts(d), d.ID())
+	if before := j.copyIn(from, d.ID()); before.BackupData != nil && d.Application != "" {
+		was, _ := before.backup.ImageChange(*before.BackupData, func(name string) string {
+			return cmp.Or(j.Cluster.Application(name), &state.Application{Image: n.Newest.ImageOf(name)}).Image
+		})
+		if was != "" { // the files need their own image
+			part = "application." + d.Application
+		}
+	}
+	restore := "If data are lost: " + j.restoreCommand(from, part)
 	if len(d.Crashing) > 0 {
 		restore = "The log of " + d.Crashing[0] + " says why. " + restore
 	}

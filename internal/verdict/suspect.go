@@ -124,7 +124,7 @@ func (h history) last(id string, fits func(*state.BackupData) bool) *state.Backu
 }
 
 // otherDatabase says that a copy holds another database than before, and returns the source of the earlier one. Both
-// are empty where it does not. all are the copies of the new backup.
+// are empty where it does not, and the source after an upgrade. all are the copies of the new backup.
 func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (text, replaces string) {
 	for _, now := range d.Instances {
 		last := h.last(d.ID(), func(o *state.BackupData) bool { return instanceAt(o, now.Kind, now.Directory) != nil })
@@ -143,6 +143,9 @@ func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (tex
 			continue
 		}
 		text = "holds a new " + name + ", not the one that was backed up"
+		if server != nil && last.ID() == d.ID() && isUpgraded(last, d, *server) {
+			return text + ", with its rows and another image", ""
+		}
 		if last.ID() != d.ID() {
 			text += " in " + last.ID()
 		}
@@ -152,6 +155,23 @@ func (h history) otherDatabase(d *state.BackupData, all []state.BackupData) (tex
 		return text, last.ID()
 	}
 	return "", ""
+}
+
+// isUpgraded reports whether a server's new database has another image and the rows of the last one, as after a dump
+// and a load. That copy replaces nothing, and the last one may not start with the new image.
+func isUpgraded(last, d *state.BackupData, server state.Database) bool {
+	own := state.Contents{Kind: server.Kind, Name: server.Name}
+	was, now := last.ContentsLike(own), d.ContentsLike(own)
+	hasOtherImage := slices.ContainsFunc(last.Databases, func(db state.Database) bool { return db.Name == server.Name && db.Image != server.Image })
+	if !hasOtherImage || was == nil || now == nil {
+		return false
+	}
+	find := now.Index()
+	filled := lists.Filter(was.List(), func(t state.Table) bool { return t.Rows > 0 && !t.Transient })
+	return len(filled) > 0 && !slices.ContainsFunc(filled, func(t state.Table) bool {
+		loaded, _ := find(t.Mark)
+		return loaded.LeastRows()*2 <= t.LeastRows()
+	})
 }
 
 // isFromOtherSource reports whether a good copy of another source has an instance, as after a restore with OLD=NEW.

@@ -125,3 +125,25 @@ func TestARewriteOverHoursIsOneChange(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestAnUpgradedDatabaseCanStart(t *testing.T) {
+	copyOf := func(mark, image, tables string) []state.BackupData {
+		d := describedCopy(tables)
+		d.Databases[0].Image, d.Instances = image, []state.Instance{{Kind: state.PostgreSQL, Directory: ".", Mark: mark}}
+		return []state.BackupData{d}
+	}
+	earlier := []state.Backup{{ID: "1", Backup: "state", Data: copyOf("a", "15", "orders=500 users=4")}}
+	for _, c := range []struct {
+		image, tables string
+		want          state.Grade
+	}{
+		{"17", "orders=520 users=4", state.GradeSuspect},
+		{"17", "orders=0 users=4", state.GradeRuined},
+		{"17", "", state.GradeRuined},
+		{"15", "orders=520 users=4", state.GradeRuined},
+	} {
+		if d := MarkSuspect(copyOf("b", c.image, c.tables), "state", earlier, func(string) bool { return false })[0]; d.Grade() != c.want {
+			t.Errorf("%+v: grade %d, %s", c, d.Grade(), d.Suspect)
+		}
+	}
+}

@@ -69,6 +69,35 @@ func (p *Planner) lackHazards(held state.BackupData) {
 	}
 }
 
+// standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.
+func (p *Planner) standbyWords(r Restore) string {
+	if !slices.ContainsFunc(r.List, func(d Restored) bool { return len(p.Holder(r.From, d.Held.Earlier).Backup.Replicas(d.Held)) > 0 }) {
+		return ""
+	}
+	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
+}
+
+// otherVersionHazard warns of a database whose files come back without the image that wrote them.
+func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state.BackupData) {
+	if r.Purpose == Rollback || held.Application == "" {
+		return
+	}
+	was, now := holder.ImageChange(held, func(name string) string {
+		if r.To != nil && state.FindApplication(r.To.Services, name) != nil {
+			return state.FindApplication(r.To.Services, name).Image
+		}
+		if a := p.cluster.Application(name); a != nil {
+			return a.Image
+		}
+		return r.From.Backup.ImageOf(name)
+	})
+	if was != "" {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun, Remedy: "If it does not start, restore the files with their image",
+			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. Another major version can't start on its files.", held.ID(), was, now),
+		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
+	}
+}
+
 // unsupportedHazards names the stores whose files are read while they run, though their manuals forbid that.
 func (p *Planner) unsupportedHazards(s document.Step) {
 	for _, d := range s.Data.Sources {

@@ -36,6 +36,7 @@ func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.G
 func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 	holder := p.Holder(r.From, held.Earlier)
 	p.olderCopyHazard(step, r, holder.Backup, held)
+	p.otherVersionHazard(r, holder.Backup, held)
 	id := storedID(held)
 	grade, isDamaged := held.Grade(), holder.Backup.IsDamaged(id)
 	if grade == state.GradeGood && !isDamaged {

@@ -193,6 +193,7 @@ func (p *Planner) Await(r Restore) {
 	default:
 		s.DataRestore = new(r.work())
 	}
+	s.Reason += p.standbyWords(r)
 	p.builder.Add(r.Through, s)
 }
 

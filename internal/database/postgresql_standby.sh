@@ -1,0 +1,84 @@
+# A PostgreSQL standby, from version 12 on. It follows postgresql.sh.
+# shellcheck disable=SC2154 # postgresql.sh sets the variables
+
+ask() { psql -XAtwc "$1"; }
+
+# patiently repeats a command for about a minute, and then fails with what that has said.
+patiently() { # COMMAND…
+	end=$(($(date +%s) + 60))
+	until last=$("$@" 2>&1); do
+		[ "$(date +%s)" -lt "$end" ] || {
+			case $last in *'etwork is unreachable'* | *'etwork unreachable'* | *'could not translate host'*) echo unreachable ;; esac
+			fail "$last"
+		}
+		sleep 0.3 2>/dev/null || sleep 1
+	done
+}
+answers() { postgres_address . && postgres_login rolsuper; }
+
+# standby_login ends the script unless the server is a standby that streams. It takes the password out of the primary's address.
+standby_login() { # DIRECTORY
+	cd "$1" || exit
+	[ -e standby.signal ] || exit 0
+	inherited=$PGPASSWORD
+	patiently answers
+	answers
+	pattern="\$\$(?:^|\\s)password\\s*=\\s*('(?:\\\\.|[^'\\\\])*'|\\S+)\$\$"
+	primary=$(ask "select regexp_replace(current_setting('primary_conninfo'), $pattern, '')") || exit
+	secret=$(ask "select regexp_replace(substring(current_setting('primary_conninfo') from $pattern), \$\$^'|'\$|\\\\(.)\$\$, '\\1', 'g')") || exit
+	case $primary in
+	'') exit 0 ;;
+	postgres*://*\?*) replication="$primary&replication=true" ;;
+	postgres*://*) replication="$primary?replication=true" ;;
+	*) replication="$primary replication=true" ;;
+	esac
+	patiently tell_primary IDENTIFY_SYSTEM
+	[ "${last%%|*}" = "$(ask 'select system_identifier from pg_control_system()')" ] || fail "its primary holds another database"
+}
+as_standby() { (unset PGHOST PGPORT PGUSER PGDATABASE && PGPASSWORD=${secret:-$inherited} "$@"); }
+tell_primary() { as_standby psql -XAtw -d "$replication" -c "$1"; }
+
+# A standby that has another history streams too. So it has to stand where the primary does, or replay something new.
+replays() {
+	before=$(ask 'select pg_last_wal_replay_lsn()') && { sleep 0.3 2>/dev/null || sleep 1; } &&
+		now=$(ask "select pg_last_wal_replay_lsn() from pg_stat_wal_receiver where status = 'streaming'") &&
+		position=$(tell_primary IDENTIFY_SYSTEM) || return
+	[ -n "$now" ] || fail "it gets nothing from the primary, and its log says why"
+	position=${position#*|*|}
+	[ "$(ask "select now = primary_at or now < primary_at and (now > '$before' or current_setting('recovery_min_apply_delay') <> '0')
+		from (select pg_lsn '$now' as now, pg_lsn '${position%%|*}' as primary_at) positions")" = t ] || fail "its data are not the primary's"
+}
+follows() { # DIRECTORY
+	standby_login "$1"
+	patiently replays
+}
+
+# The server may be its container's first process, so it must not end. Its workers are stopped while the files are
+# replaced. It takes their end for a crash, and starts again from the new files.
+refill() { # DIRECTORY
+	standby_login "$1"
+	slot=$(ask 'show primary_slot_name')
+	[ -z "$slot" ] || tell_primary "CREATE_REPLICATION_SLOT \"$slot\" PHYSICAL RESERVE_WAL" >/dev/null 2>&1 # it may exist
+	rm -rf pgsql_tmp_requeen*
+	work=pgsql_tmp_requeen$$ # pg_basebackup skips that prefix
+	trap 'rm -rf "$work"' EXIT
+	size=$(du -sk . | cut -f 1) free=$(df -Pk . | tail -n 1 | tr -s ' ' | cut -d ' ' -f 4)
+	[ "$free" -gt $((size + size / 4)) ] || fail "its disk has no room for a second copy of its data"
+	mkdir "$work" "$work/old" && as_standby pg_basebackup --no-password --dbname="$primary" --pgdata="$work/new" --checkpoint=fast --label=requeen || exit
+	first=$(ask "select pid from pg_stat_activity where backend_type = 'checkpointer'") && read -r server <postmaster.pid && [ -n "$first" ] ||
+		fail "the server has ended"
+	workers=$(grep -lsE "^PPid:[[:space:]]+$server\$" /proc/[0-9]*/status | cut -d / -f 3)
+	# shellcheck disable=SC2086
+	kill -STOP $workers 2>/dev/null
+	kill -KILL "$first"
+	while [ -e "/proc/$first" ]; do :; done # from now on the server admits no client
+	trap - EXIT
+	moved=true
+	for entry in global base pg_wal pg_xact pg_multixact pg_subtrans pg_commit_ts pg_twophase pg_logical backup_label; do
+		{ ! [ -e "$entry" ] || mv "$entry" "$work/old/"; } && mv "$work/new/$entry" . || moved=false
+	done
+	# shellcheck disable=SC2086
+	kill -KILL $workers 2>/dev/null
+	"$moved" || fail "its files could not be replaced, and the rest is in $work"
+	rm -rf "$work"
+}

@@ -1,0 +1,21 @@
+package effects
+
+import (
+	"context"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+)
+
+var _ ports.StandbyKeeper = (*World)(nil)
+
+// RefillStandby implements ports.StandbyKeeper.
+func (w *World) RefillStandby(ctx context.Context, d ports.DataRestore, name string) error {
+	source := state.BackupData{Kind: d.Kind, Name: d.Name, Node: d.Node, Volume: d.Volume, Path: d.Path}
+	return w.sources.RefillStandby(ctx, ports.DataRequest{Source: source, Host: d.Host}, name)
+}
+
+// CheckStandby implements ports.StandbyKeeper.
+func (w *World) CheckStandby(ctx context.Context, node, name string) error {
+	return w.sources.CheckStandby(ctx, node, name)
+}
