@@ -52,7 +52,7 @@ func (f *finder) knownDatabases() {
 			s.Databases[i] = db.Expected(d)
 		}
 		for _, db := range d.Databases {
-			if db.Kind == state.SQLite {
+			if db.Kind == state.SQLite && !db.IsStale() {
 				s.Databases = append(s.Databases, state.Database{Kind: db.Kind, Name: db.Name, Method: state.ByPause})
 			}
 		}

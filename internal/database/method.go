@@ -13,6 +13,7 @@ const (
 	ByOldSnapshot = "old-snapshot" // the server could not be made to write its data, and its file may be of any age or missing
 	ByNothing     = "nothing"      // the server is set to store no data, so there are none to copy
 	ByPause       = "pause"        // its containers are paused while its files are copied on their host
+	ByFileAlone   = "without-log"  // a SQLite file is mounted alone, and the log with its latest writes is in its container
 	ByReading     = "none"         // its files were read while it ran, and may be torn
 )
 
@@ -134,6 +135,8 @@ func MethodWords(method string) string {
 	switch method {
 	case ByOldSnapshot:
 		return "without a new snapshot"
+	case ByFileAlone:
+		return "without its log"
 	case ByNothing:
 		return "without its keys, since it is set to store none"
 	case BySnapshot:

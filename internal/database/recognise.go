@@ -46,6 +46,9 @@ type Probe struct {
 // Probes returns one Probe for each name of a process. Kinds that share a name share their Lock and Log.
 func Probes() (list []Probe) {
 	for _, k := range table {
+		if k.Saver != "" {
+			list = append(list, Probe{Process: k.Saver})
+		}
 		for _, name := range k.Server.Processes {
 			at := slices.IndexFunc(list, func(p Probe) bool { return p.Process == name })
 			if at < 0 {

@@ -6,7 +6,7 @@ import (
 )
 
 // table has every kind. Of two kinds that fit a process, the first counts.
-var table = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite}
+var table = []Kind{postgreSQL, mySQL, mariaDB, mongoDB, redis, valkey, sqlite, mosquitto}
 
 // Kind is all that is particular to one kind of database.
 type Kind struct {
@@ -14,6 +14,9 @@ type Kind struct {
 	Title string // in messages, such as PostgreSQL
 	// Server is how a running one is recognised. It is empty for SQLite, which has no server.
 	Server Server
+	// Saver is the name of a process that is only asked to save before its files are read. Such a kind has no Server,
+	// and a manifest lists it only where that has failed.
+	Saver string
 	// IsCache reports that most servers are meant to start empty, so one without a volume is no hazard.
 	IsCache bool
 

@@ -13,7 +13,7 @@ func TestEveryKindIsComplete(t *testing.T) {
 		if k.Name == "" || k.Title == "" || Named(k.Name).Title != k.Title {
 			t.Errorf("%q needs a name of its own, and a title", k.Name)
 		}
-		for function, isNeeded := range map[string]bool{"drill": true, "copy": k.Tool.Method != "", "snapshot": k.Snapshot.Login != nil, "save": k.IsInMemory(),
+		for function, isNeeded := range map[string]bool{"drill": k.Saver == "", "copy": k.Tool.Method != "", "snapshot": k.IsInMemory() || k.Saver != "", "save": k.IsInMemory(),
 			"unblock": k.IsInMemory(), "shut_down": k.IsInMemory(), "survey": k.Omissions != nil, "count": k.Server.Processes != nil, "dump": k.HasDump, "restore": k.HasDump} {
 			command := k.command("type", function)
 			said, err := exec.Command(command[0], command[1:]...).CombinedOutput()
@@ -67,6 +67,18 @@ func TestTheNextMethod(t *testing.T) {
 		next := Attempt{Method: c.failed, Containers: []string{c.container}}
 		if method := next.MethodAfter(Attempt{Method: c.failed, Containers: []string{"same"}}); method != c.want {
 			t.Errorf("after %s the %s container is copied by %s, want %s", c.failed, c.container, method, c.want)
+		}
+	}
+}
+
+func TestHousekeeping(t *testing.T) {
+	for file, want := range map[string]bool{
+		"./.minio.sys/buckets": true, "./.minio.sys/buckets/.usage.json/xl.meta": true, "./s3/.minio.sys/buckets/.bloomcycle.bin": true,
+		"./.minio.sys/buckets/photos/.usage-cache.bin.bkp/xl.meta": true, "./.minio.sys/tmp/.trash/1": true,
+		"./.minio.sys/buckets/photos/.metadata.bin/xl.meta": false, "./.minio.sys/config/iam/users": false, "./photos/tmp/xl.meta": false,
+	} {
+		if IsHousekeeping(file) != want {
+			t.Errorf("%s is housekeeping: %v", file, !want)
 		}
 	}
 }

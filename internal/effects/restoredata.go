@@ -96,7 +96,10 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 		done, err := w.restoreReadable(ctx, repo, h, d, held, r, progress)
 		w.asides.add(d.Node, r, done.Asides)
 		out = ports.DataRestored{Place: place.path, Before: done.Before, Kept: done.Kept, Asides: done.Asides, Files: held.Files, Bytes: held.Bytes}
-		return err
+		if err != nil || done.Kept {
+			return err
+		}
+		return w.setLogsAside(ctx, d, held)
 	})
 	return out, err
 }

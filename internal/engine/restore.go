@@ -166,6 +166,7 @@ type Writer struct {
 	ID, Name               string
 	IsTask, HasHealthCheck bool
 	Paths                  []string // of the host, through which it may write there
+	Targets                []string // of those mounts, in the container
 }
 
 // Writers returns the Users that may write.
@@ -175,7 +176,8 @@ func (c *Client) Writers(ctx context.Context, name, place string, beside Beside)
 		if mounts := lists.Filter(s.Mounts, func(m container.MountPoint) bool { return m.RW && uses(m, name, place) }); len(mounts) > 0 {
 			writers = append(writers, Writer{ID: s.ID, Name: strings.TrimPrefix(slices.Concat(s.Names, []string{s.ID})[0], "/"),
 				IsTask: s.Labels[labelServiceName] != "", HasHealthCheck: strings.Contains(s.Status, "health"),
-				Paths: lists.Map(mounts, func(m container.MountPoint) string { return m.Source })})
+				Paths:   lists.Map(mounts, func(m container.MountPoint) string { return m.Source }),
+				Targets: lists.Map(mounts, func(m container.MountPoint) string { return m.Destination })})
 		}
 	}
 	return writers, err

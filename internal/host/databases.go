@@ -20,9 +20,11 @@ import (
 // Databases are the databases of a host, and those in one of its directories.
 type Databases struct {
 	Servers []state.LocalDatabase // that run in containers
+	// Savers are the processes in containers that have a database.Kind's Saver as their name. Only Kind and Container are set.
+	Savers []state.LocalDatabase
 	// Directory is the one that was asked for, without links.
 	Directory string
-	SQLite    []string  // files in it, such as ./app/main.db
+	SQLite    []string  // files in it, such as ./app/main.db; "." where it is such a file itself
 	Markers   []string  // files in it that mark a store, whether or not that runs
 	At        time.Time // when the directory was searched, by the host's clock
 }
@@ -109,6 +111,8 @@ func parseDatabases(text string) (found Databases, err error) {
 		if kind, isServer := database.Recognise(p.name, p.Title, p.entries); isServer && p.Container != "" {
 			p.Kind, p.Spread, p.Addresses = kind.Name, kind.IsSpread(p.entries, p.mounted), p.addresses()
 			found.Servers = append(found.Servers, located(p.LocalDatabase, p.mounts, host.mounts))
+		} else if kind, isSaver := database.SaverNamed(p.name); isSaver && p.Container != "" {
+			found.Savers = append(found.Savers, state.LocalDatabase{Kind: kind.Name, Container: p.Container})
 		}
 	}
 	return found, nil

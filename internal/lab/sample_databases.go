@@ -25,6 +25,8 @@ var (
 	usualImagesScript string
 	//go:embed sample/databases_usual.yml
 	usualStack string
+	//go:embed sample/store_images.sh
+	storeImagesScript string
 )
 
 // DatabasesSecret is the name of the secret with the databases' password.
@@ -67,6 +69,19 @@ func (l *Lab) ImportDatabaseImages(ctx context.Context, node string) error {
 
 func debianDatabaseImages(ctx context.Context, progress Progress) (string, error) {
 	return builtImages(ctx, databaseToolsScript+databaseImagesScript, "postgresql-15 tzdata mariadb-server mariadb-backup redis-server sqlite3", serial(progress))
+}
+
+// ImportStores removes the lab's services, and gives a node images of Mosquitto, SQLite and a PostgreSQL that can be a standby.
+func (l *Lab) ImportStores(ctx context.Context, node string, progress Progress) error {
+	st, err := loadState(l.dir)
+	if err != nil {
+		return err
+	}
+	images, err := builtImages(ctx, storeImagesScript, "postgresql-15 tzdata sqlite3 mosquitto mosquitto-clients", serial(progress))
+	if err != nil {
+		return err
+	}
+	return errors.Join(st.importImages(ctx, images, node), st.clearForSample(ctx))
 }
 
 // condaPackages are those of each database that Debian lacks.

@@ -135,8 +135,12 @@ func CopyEntries(out EntryWriter, archive io.Reader, rename func(string) string)
 
 // snapshot has a server write its data, and returns the method by which its files are then copied.
 func (r *Reader) snapshot(ctx context.Context, node string, db foundDatabase) (method string, err error) {
-	login := r.login(ctx, node, db.server, db.started)
 	var answer Head
+	if db.isSaver() {
+		_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: database.Named(db.Kind).SaverCommand(db.targets), Stdout: &answer})
+		return state.BySnapshot, err
+	}
+	login := r.login(ctx, node, db.server, db.started)
 	_, err = r.inDatabase(ctx, node, db.server, engine.Exec{Args: login.SnapshotCommand(), Env: login.Env, Stdout: &answer})
 	return database.MethodOfAnswer(answer.String()), err
 }

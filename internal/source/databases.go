@@ -41,6 +41,7 @@ type foundDatabase struct {
 	paths      []string // of its files, relative to the source
 	sqlite     []string // the main files among them
 	containers []string // that write to them
+	targets    []string // of a saver: where its container mounts the source
 }
 
 // copyError is the failure of a method. The next one may work.
@@ -141,7 +142,7 @@ func describeDatabases(out *ports.StoredData, list []foundDatabase, failures []*
 	for _, failure := range failures {
 		out.Fallbacks = append(out.Fallbacks, failure.Error())
 	}
-	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isStore) {
+	for _, db := range slices.DeleteFunc(slices.Clone(list), foundDatabase.isUnlisted) {
 		out.Fallbacks = append(out.Fallbacks, db.lackNotes()...)
 		out.Data.Databases = append(out.Data.Databases, db.Database)
 		if db.IsFlawed() {
@@ -188,10 +189,11 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 	servers := slices.DeleteFunc(slices.Clone(found.Servers), func(s state.LocalDatabase) bool {
 		return s.In(found.Directory) == "" || host.IsExcluded(s.In(found.Directory), d.Exclude)
 	})
-	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return host.IsExcluded(file, d.Exclude) })
+	files := slices.DeleteFunc(slices.Clone(found.SQLite), func(file string) bool { return file == "." || host.IsExcluded(file, d.Exclude) })
 	isIdle = len(found.Markers) > 0 && len(servers) == 0
-	if len(servers)+len(files) == 0 {
-		return nil, isIdle, nil
+	outside, err := r.keptOutside(ctx, req, place, found)
+	if err != nil || len(servers)+len(files) == 0 {
+		return outside, isIdle, err
 	}
 	err = r.doors.OnEngine(ctx, d.Node, askLimit, func(ctx context.Context, c *engine.Client) error {
 		for _, s := range servers {
@@ -221,7 +223,7 @@ func (r *Reader) databasesOf(ctx context.Context, req ports.DataRequest, place d
 		isIdle = isIdle || len(list) == 0
 		return err
 	})
-	return list, isIdle, err
+	return append(list, outside...), isIdle, err
 }
 
 // sqliteFiles returns the SQLite files of a source as one database. isAlone reports that the source has no other.

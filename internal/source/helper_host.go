@@ -191,6 +191,9 @@ func (h *hostHelper) observe(ctx context.Context, q observeRequest) (o observed,
 			o.SQLite = append(o.SQLite, "./"+file)
 		}
 	}
+	if t.IsFile() && isSQLite(place.Path) {
+		o.SQLite = []string{"."}
+	}
 	o.Path, o.IsFile, o.Apart, o.Size = place.Path, t.IsFile(), place.Apart, t.Size
 	own.Tree, o.Census = t, own.counter.resultIn(t.Path)
 	h.mu.Lock()

@@ -59,7 +59,7 @@ func (r *Reader) count(ctx context.Context, d state.BackupData, dir string, list
 	}
 	for _, db := range list {
 		hasReplica := slices.ContainsFunc(list, func(o foundDatabase) bool { return o.Words() == db.Words() && o.Directory < db.Directory })
-		if db.isStore() || db.Method == state.ByNothing || db.Method == state.ByOldSnapshot || hasReplica {
+		if db.isUnlisted() || db.Method == state.ByNothing || db.IsStale() || hasReplica {
 			continue
 		}
 		counts, err := r.countDatabase(ctx, d, dir, db)

@@ -18,6 +18,7 @@ const (
 	ByOldSnapshot = database.ByOldSnapshot
 	BySnapshot    = database.BySnapshot
 	ByNothing     = database.ByNothing
+	ByFileAlone   = database.ByFileAlone
 	ByPause       = database.ByPause
 	ByReading     = database.ByReading
 )
@@ -59,7 +60,7 @@ type Database struct {
 	Kind string `json:"kind"` // such as postgresql
 	// Name is that of its service, or of its container outside the swarm.
 	Name   string `json:"name"`
-	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, nothing (of a cache that stores no data), pause or none
+	Method string `json:"method"` // the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, without-log (of a SQLite file that is mounted alone), nothing (of a cache that stores no data), pause or none
 	// Lacks is what a backup's copy does not have, in words, such as "its replication slots". That is no flaw.
 	Lacks string `json:"lacks,omitempty"`
 
@@ -144,13 +145,20 @@ func (d Database) IsByTool() bool {
 }
 
 // IsFlawed reports whether the copy may be torn, or lack what was written before the backup.
-func (d Database) IsFlawed() bool { return d.Method == ByReading || d.Method == ByOldSnapshot }
+func (d Database) IsFlawed() bool { return d.Method == ByReading || d.IsStale() }
+
+// IsStale reports whether the copy lacks what the database keeps outside its mounts.
+func (d Database) IsStale() bool { return d.Method == ByOldSnapshot || d.Method == ByFileAlone }
 
 // Flaw returns what a backup has of a database whose copy is flawed, and the remedy. source is the ID of its source.
 func (d Database) Flaw(source string) (has, remedy string) {
 	if d.Method == ByOldSnapshot {
 		return "no new snapshot of " + d.Words() + ", since the server could not be made to write one",
 			database.Named(d.Kind).Snapshot.Remedy
+	}
+	if d.Method == ByFileAlone {
+		return d.Words() + " without its latest writes: its file is mounted alone, so its -wal file is in the container",
+			"Stop the container, copy the -wal file beside the database with docker cp, and mount their directory instead"
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
 }

@@ -13,7 +13,7 @@ const (
 	GradeRuined                  // its database can't start, or its service has started again from nothing
 	GradeTorn                    // it had to be of one moment, and is not
 	GradeSuspect                 // it has lost rows, bytes or files, perhaps on purpose
-	GradeStale                   // it has an earlier snapshot of a database, which wrote no new one
+	GradeStale                   // it has an earlier state of a database, without what that keeps outside its mounts
 	GradeIncomplete              // single stored files are damaged; a restore brings the others and names those
 	GradeBusy                    // plain files changed while they were read, as they may every night
 	GradeGood
@@ -30,19 +30,18 @@ func (g Grade) IsGood() bool { return g >= GradeBusy }
 
 // Grade returns the grade that the copy had when it was made.
 func (d *BackupData) Grade() Grade {
-	hasMethod := func(method string) bool {
-		return slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Method == method })
-	}
+	isRead := func(db Database) bool { return db.Method == ByReading }
+	isStale := d != nil && slices.ContainsFunc(d.Databases, Database.IsStale)
 	switch {
 	case d == nil || d.Missing:
 		return GradeAbsent
 	case d.Replaces != "" && d.Replaces == d.ID(), d.IsSuspect() && len(d.Crashing) > 0:
 		return GradeRuined
-	case hasMethod(ByReading), d.Disturbed && !d.Busy && !hasMethod(ByOldSnapshot):
+	case slices.ContainsFunc(d.Databases, isRead), d.Disturbed && !d.Busy && !isStale:
 		return GradeTorn
 	case d.IsSuspect():
 		return GradeSuspect
-	case hasMethod(ByOldSnapshot):
+	case isStale:
 		return GradeStale
 	case d.Busy:
 		return GradeBusy

@@ -12,7 +12,7 @@ type Database struct {
 	Kind   string `json:"kind"`   // such as postgresql
 	Name   string `json:"name"`   // of its service, or of its container outside the swarm
 	Source string `json:"source"` // that holds it, such as volume.shop_pgdata
-	Method string `json:"method"` // of its copy: the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, pause or none
+	Method string `json:"method"` // of its copy: the database's tool (such as pg_basebackup or clone), snapshot, old-snapshot, without-log, pause or none
 	// StartedAt is when a drill last started it from a backup, or checked its SQLite files; absent where none has.
 	StartedAt time.Time `json:"started_at,omitzero"`
 	// Untried is why its last drill could not try it; absent where that did.

@@ -73,6 +73,8 @@ process() { # ITS DIRECTORY IN /proc
 	mounted
 }
 
+is_sqlite() { [ -f "$1" ] && [ "$(head -c "${#header}" "$1" | tr -d '\0')" = "$header" ]; }
+
 found_file() { # PATH
 	for pattern in $markers; do
 		# shellcheck disable=SC2254
@@ -82,7 +84,7 @@ found_file() { # PATH
 	for suffix in $logs; do
 		case $1 in *"$suffix") file=${1%"$suffix"} ;; esac
 	done
-	[ -f "$file" ] && [ "$(head -c "${#header}" "$file" | tr -d '\0')" = "$header" ] && printf 'sqlite %s\n' "$file"
+	is_sqlite "$file" && printf 'sqlite %s\n' "$file"
 }
 
 running=$(grep -lsxFe "$processes" /proc/[0-9]*/comm)
@@ -91,7 +93,9 @@ for comm in $running; do
 	process "${comm%/comm}" 2>/dev/null
 done
 
-if [ -n "$directory" ] && cd -P -- "$directory" 2>/dev/null; then
+if [ -f "$directory" ]; then
+	! is_sqlite "$directory" || echo 'sqlite .'
+elif [ -n "$directory" ] && cd -P -- "$directory" 2>/dev/null; then
 	printf 'top %s\ntime %s\n' "$(pwd -P)" "$(date +%s%N)"
 	set -f
 	find . -xdev -name '*.requeen-*' -prune -o -type f \( "$@" \) -print 2>/dev/null |

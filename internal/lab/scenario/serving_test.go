@@ -1,0 +1,112 @@
+//go:build lab && torture
+
+package scenario
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/requeen/requeen/internal/lab"
+)
+
+// servingScript runs a PostgreSQL with a standby that uses a slot, and a Mosquitto. The entrypoint fills an empty standby.
+const servingScript = `set -e
+cat >/root/pair.yml <<'END'
+version: "3.8"
+x-server: &server
+  image: localhost/postgres:1
+  user: "999:999"
+  stop_signal: SIGINT
+  environment: {PGDATA: /var/lib/postgresql/data, PATH: "/usr/lib/postgresql/15/bin:/bin"}
+  deploy: {endpoint_mode: dnsrr}
+services:
+  primary:
+    <<: *server
+    volumes: ["primary:/var/lib/postgresql"]
+    command:
+      - sh
+      - -ec
+      - |
+        if [ ! -e $$PGDATA/PG_VERSION ]; then
+          initdb --no-sync --no-locale --wal-segsize=1
+          printf '%s\n' 'create table notes(n int)' "create role copier replication login password 'it''s a secret'" | postgres --single postgres
+          echo 'host replication copier all scram-sha-256' >>$$PGDATA/pg_hba.conf
+        fi
+        exec postgres -c listen_addresses='*' -c fsync=off
+  standby:
+    <<: *server
+    volumes: ["standby:/var/lib/postgresql"]
+    command:
+      - sh
+      - -ec
+      - |
+        until [ -e $$PGDATA/PG_VERSION ]; do PGPASSWORD="it's a secret" pg_basebackup -h primary -U copier -D $$PGDATA -N -R -C -S first -c fast || sleep 1; done
+        exec postgres -c fsync=off
+volumes: {primary: {}, standby: {}}
+END
+docker stack deploy --resolve-image never -c /root/pair.yml pair
+docker run -d --name broker -v broker:/data localhost/mosquitto:1 /usr/sbin/mosquitto -c /etc/mosquitto.conf`
+
+// aloneScript runs a SQLite whose file is mounted alone, and whose one connection reads statements from a pipe.
+const aloneScript = `set -e
+mkdir -p /srv/notes && touch /srv/notes/app.db
+docker run -d --name notes --stop-signal KILL -v /srv/notes/app.db:/app/app.db localhost/sqlite:1 sh -c 'mkfifo /in; exec /usr/bin/sqlite3 /app/app.db <>/in'`
+
+// TestDatabasesComeBackServing restores what a copy of each server's files alone would leave wrong.
+func TestDatabasesComeBackServing(t *testing.T) {
+	h := realHost{&shop{swarm: newSwarm(t, lab.Options{Name: "serving", Suite: "sid", Managers: 1}), manager: "m1"}}
+	must(t, h.lab.ImportStores(h.ctx, h.manager, func(line string) { t.Log(line) }))
+	h.on(h.manager, servingScript)
+	h.succeeds(h.manager, inPair("primary", "table notes"))
+	h.addsANote("1")
+	h.succeeds(h.manager, "docker exec broker /usr/bin/mosquitto_pub -h 127.0.0.1 -q 1 -r -t door -m open")
+	id := h.firstBackup()
+	t.Log("backed up")
+
+	h.addsANote("2")
+	h.on(h.manager, "docker exec broker /usr/bin/mosquitto_pub -h 127.0.0.1 -q 1 -r -t door -m shut")
+	t.Log(h.applies(0, "-restore="+id, "-only=application.pair,application.broker").both())
+	h.succeeds(h.manager, `[ "$(docker exec broker /usr/bin/mosquitto_sub -h 127.0.0.1 -t door -C 1 -W 2)" = open ]`)
+	h.addsANote("2")
+	if active := h.on(h.manager, inPair("primary", "select slot_name from pg_replication_slots where active")); active != "first" {
+		t.Errorf("the active slots are %q", active)
+	}
+
+	h.setsALogAside()
+
+	// The standby has a row that the restored primary lacks. Only the printed command may replace it.
+	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "PostgreSQL of pair_standby does not follow its primary",
+		"requeen apply -restore="+id+" -only=volume.pair_standby")
+	h.applies(0, "-restore="+id, "-only=volume.pair_standby")
+	h.addsANote("2")
+	t.Log("the standby follows again")
+	h.prints(h.does("backup", "drill", id, "-only=application.pair"), "proved")
+}
+
+func inPair(service, query string) string {
+	return "docker exec $(docker ps -qf name=pair_" + service + `) psql -Atc "` + query + `"`
+}
+
+// addsANote adds a row on the primary, and waits until the standby has so many.
+func (h realHost) addsANote(rows string) {
+	h.t.Helper()
+	h.on(h.manager, inPair("primary", "insert into notes values (1)"))
+	h.succeeds(h.manager, `[ "$(`+inPair("standby", "select count(*) from notes")+`)" = `+rows+` ]`)
+}
+
+// setsALogAside expects a SQLite with a log in its container to be at risk, and a restore not to replay that log.
+func (h realHost) setsALogAside() {
+	h.t.Helper()
+	tell := func(statements, rows string) {
+		h.t.Helper()
+		h.succeeds(h.manager, `docker exec notes sh -c 'test -p /in && echo "`+statements+`" >/in'`)
+		h.succeeds(h.manager, `[ "$(docker exec notes /usr/bin/sqlite3 /app/app.db 'select count(*) from notes')" = `+rows+` ]`)
+	}
+	h.on(h.manager, aloneScript)
+	tell("pragma journal_mode=wal; create table notes(n); insert into notes values (1), (2), (3); pragma wal_checkpoint(truncate);", "3")
+	_, command, _ := strings.Cut(h.does("backup", "run", "state", "-only=application.notes").both(), "To go back to this state: requeen apply ")
+	tell("delete from notes where n > 1;", "1")
+	h.refuses([]string{"mounted alone"}, "backup", "run", "state", "-only=application.notes")
+	h.t.Log(h.applies(0, strings.Fields(command)[:2]...).both())
+	tell("select 1;", "3")
+}
