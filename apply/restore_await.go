@@ -259,7 +259,7 @@ func complaintTexts(list []journal.Record) []string {
 
 // sentenceOrCommand ends a text with a full stop, unless it ends with a command: that would be copied with it.
 func sentenceOrCommand(text string) string {
-	if max(strings.LastIndex(text, ": requeen "), strings.LastIndex(text, ": docker "), strings.LastIndex(text, "\n$ ")) > strings.LastIndex(text, ". ") {
+	if max(strings.LastIndex(text, ": requeen "), strings.LastIndex(text, "\n$ ")) > strings.LastIndex(text, ". ") {
 		return text
 	}
 	return words.Sentence(text)

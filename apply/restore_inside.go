@@ -48,9 +48,9 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 
 // mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
 func mountFault(m state.LiveMount, node string) string {
-	subject, restart := "Container "+m.Container, "On "+node+": docker restart "+m.Container
+	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
-		subject, restart = "Service "+m.Service, "On a manager: docker service update --force "+m.Service
+		subject, restart = "Service "+m.Service, "On a manager:\n$ docker service update --force "+m.Service
 	}
 	switch {
 	case m.IsOutdated:
@@ -111,7 +111,7 @@ func (t *task) wayToVolumes(a *state.Application) string {
 		return ""
 	}
 	if len(lists.Set(homes)) == 1 {
-		return fmt.Sprintf(" To bring it to them, on a manager: docker service update --constraint-add node.hostname==%s %s", homes[0], a.Name)
+		return fmt.Sprintf(" To bring it to them, on a manager:\n$ docker service update --constraint-add node.hostname==%s %s", homes[0], a.Name)
 	}
 	able := lists.Filter(t.seen.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() && len(state.Unfulfilled(&n, a.Constraints)) == 0 })
 	each := "for node in " + strings.Join(lists.Set(lists.Map(able, func(n state.SwarmNode) string { return n.Hostname })), " ") + "; do docker node update --availability %s $node; done"
