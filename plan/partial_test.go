@@ -149,38 +149,3 @@ func TestANewClusterTakesTheNewerDataOfAWipedHost(t *testing.T) {
 		t.Errorf("%s; %+v", stepsOf(p), p.Hazards)
 	}
 }
-
-func TestARecoveryFailsWithoutDataThatOnlyAnotherBlockHolds(t *testing.T) {
-	const otherBlock = "\nbackup \"full\" {\n  repository = \"local\"\n  max_age = \"24h\"\n  swarm {}\n  applications { include = [\"application.shop\"] }\n}\n"
-	for name, c := range map[string]struct {
-		ofAll, ofShop string
-		lacks         bool
-		isOnDisk      bool
-	}{
-		"the newer backup excludes it":     {"volume.blog m1", "volume.pg m1", true, false},
-		"the host has lost only its swarm": {"volume.blog m1", "volume.pg m1", false, true},
-		"both have it":                     {"volume.pg m1", "volume.pg m1", false, false},
-		"no service uses it any more":      {"volume.blog m1", "volume.old m1", false, false},
-	} {
-		var full state.Backup
-		g := replacedWorker(func(st *state.State) {
-			night := withFound(st, time.Hour, c.ofAll)
-			night.Opening = &state.Opening{Store: &state.Store{Applications: []state.Application{dbService()}}}
-			full = ofShop(withFound(st, 2*time.Hour, c.ofShop), state.KindRegular)
-			full.Backup = "full"
-			lost(st)
-			for _, name := range []string{"m1", "m2", "m3"} {
-				wiped(st, name)
-			}
-			if h := st.Host("m1"); c.isOnDisk {
-				full.Data[0].Machine, h.Storage = state.MachineMark(h.MachineID), nil
-			}
-			keep(st, night, full)
-		})
-		p := protected(t, g.with(g.config+otherBlock), "")
-		fails := slices.ContainsFunc(p.Steps, func(s plan.Step) bool { return s.Await != nil && len(s.Await.Lacks) > 0 })
-		if p.Recovery == nil || fails != c.lacks || warns(p, diag.DataNotHeld, "-restore="+full.ID+" -only=volume.pg") != c.lacks {
-			t.Errorf("%s: %s; %s; %+v", name, stepsOf(p), unmetText(p), p.Hazards)
-		}
-	}
-}

@@ -131,7 +131,7 @@ func (p *Planner) goOnRestore(r *cluster.PendingRestore) {
 		return
 	}
 	if r.ID == p.cluster.Observed.Swarm.Epoch {
-		next.Wait.Lacks = append(next.Wait.Lacks, p.lackingOfOtherBlocks(next)...)
+		next.Wait.Lacks = append(next.Wait.Lacks, p.heldElsewhere(next)...)
 	}
 	holdsUpNothing := len(r.Waiting)+len(r.Again)+len(r.Stopped)+len(next.List)+len(next.Containers) == 0
 	if away := p.data.AwayNodes(c.Backup, wanted); len(away) > 0 && holdsUpNothing {

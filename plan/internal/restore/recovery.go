@@ -92,7 +92,7 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 		ran := lists.Filter(r.To.Services, func(a state.Application) bool { return a.IsToRun() })
 		p.chooseRecoveredImages(r, lists.Map(ran, func(a state.Application) string { return a.Name }))
 	}
-	lacks = append(lacks, p.lackingOfOtherBlocks(r)...)
+	lacks = append(lacks, p.heldElsewhere(r)...)
 	p.noteNewer(&r)
 	if !r.WithoutImages {
 		r.Images = p.data.ImageLoads(b, r.To, p.wantsPart, r.Replace)
@@ -103,9 +103,31 @@ func (p *Planner) applicationSteps(r data.Restore, lacks []string) {
 	p.compareRecovered(r)
 	p.warnOfPanelAddress(r)
 	p.data.ContainersHazard(r)
+	p.warnOfOneShots(r)
 	p.data.LostDatabasesHazard(b, func(string) bool { return true })
 	for _, text := range r.Wait.Lacks {
 		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DataNotHeld, Text: text, Remedy: "Services that use these data start without them, and the run ends as a failure."})
+	}
+}
+
+// warnOfOneShots names the containers that stay stopped, and may have filled a volume that comes back empty.
+func (p *Planner) warnOfOneShots(r data.Restore) {
+	for _, c := range r.Containers {
+		for _, m := range c.Held.Mounts {
+			place := &cluster.Source{Kind: state.DataVolume, Volume: m.Source}
+			isHeld := slices.ContainsFunc(r.From.Backup.Data, func(d state.BackupData) bool {
+				return d.Subject() == m.Source || p.placeOf(r.From.Backup, d).Volume == m.Source
+			})
+			mayFill := !c.Held.Running && m.Type == state.MountVolume && !m.ReadOnly && !isHeld && c.Node.Content(place) != cluster.ContentData
+			user := lists.Find(r.Containers, func(o data.Container) bool {
+				return o.Held.Running && o.Node == c.Node && data.Uses(&state.Application{Mounts: o.Held.Mounts}, place)
+			})
+			if mayFill && user.Node != nil {
+				p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.LeftAsItIs, Node: c.Node.Declared.Name,
+					Text:   fmt.Sprintf("%s starts with an empty volume %s, which the backup excludes. %s also mounts that, and stays stopped.", user.Held.Name, m.Source, c.Held.Name),
+					Remedy: fmt.Sprintf("If %s fills the volume, run it on %s", c.Held.Name, c.Node.Declared.Name)}.AsTask(document.TaskOptional, "docker start -a "+c.Held.Name, "docker restart "+user.Held.Name))
+			}
+		}
 	}
 }
 

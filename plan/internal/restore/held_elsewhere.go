@@ -1,0 +1,188 @@
+package restore
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/data"
+	"github.com/requeen/requeen/schema"
+)
+
+// A recovery fails if a service or container starts without data that any backup of the cluster holds.
+
+// heldElsewhere returns a sentence for each such source, with the newest backup that has it.
+func (p *Planner) heldElsewhere(r data.Restore) (texts []string) {
+	if p.plan.Move != nil {
+		return nil
+	}
+	own, users := r.From.Backup, p.recoveredUsers(r)
+	named, lacks := map[string]bool{}, map[[4]string]bool{}
+	isLacking := func(b *state.Backup, held state.BackupData) bool {
+		if held.Image != nil || held.Missing || held.Empty() || named[held.ID()] {
+			return false
+		}
+		key := [4]string{b.Backup, held.ID(), held.Node, held.Machine} // most backups repeat the sources of others
+		if _, isKnown := lacks[key]; !isKnown {
+			s := otherSource{Planner: p, own: own, holder: b, held: held}
+			lacks[key] = s.isWanted() && slices.ContainsFunc(users, s.isLackedBy)
+		}
+		return lacks[key]
+	}
+	holds := func(b *state.Backup) bool {
+		return slices.ContainsFunc(b.Data, func(held state.BackupData) bool { return isLacking(b, held) })
+	}
+	heldThen := func(b *state.Backup) bool {
+		return (p.meansLatest() && p.timed.admits(b) || !b.TakenAt.After(own.TakenAt)) && holds(b)
+	}
+	for {
+		c := cmp.Or(p.NewestUsable(heldThen), p.NewestUsable(holds))
+		if c == nil {
+			return texts
+		}
+		b := c.Backup
+		for _, held := range lists.Filter(b.Data, func(held state.BackupData) bool { return isLacking(b, held) }) {
+			named[held.ID()] = true
+			share := ""
+			if held.Shared {
+				share = ", and its share may not have the data any more"
+			}
+			texts = append(texts, fmt.Sprintf("%s is not restored: backup %s is made without it%s. Backup %s of %q (%s old) has it: requeen apply -restore=%[4]s -only=%[7]s",
+				held.ID(), own.ID, share, b.ID, b.Backup, words.Span(p.in.Now.Sub(b.TakenAt)), words.Argument(held.ID())))
+		}
+	}
+}
+
+// recoveredUsers returns the services and containers that a recovery brings back, each container as a service of one task.
+func (p *Planner) recoveredUsers(r data.Restore) []state.Application {
+	users := slices.Clone(r.To.Services)
+	for _, c := range r.From.Backup.Containers {
+		if p.wantsPart(c.ID()) {
+			users = append(users, state.Application{Name: c.Name, Stack: c.Application, Mounts: c.Mounts, Tasks: []state.PlannedTask{{NodeID: c.NodeID}}})
+		}
+	}
+	return users
+}
+
+// otherSource is a source of any backup, as seen by the recovery from the backup own.
+type otherSource struct {
+	*Planner
+	own, holder *state.Backup
+	held        state.BackupData
+}
+
+func (s otherSource) isWanted() bool {
+	id := s.held.ID()
+	isForgotten := slices.ContainsFunc(s.cluster.Declared.Backups, func(b schema.Backup) bool {
+		return b.Name == s.holder.Backup && b.Keep != nil && state.NamedBy(b.Keep.Forget, id)
+	})
+	return s.wantsPart(id) && !isForgotten && !s.data.IsNeedless(s.held) && !s.data.IsRedundant(s.own, s.held, s.wantsPart)
+}
+
+// placeOf is Cluster.PlaceOf, also for a source whose block is gone.
+func (p *Planner) placeOf(b *state.Backup, held state.BackupData) *cluster.Source {
+	place, _ := p.cluster.PlaceOf(b, held)
+	if place.Kind == "" {
+		place = &cluster.Source{Kind: held.Kind, Path: held.Path}
+		if held.Kind == state.DataVolume {
+			place.Volume = cmp.Or(held.Volume, held.Name)
+		}
+	}
+	return place
+}
+
+// isLackedBy reports whether a service uses the source, and finds it neither on its host nor among the restored data.
+func (s otherSource) isLackedBy(a state.Application) bool {
+	if a.Excluded && s.held.Found || state.NamedBy(s.in.Exclude, ApplicationPrefix+cmp.Or(a.Stack, a.Name)) {
+		return false
+	}
+	place := s.placeOf(s.holder, s.held)
+	isThere := slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == s.held.NodeID })
+	isMissed := func(mounts ...state.DataMount) bool {
+		user := &state.Application{Name: a.Name, Mounts: mounts}
+		return usesSource(user, s.held, place) && !slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool {
+			isOfOtherNode := isThere && !d.Shared && !s.held.Shared && d.Dump == nil && s.held.Dump == nil && d.NodeID != s.held.NodeID && d.Node != s.held.Node
+			isAccounted := d.Found || !d.Missing // lackingFound names a found source that is missing
+			return isAccounted && !isOfOtherNode && s.standsIn(d, user, place)
+		})
+	}
+	switch {
+	case s.held.Dump != nil:
+		return isMissed() && s.cluster.DumpedFiles(s.held) != state.Present && !s.survives(a, place)
+	case place.Replaces != nil && !a.MountsVolume(place.Volume):
+		return s.mayStillBeAnonymous(&a) && isMissed() && !s.survives(a, place)
+	}
+	return slices.ContainsFunc(s.mountsOf(a), func(m state.DataMount) bool { return isMissed(m) }) && !s.survives(a, place)
+}
+
+// mountsOf returns the mounts of a service as its tasks have them.
+func (s otherSource) mountsOf(a state.Application) (mounts []state.DataMount) {
+	if len(a.Tasks) == 0 {
+		return a.Mounts
+	}
+	for _, t := range a.Tasks {
+		hostname := lists.Find(s.own.Nodes, func(n state.BackupNode) bool { return n.NodeID == t.NodeID }).Hostname
+		for _, m := range a.Mounts {
+			m.Source = state.FillTask(m.Source, t, hostname)
+			mounts = lists.AppendNew(mounts, m)
+		}
+	}
+	return mounts
+}
+
+// mayStillBeAnonymous reports whether a service may still have the source as an anonymous volume, which no spec shows.
+// It has not if its own block no longer finds that, or if it has got another mount since.
+func (s otherSource) mayStillBeAnonymous(a *state.Application) bool {
+	return s.holder.Backup != s.own.Backup && !slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool {
+		return d.Image == nil && s.holder.CopyOf(d) == nil && usesSource(a, d, s.placeOf(s.own, d))
+	})
+}
+
+// standsIn reports whether a source of the recovered backup has what a user with at most one mount finds in a place.
+func (s otherSource) standsIn(d state.BackupData, user *state.Application, place *cluster.Source) bool {
+	at, dir := s.placeOf(s.own, d), place.Path
+	if len(user.Mounts) > 0 && (dir == "" || state.Within(user.Mounts[0].Directory(), dir)) {
+		dir = user.Mounts[0].Directory()
+	}
+	switch {
+	case d.ID() == s.held.ID(), d.Replaces == s.held.ID():
+		return true
+	case d.Dump != nil:
+		isItsDatabase := slices.ContainsFunc(s.held.Databases, func(db state.Database) bool { return db.Name == d.Dump.Service })
+		return isItsDatabase || s.held.Dump != nil && s.held.Dump.Service == d.Dump.Service
+	case at.Volume != "":
+		return at.Volume == place.Volume || user.MountsVolume(at.Volume)
+	}
+	isExcluded := slices.ContainsFunc(s.own.Excluded, func(e state.ExcludedPath) bool { return e.Node == d.Node && state.Within(dir, e.Path) })
+	return at.Path != "" && dir != "" && state.Within(dir, at.Path) && !isExcluded
+}
+
+// survives reports whether the source is known to be where its user ran.
+func (s otherSource) survives(a state.Application, place *cluster.Source) bool {
+	former := state.BackupNode{Name: s.held.Node, NodeID: s.held.NodeID}
+	ranOn := func(n state.BackupNode) bool {
+		return n.NodeID != "" && slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool { return t.NodeID == n.NodeID })
+	}
+	if !ranOn(former) {
+		former = cmp.Or(lists.Find(s.own.Nodes, ranOn), former)
+	}
+	n := s.cluster.Successor(former.Name, former.NodeID)
+	switch {
+	case n == nil:
+		return false
+	case n.Host.Looked != state.Present: // a worker stays in a swarm that is made of a survivor
+		isForced := s.plan.Recovery != nil && s.plan.Recovery.Rung == document.RungForce
+		return !n.IsManager() && (isForced || n.Entry != nil && n.Entry.Ready())
+	case s.held.Found && place.Replaces == nil && n.Host.Storage != nil && n.Content(place).IsVacant():
+		return false
+	}
+	machine := state.MachineMark(n.Host.MachineID)
+	isSameMachine := s.held.Machine == machine || slices.ContainsFunc(s.own.Data, func(d state.BackupData) bool { return d.Machine == machine })
+	isOnShare := s.held.Shared && place.Path != "" && n.Content(place) == cluster.ContentData
+	return isSameMachine || isOnShare || slices.ContainsFunc(n.RestoresOf(s.held.ID()), func(r state.HostRestore) bool { return r.Phase == state.RestoreDone })
+}
