@@ -107,10 +107,15 @@ func (t *task) dataFailed(summary string, err error) error {
 
 // leaveOut journals that the backup goes on without a source.
 func (t *task) leaveOut(s plan.DataSource, step int, why string) error {
+	return t.recordData(step, StoredData{Data: t.missingData(s, why)})
+}
+
+// missingData reports that the backup goes on without a source, and returns its entry for the manifest.
+func (t *task) missingData(s plan.DataSource, why string) state.BackupData {
 	t.note(t.step, "the backup is made without %s: %s", s.ID(), why)
 	d := t.backupData(s)
 	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
-	return t.recordData(step, StoredData{Data: d})
+	return d
 }
 
 // recordData journals what became of a source, as an outcome that the manifest is made of.

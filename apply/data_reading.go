@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -192,6 +193,10 @@ func (r *reading) ended(ctx context.Context, s plan.DataSource, stored StoredDat
 	case ctx.Err() != nil:
 		r.fail(ctx.Err())
 		return err
+	case s.Continue && errors.Is(err, ErrRepositoryFull):
+		d := r.t.missingData(s, oneText(err))
+		d.NoRoomIn = r.t.step.Repository
+		err = r.t.recordData(r.t.step.ID, StoredData{Data: d})
 	case s.Continue:
 		err = r.t.leaveOut(s, r.t.step.ID, oneText(err))
 	default:

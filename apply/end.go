@@ -347,11 +347,18 @@ func (r *runner) failedSources() error {
 	if len(texts) == 0 {
 		return nil
 	}
-	return r.failedAtEnd(diag.SourcesFailed, texts)
+	err := r.failedAtEnd(diag.SourcesFailed, texts)
+	lackedRoom := func(b state.Backup) bool {
+		return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.NoRoomIn != "" })
+	}
+	if slices.ContainsFunc(r.result.Backups, lackedRoom) {
+		err.Diag.Remedy = "Make room in the repository. A block with copies uses its next one until then. Back up again: requeen apply -backup"
+	}
+	return err
 }
 
 // failedAtEnd is the error of a run that has done all its steps.
-func (r *runner) failedAtEnd(code string, texts []string) error {
+func (r *runner) failedAtEnd(code string, texts []string) *RunError {
 	row, _ := diag.Lookup(code)
 	d := diag.Diagnostic{Severity: diag.Error, Code: row.ID, Summary: row.Title, Detail: strings.Join(texts, " ") + " " + row.Meaning, Remedy: row.Remedy}
 	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(texts, " ")), Diag: d}

@@ -11,7 +11,7 @@ import (
 )
 
 // place finds which of a block's repositories can be used. A new backup is stored in
-// the first of them: where it can't be looked at, the next one stands in for it.
+// the first of them: where it can't be looked at or is full, the next one stands in for it.
 func (c *Cluster) place(n *Need) {
 	for _, name := range n.Block.Places() {
 		if r := c.Observed.Repository(name); r != nil && r.Looked == state.Present {
@@ -19,6 +19,9 @@ func (c *Cluster) place(n *Need) {
 		} else {
 			n.Unlooked = append(n.Unlooked, name)
 		}
+	}
+	if at := slices.IndexFunc(n.Places, n.hasRoomIn); at > 0 {
+		n.Places = slices.Concat(n.Places[at:], n.Places[:at])
 	}
 	if len(n.Places) > 0 {
 		n.Repo = n.Places[0]

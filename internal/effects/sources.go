@@ -2,6 +2,8 @@ package effects
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/repository"
+	"github.com/requeen/requeen/internal/repository/repoerr"
 	"github.com/requeen/requeen/internal/source"
 	"github.com/requeen/requeen/internal/state"
 )
@@ -23,7 +26,13 @@ func (w *World) StoreData(ctx context.Context, req ports.DataRequest, progress f
 
 // StoreTogether stores sources of one node.
 func (w *World) StoreTogether(ctx context.Context, list []ports.DataRequest, progress func(int, ports.StoreProgress)) []ports.DataResult {
-	return w.sources.StoreTogether(ctx, list, progress)
+	results := w.sources.StoreTogether(ctx, list, progress)
+	for i, r := range results {
+		if errors.Is(r.Err, repoerr.ErrNoSpace) {
+			results[i].Err = fmt.Errorf("%w: %w", ports.ErrRepositoryFull, r.Err)
+		}
+	}
+	return results
 }
 
 // RunStreamHelper is source.RunStreamHelper on the host's own engine.

@@ -50,6 +50,8 @@ type BackupData struct {
 	// Missing tells that it could not be read, and that on_error = "continue" let
 	// the backup go on without it.
 	Missing bool `json:"missing,omitempty"`
+	// NoRoomIn is the name of the repository that was too full for a missing one.
+	NoRoomIn string `json:"no_room_in,omitempty"`
 	// Skipped tells of a missing one that nobody tried to read it: what was in its way had
 	// been seen before, such as a node that is gone. It is tried once that is over.
 	Skipped     bool      `json:"skipped,omitempty"`

@@ -1,5 +1,8 @@
 package state
 
+// ReservedRoom is the bytes that large objects leave free on the disk of a repository.
+const ReservedRoom = 256 << 20
+
 // Room is the size of the file system that holds a repository, and what is left of it. A user's quota may be smaller.
 type Room struct {
 	FreeBytes  int64 `json:"free_bytes"`  // what the login may still write

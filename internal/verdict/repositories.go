@@ -2,11 +2,9 @@ package verdict
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -17,9 +15,6 @@ const (
 	someBackups = 30
 )
 
-// recentBackups is from how many backups the size of the next one is estimated.
-const recentBackups = 7
-
 // repositories finds a block that deletes no backup, and the storages that are filling up.
 func (j *judge) repositories(n *cluster.Need) {
 	const addKeep = "add a keep block to backup %q, such as: keep { daily = 7 }"
@@ -29,7 +24,7 @@ func (j *judge) repositories(n *cluster.Need) {
 			remedy: "To delete old backups, " + fmt.Sprintf(addKeep, n.Block.Name)})
 	}
 	for _, r := range n.Places {
-		size := usualSize(n, r)
+		size := n.UsualSize(r)
 		if r.Room == nil || size == 0 {
 			continue
 		}
@@ -44,23 +39,4 @@ func (j *judge) repositories(n *cluster.Need) {
 		}
 		j.flaws = append(j.flaws, f)
 	}
-}
-
-// usualSize returns the median of what a block's recent backups have added to a repository, or 0 where that is not
-// known. The first incremental backup says nothing of later ones.
-func usualSize(n *cluster.Need, r *state.Repository) int64 {
-	var sizes []int64
-	for i := range r.Backups {
-		if b := &r.Backups[i]; b.Backup == n.Block.Name && b.Kind != state.KindQuick && b.Problem == nil && len(sizes) <= recentBackups {
-			sizes = append(sizes, b.Added())
-		}
-	}
-	if n.Block.Incremental && len(sizes) > 0 {
-		sizes = sizes[:len(sizes)-1]
-	}
-	if len(sizes) == 0 {
-		return 0
-	}
-	slices.Sort(sizes)
-	return sizes[(len(sizes)-1)/2]
 }

@@ -138,6 +138,12 @@ func (j *judge) missing(n *cluster.Need, s source) {
 		}
 	case s.elsewhere != "":
 		f.cause, f.remedy = sourcesMark+" is not in use any more. "+s.elsewhere, diag.Remedy(diag.DataNotFresh)
+	case cmp.Or(n.Newest.Source(s.id), &state.BackupData{}).NoRoomIn != "":
+		full := n.Newest.Source(s.id).NoRoomIn
+		f.cause, f.remedy = fmt.Sprintf("repository %q had no room for %s", full, sourcesMark), "Make room there. Then: requeen apply -backup"
+		if len(n.Places) > 1 {
+			f.remedy = "Make room there. Until then, new backups go to the next repository first: requeen apply -backup"
+		}
 	case reason != "":
 		f.cause = sourcesMark + " on " + s.node + " can't be read: " + words.Clause(reason)
 		f.remedy = "Fix that, or leave the source out of the configuration. Then: requeen apply -backup"

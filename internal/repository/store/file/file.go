@@ -20,6 +20,7 @@ import (
 	"github.com/requeen/requeen/internal/atomicfile"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/repository/store"
+	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -32,7 +33,7 @@ const (
 // Others write there too: where one host has everything, its databases and its engine would stop. And a
 // full repository has no room for its lock.
 const (
-	roomLeft  = 256 << 20
+	roomLeft  = state.ReservedRoom
 	lookEvery = 64 << 20
 )
 
