@@ -65,3 +65,22 @@ func chooseCluster(all []StoredCluster, hosts []schema.NewHost) (string, error) 
 	return "", diag.Diagnostic{Severity: diag.Error, Summary: "There are backups of several clusters",
 		Detail: "They are: " + strings.Join(lists.Set(lists.Map(all, StoredCluster.String)), ", ") + ".", Remedy: "add -cluster NAME"}
 }
+
+// refuseSeveralSwarms refuses to choose a backup where several swarms have stored theirs under one cluster's name.
+func refuseSeveralSwarms(ctx context.Context, repo *repository.Repository) error {
+	backups, err := repo.List(ctx)
+	backups = lists.Filter(backups, func(b state.Backup) bool { return b.Kind == state.KindRegular && holdsConfig(b) })
+	slices.SortFunc(backups, func(a, b state.Backup) int { return b.TakenAt.Compare(a.TakenAt) })
+	var swarms, newest []string
+	for _, b := range backups {
+		if !slices.Contains(swarms, b.SwarmID) {
+			swarms = append(swarms, b.SwarmID)
+			newest = append(newest, terminal.ShownText(fmt.Sprintf("%s of swarm %s (%s at %s)", b.ID, b.SwarmID, b.Node, b.Address)))
+		}
+	}
+	if len(swarms) < 2 {
+		return err
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.TwoClusters, Summary: "Several swarms have backups under this cluster's name",
+		Detail: "Their newest are " + words.List(newest) + ". Nothing was written.", Remedy: "add the ID of the backup that you want to the command"}
+}

@@ -54,6 +54,11 @@ func (s *Commands) GetConfig(ctx context.Context, opts GetOptions, id string) er
 		return diag.Diagnostic{Severity: diag.Error, Summary: "Backup " + b.ID + " has no configuration files",
 			Detail: "Safety copies and imported backups contain only the swarm directory.", Remedy: "use another backup. To list them: requeen backup list"}
 	}
+	if open.Config.Cluster.ID == "" && !state.NamesBackup(id, b.ID) {
+		if err := refuseSeveralSwarms(ctx, repo); err != nil {
+			return err
+		}
+	}
 	if opts.URL != "" && len(opts.VerifyKeys) == 0 {
 		if err := s.unverified(ctx, repo, b, id); err != nil {
 			return err

@@ -25,6 +25,7 @@ type Rules map[string]retention.KeepRules
 // Entry is a backup that was seen whole.
 type Entry struct {
 	Block    string    `json:"block,omitempty"`
+	Swarm    string    `json:"swarm,omitempty"` // its ID; older releases did not record it
 	Kind     string    `json:"kind,omitempty"`
 	TakenAt  time.Time `json:"taken_at,omitzero"`
 	SeenAt   time.Time `json:"seen_at"`
@@ -40,7 +41,7 @@ const mostDisks = 10
 
 // Add enters a backup that is whole.
 func (c Census) Add(b *state.Backup, now time.Time) {
-	c.Backups[b.ID] = Entry{Block: b.Backup, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now, IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero()}
+	c.Backups[b.ID] = Entry{Block: b.Backup, Swarm: b.SwarmID, Kind: b.Kind, TakenAt: b.TakenAt, SeenAt: now, IsPinned: b.Pinned != nil && b.Pinned.Until.IsZero()}
 }
 
 // Lost returns the vanished backups, the oldest first.
@@ -147,12 +148,22 @@ func (h History) split(r *state.Repository) (own Census, others History) {
 
 // expired returns the backups that keep rules no longer cover. Their removal needs no note: notes expire, and
 // neither an older release nor a bucket's expiry rule writes any.
+// The rules count the backups of each swarm by themselves.
 func (c Census) expired(rules Rules, now time.Time) (ids []string) {
+	swarms := lists.Map(slices.Collect(maps.Values(c.Backups)), func(e Entry) string { return e.Swarm })
+	slices.Sort(swarms)
+	for _, swarm := range slices.Compact(swarms) {
+		ids = append(ids, c.expiredOf(swarm, rules, now)...)
+	}
+	return ids
+}
+
+func (c Census) expiredOf(swarm string, rules Rules, now time.Time) (ids []string) {
 	for block, keep := range rules {
 		var items []retention.Item
 		for id, e := range c.Backups {
 			switch {
-			case e.Block != block:
+			case e.Block != block, e.Swarm != swarm && e.Swarm != "":
 			case e.Kind == state.KindRegular:
 				items = append(items, retention.Item{ID: id, At: e.TakenAt})
 			case e.Kind == state.KindQuick && now.Sub(e.TakenAt) >= retention.QuickKept:

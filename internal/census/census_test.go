@@ -92,3 +92,15 @@ func TestABackupThatIsHeldBeyondTheNumbersIsMissed(t *testing.T) {
 		}
 	}
 }
+
+func TestAnotherSwarmsBackupsHideNoLoss(t *testing.T) {
+	rules, now := Rules{"all": {Last: 2}}, time.Unix(1e9, 0)
+	all := listing("abcd")
+	for i, swarm := range []string{"first", "first", "second", "second"} {
+		all.Backups[i].SwarmID = swarm
+	}
+	h := History{}.Next(all, rules, now).Next(&state.Repository{Backups: all.Backups[1:]}, rules, now)
+	if lost := h[0].Lost(); len(lost) != 1 || lost[0].ID != "a" {
+		t.Errorf("lost: %v", lost)
+	}
+}

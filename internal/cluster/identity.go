@@ -185,10 +185,7 @@ func begunOver(cfg *schema.Config, live, stored []sighting) (old, begun string) 
 
 // overUnmet says what happened, and both ways on.
 func overUnmet(cfg *schema.Config, st *state.State, code, old, begun string) *Unmet {
-	keep := "To keep the new swarm, set cluster.id to " + begun
-	if cfg.Cluster.ID == "" {
-		keep += ", and give the cluster block another name, so that its backups are kept apart from the old ones"
-	}
+	keep := "To keep the new swarm, set cluster.id to " + begun + ", and give the cluster block another name, so that its backups are kept apart from the old ones"
 	return &Unmet{Code: code, About: GoalCluster(cfg),
 		Reason: fmt.Sprintf("The backups are from swarm %s, but the hosts are in another one, %s%s. Either someone typed docker swarm init over the old one, or these are the hosts of another cluster. Nothing is planned until you choose.",
 			old, begun, BegunWords(st)),
