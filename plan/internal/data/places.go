@@ -334,7 +334,8 @@ func (p *Planner) repositoryIn(d Restored) string {
 
 // IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.
 func (d Restored) IsGone() bool {
-	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted
+	isDeviceVacant := !d.Held.Shared && d.Node.Content(&cluster.Source{Kind: state.DataDirectory, Path: d.Held.RealPath()}).IsVacant()
+	mayOutlast := d.Place.Kind != schema.DataDirectory && d.Held.Mounted && !isDeviceVacant
 	return d.Node.Content(&d.Place).IsVacant() && !mayOutlast && !d.hasDataAtTarget()
 }
 

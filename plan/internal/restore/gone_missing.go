@@ -20,10 +20,10 @@ import (
 const recentLoss = 7 * 24 * time.Hour
 
 // partsWithMissing returns the backup from before the latest loss. One plan restores from one backup, so each earlier
-// loss becomes a task.
+// loss becomes a task. Without -only=missing, only the services of the named stacks count.
 func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*state.Parts, *cluster.Unmet) {
 	used, known := newest, p.goneParts(newest, true)
-	isChosen := len(known) > 0 || len(p.in.Only) > 1 || len(p.cluster.PendingRestores()) > 0
+	isChosen := len(known) > 0 || !slices.Equal(p.in.Only, []string{PartMissing}) || len(p.cluster.PendingRestores()) > 0
 	all, _ := p.pastBackups()
 	recent := lists.Filter(all, func(b *pastBackup) bool {
 		return b.Backup.ID < newest.Backup && b.precedesChange() && p.in.Now.Sub(cmp.Or(b.next, b).Backup.TakenAt) <= recentLoss
@@ -37,7 +37,7 @@ func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*sta
 			p.hazard(diag.OlderHoldsData, 0, "", "%s", u.Reason)
 			continue
 		}
-		gone := lists.Filter(p.goneParts(parts, false), func(part string) bool { return !slices.Contains(known, part) })
+		gone := lists.Filter(p.goneParts(parts, false), func(part string) bool { return !slices.Contains(known, part) && p.isSearchedFor(parts, part) })
 		known = append(known, gone...)
 		switch age := words.Span(p.in.Now.Sub(b.Backup.TakenAt)); {
 		case len(gone) == 0:
@@ -49,13 +49,21 @@ func (p *Planner) partsWithMissing(goal cluster.Goal, newest *state.Parts) (*sta
 			h := document.Hazard{Code: diag.OlderHoldsData, Remedy: "Unless that was on purpose, restore from that backup too",
 				Text: fmt.Sprintf("Deleted earlier, after backup %s (%s old), and not restored: %s.", parts.Backup, age, words.Few(gone, mostNamed))}
 			flags := partFlags([]string{strings.Join(gone, ",")}, nil)
-			if len(gone) > mostNamed || len(p.in.Exclude) > 0 {
+			if (len(gone) > mostNamed || len(p.in.Exclude) > 0) && slices.Contains(p.in.Only, PartMissing) {
 				flags = partFlags([]string{PartMissing}, p.in.Exclude)
 			}
 			p.earlierLosses = append(p.earlierLosses, h.AsTask(document.TaskOptional, "requeen apply -restore="+parts.Backup+" "+strings.Join(lists.Map(flags, words.Argument), " ")))
 		}
 	}
 	return used, nil
+}
+
+func isStack(part string) bool { return strings.HasPrefix(part, "stack.") }
+
+// isSearchedFor reports whether -only asks for a gone part of an older backup.
+func (p *Planner) isSearchedFor(parts *state.Parts, part string) bool {
+	s := find(parts.Held, part)
+	return slices.Contains(p.in.Only, PartMissing) || s != nil && isService(*s) && state.NamedBy(p.in.Only, "stack."+s.Stack())
 }
 
 // goneParts returns the parts of an opened backup that the swarm and its hosts lack. Each release leaves an image

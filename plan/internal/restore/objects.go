@@ -175,6 +175,11 @@ func (p *Planner) restorePartsAsked() {
 			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
 		}
 	}
+	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
+	asksForStack := p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isStack) && !slices.Contains(p.in.Only, PartMissing)
+	if u == nil && !b.refused && hasNoWork && asksForStack { // a later backup may hide the loss of some of its services
+		_, u = p.partsWithMissing(goal, parts)
+	}
 	if u == nil && !b.refused {
 		b.warnOfStacks(r)
 		b.warnOfDangling()
@@ -184,7 +189,7 @@ func (p *Planner) restorePartsAsked() {
 	case u != nil:
 		p.unmet(*u)
 	case b.refused:
-	case len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0:
+	case hasNoWork:
 		for _, h := range p.earlierLosses {
 			p.unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
 		}
