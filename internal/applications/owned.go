@@ -18,6 +18,8 @@ type Owners struct {
 	Services         []state.Application
 	Containers       []state.LocalContainer // outside the swarm
 	NodeID, Hostname string                 // NodeID is "" for a directory that all nodes see
+	// Volume is set if the directory has the files of that volume, and VolumeDirectory is its path then.
+	Volume, VolumeDirectory string
 }
 
 // claim is a path of the host that a service or container has for its own.
@@ -29,7 +31,7 @@ type claim struct {
 func (o Owners) claims() (list []claim) {
 	add := func(c claim, paths ...string) {
 		for _, p := range paths {
-			if c.path = path.Clean(p); path.IsAbs(p) && !state.IsTemplate(p) && IsData(c.path, "") {
+			if c.path = path.Clean(p); path.IsAbs(p) && !state.IsTemplate(p) && (IsData(c.path, "") || o.Volume != "") {
 				list = append(list, c)
 			}
 		}
@@ -42,8 +44,11 @@ func (o Owners) claims() (list []claim) {
 		for _, t := range tasks {
 			isHere := t.NodeID == "" || o.NodeID == "" || t.NodeID == o.NodeID
 			for _, m := range mounts {
+				c, source := claim{application: application, user: user, isMounted: true}, state.FillTask(m.Source, t, o.Hostname)
 				if isHere && m.Type == state.MountBind {
-					add(claim{application: application, user: user, isMounted: true}, state.FillTask(m.Source, t, o.Hostname))
+					add(c, source)
+				} else if isHere && source == o.Volume {
+					add(c, path.Join(o.VolumeDirectory, m.Subpath))
 				}
 			}
 		}

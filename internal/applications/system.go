@@ -31,5 +31,5 @@ func IsData(path, dataRoot string) bool {
 
 // IsHostsOwn reports whether a backup's source is a directory of the host itself. Older backups hold /var/log.
 func IsHostsOwn(d state.BackupData) bool {
-	return d.Found && d.Kind == state.DataDirectory && !IsData(state.SourceSubject(d.Name), "")
+	return d.Found && d.Kind == state.DataDirectory && d.Inside == nil && !IsData(state.SourceSubject(d.Name), "")
 }

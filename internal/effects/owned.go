@@ -69,6 +69,9 @@ func (w *World) observePaths(ctx context.Context, node string, storage *state.St
 // ownedIn returns the paths that a backup's applications own in one of its directories, unless another source has them.
 func ownedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Objects, definitions map[string]engine.Definition) []state.OwnedPath {
 	owners := applications.Owners{Hostname: lists.Find(b.Nodes, func(n state.BackupNode) bool { return n.Name == outer.Node }).Hostname}
+	if outer.Kind == state.DataVolume {
+		owners.Volume, owners.VolumeDirectory = outer.Subject(), outer.Path
+	}
 	if !outer.Shared {
 		owners.NodeID = outer.NodeID
 	}
@@ -94,7 +97,7 @@ func ownedIn(b *state.Backup, outer state.BackupData, objects *swarmobjects.Obje
 // innerData is heldData of an inner source. Its object has no snapshot, since a host's restic restores only whole sources.
 func innerData(ctx context.Context, repo dataReader, d ports.DataRestore) (state.BackupData, state.StoredObject, error) {
 	name, in := d.Name, *d.Inside
-	d.Name, d.Inside = in.Source, nil
+	d.Kind, d.Name, d.Inside = in.OuterKind(), in.Source, nil
 	outer, stored, err := heldData(ctx, repo, d)
 	held := outer.Narrowed(name, in)
 	held.Exclude, held.Stream = host.PatternsBelow(outer.Exclude, in.Path), !isTree(stored)

@@ -49,6 +49,9 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 		}
 		s.Containers = append(s.Containers, one)
 	}
+	if err := c.addSubpaths(ctx, s.Containers); err != nil {
+		return s, err
+	}
 	for _, v := range volumes.Volumes {
 		if v != nil && v.ClusterVolume == nil && (isMounted[v.Name] || !anonymous.MatchString(v.Name)) {
 			s.Volumes = append(s.Volumes, localVolume(v))

@@ -29,7 +29,7 @@ func (r *Repository) MeasureOwned(ctx context.Context, id string, outer state.Ba
 // openInner returns the archive of an inner source. Closing it ends the reading.
 func (r *Repository) openInner(ctx context.Context, id string, d state.BackupData) io.ReadCloser {
 	top := d.Inside.Path
-	d.Name, d.File, d.Inside = d.Inside.Source, false, nil
+	d.Kind, d.Name, d.File, d.Inside = d.Inside.OuterKind(), d.Inside.Source, false, nil
 	chosen, toChosen := io.Pipe()
 	renamed, toRenamed := io.Pipe()
 	go func() {

@@ -93,6 +93,8 @@ type DataMount struct {
 	Device string `json:"device,omitempty"`
 	// Shared reports that the spec puts the volume on a server.
 	Shared bool `json:"shared,omitempty"`
+	// Subpath is the part of a volume that is mounted. Of a container it is known only if another application uses the volume.
+	Subpath string `json:"subpath,omitempty"`
 	// AnonymousAt is the path in the container of a volume that has no name of its own.
 	AnonymousAt string `json:"anonymous_at,omitempty"`
 }

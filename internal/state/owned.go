@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ type OwnedPath struct {
 
 // Inside locates an inner source: an OwnedPath that is restored on its own, from the copy of the directory around it.
 type Inside struct {
+	Kind   string `json:"kind,omitempty"` // DataVolume for a subpath of a volume, else empty
 	Source string `json:"source"`         // the name of that directory in the backup
 	Path   string `json:"path"`           // from its top
 	File   bool   `json:"file,omitempty"` // it is a single file
@@ -35,7 +37,10 @@ type Inside struct {
 }
 
 // OuterID returns the ID of the directory around the inner source.
-func (in Inside) OuterID() string { return DataDirectory + "." + in.Source }
+func (in Inside) OuterID() string { return in.OuterKind() + "." + in.Source }
+
+// OuterKind returns the kind of the source around the inner one.
+func (in Inside) OuterKind() string { return cmp.Or(in.Kind, DataDirectory) }
 
 // OwnedQuery asks for the owned paths in a directory of a backup that Parts name, and for those that its node lacks.
 type OwnedQuery struct {
@@ -66,6 +71,9 @@ func (d BackupData) innerName(relative string) string {
 func (d BackupData) Inner(o OwnedPath) BackupData {
 	isOwner := func(name string) bool { return slices.Contains(o.Applications, name) }
 	inner := d.For(isOwner).Narrowed(d.innerName(o.Path), Inside{Source: d.Name, Path: o.Path, File: o.File, Files: o.Files, Bytes: o.Bytes})
+	if d.Kind == DataVolume {
+		inner.Inside.Kind = DataVolume
+	}
 	inner.Application, inner.OtherApplications = o.Applications[0], slices.Concat(o.Applications[1:], o.Neighbours)
 	return inner
 }
@@ -74,6 +82,7 @@ func (d BackupData) Inner(o OwnedPath) BackupData {
 func (d BackupData) Narrowed(name string, in Inside) BackupData {
 	inner := d
 	inner.Name, inner.Path, inner.Inside, inner.Found = name, SourceSubject(name), &in, true
+	inner.Kind, inner.Volume = DataDirectory, ""
 	inner.File, inner.Files, inner.Bytes, inner.Allocated = in.File, in.Files, in.Bytes, 0
 	inner.Owned, inner.Containers, inner.Databases, inner.Instances, inner.Contents = nil, nil, nil, nil, nil
 	if d.Layout != nil {
@@ -123,4 +132,10 @@ func Outermost(list []OwnedPath) []OwnedPath {
 // IsNamedBy reports whether patterns name one of the path's applications.
 func (o OwnedPath) IsNamedBy(patterns []string) bool {
 	return len(patterns) > 0 && Includes(patterns, o.Applications...)
+}
+
+// HasSubpathIn reports whether a mount is a subpath of a volume, and lies in a directory below an engine's data root.
+func (m DataMount) HasSubpathIn(dir string) bool {
+	_, below, isInVolume := strings.Cut(dir, "/volumes/"+m.Source+"/_data/")
+	return isInVolume && m.Subpath != "" && Within(m.Subpath, below)
 }

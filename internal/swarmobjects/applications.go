@@ -98,6 +98,7 @@ func application(s *swarm.Service) state.Application {
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
 				v.Device = state.FillService(state.BindDevice(o.DriverConfig.Options), s.ID, s.Spec.Name, s.Spec.Labels)
 			}
+			v.Subpath = Subpath(m)
 			a.Mounts = append(a.Mounts, v)
 		}
 	}
@@ -119,6 +120,14 @@ func publishedPorts(endpoint *swarm.EndpointSpec) (everywhere, onHosts []string)
 		}
 	}
 	return everywhere, onHosts
+}
+
+// Subpath returns the part of a volume that is mounted, or "" for all of it.
+func Subpath(m mount.Mount) string {
+	if m.VolumeOptions == nil {
+		return ""
+	}
+	return strings.TrimPrefix(path.Join("/", m.VolumeOptions.Subpath), "/")
 }
 
 // MountSource returns the source of a service's mount, with the placeholders filled in that are the same

@@ -112,7 +112,7 @@ func Uses(a *state.Application, d *cluster.Source) bool {
 	}
 	if d.IsInner { // a panel or a file manager that mounts a directory around it keeps running
 		return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
-			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path)
+			return state.SourceMatches(m.Directory(), d.Path) || state.Within(m.Directory(), d.Path) || m.HasSubpathIn(d.Path)
 		})
 	}
 	return d.Dump == nil && d.Kind != state.DataImage && a.UsesPath(d.Path)

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,7 +18,8 @@ import (
 )
 
 // A directory such as /etc/dokploy is stored as one source. This file adds the paths that applications own in it to a
-// backup as inner sources, which are then restored like any other directory or file.
+// backup as inner sources, which are then restored like any other directory or file. So are the subpaths that several
+// applications mount of one volume.
 
 // innerChoice selects inner sources.
 type innerChoice struct {
@@ -40,14 +42,18 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 	for _, outer := range c.Backup.Data {
 		outer = p.copyFor(c, outer, choice)
 		place, isPlaced := p.cluster.PlaceOf(c.Backup, outer)
-		outer.Path = place.Path
+		outer.Path = cmp.Or(place.Path, p.sharedVolumeDirectory(outer, place))
+		isVolume := outer.Kind == state.DataVolume && outer.Path != ""
 		isDecided := state.NamedBy(choice.named, outer.ID()) || state.NamedBy(p.in.Exclude, outer.ID())
-		if !isPlaced || isDecided || !applications.MayBeDivided(outer) || choice.isWhole != nil && choice.isWhole(outer) {
+		if !isPlaced || isDecided || !applications.MayBeDivided(outer) && !isVolume || choice.isWhole != nil && choice.isWhole(outer) {
 			continue
 		}
 		named := lists.Filter(choice.named, func(id string) bool {
 			return c.Backup.Source(id) == nil && strings.HasPrefix(id, state.DataDirectory+"."+state.SourceName(outer.Path, "")+"/")
 		})
+		if isVolume && len(named)+len(choice.replaced) == 0 {
+			continue
+		}
 		if len(named) == 0 && !applications.MayOwnIn(outer, slices.Concat(choice.replaced, choice.filled)) {
 			continue
 		}
@@ -61,15 +67,30 @@ func (p *Planner) withInner(c *lineage.Candidate, choice innerChoice) (_ *lineag
 		case answer.Problem != nil:
 			return c, nil, unreadDirectory(&b, outer, answer.Problem.Text)
 		}
-		if !outer.Found && outer.Node != place.Node { // its block names another node now
+		if (!outer.Found || isVolume) && outer.Node != place.Node { // it is on another node now
 			outer.Node, outer.NodeID = place.Node, ""
 		}
 		chosen := p.chosenPaths(&b, outer, p.cluster.OwnedIn(place), answer.Paths, choice)
-		if lists.Count(chosen, outer.IsSeparable) == len(chosen) {
+		mountsWhole := func(name string) bool {
+			return isVolume && isUsedBy(&outer, name) && !slices.ContainsFunc(answer.Paths, func(o state.OwnedPath) bool { return slices.Contains(o.Applications, name) })
+		}
+		if lists.Count(chosen, outer.IsSeparable) == len(chosen) && !slices.ContainsFunc(choice.replaced, mountsWhole) {
 			b.Data, divided = slices.Concat(b.Data, lists.Map(chosen, outer.Inner)), append(divided, outer.ID())
 		}
 	}
 	return &lineage.Candidate{Backup: &b, Repository: c.Repository}, divided, nil
+}
+
+// sharedVolumeDirectory returns where a node has the files of a plain volume that several applications use, or "".
+func (p *Planner) sharedVolumeDirectory(held state.BackupData, place *cluster.Source) string {
+	n := p.cluster.Node(place.Node)
+	if n == nil || n.Host.Storage == nil || len(held.OtherApplications) == 0 || held.Missing || held.Mounted {
+		return ""
+	}
+	if v := n.Host.Storage.Volume(place.Volume); v != nil && v.Driver == "local" && v.Type+v.Device == "" {
+		return v.Mountpoint
+	}
+	return ""
 }
 
 // copyFor returns the backup's own copy of a directory that was passed over only for a loss of other applications, or
@@ -208,6 +229,9 @@ func (b *objectsBack) addGoneInner() (u *cluster.Unmet) {
 func (b *rollback) divideDirectories() (u *cluster.Unmet) {
 	users := b.heldUsers()
 	isWhole := func(outer state.BackupData) bool {
+		if outer.Kind == state.DataVolume {
+			return b.wantsApplication(outer.Application) && lists.Count(outer.OtherApplications, b.wantsApplication) == len(outer.OtherApplications)
+		}
 		isMounted := slices.ContainsFunc(users, func(a *state.Application) bool { return applications.MountsWhole(a.Mounts, outer.Path) })
 		return isMounted || !outer.Found && !b.hasOtherUsers(outer)
 	}

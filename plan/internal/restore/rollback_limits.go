@@ -105,7 +105,8 @@ func (b *objectsBack) keptData(r data.Restore, isOf func(application string) boo
 	for _, s := range b.cluster.Inventory().Sources {
 		isBrought := slices.ContainsFunc(r.List, func(d data.Restored) bool {
 			isInside := d.Place.Path != "" && state.Within(s.Subject, d.Place.Path) && b.from.Backup.Source(s.ID()) == nil
-			return d.Place.Node == s.Node && (isInside || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
+			isDivided := d.Held.Inside != nil && s.Kind == state.DataVolume && d.Held.Inside.OuterID() == s.ID()
+			return d.Place.Node == s.Node && (isInside || isDivided || d.Held.ID() == s.ID() || slices.Contains([]string{d.Place.Volume, d.Place.Path}, s.Subject))
 		})
 		held := b.from.Backup.Source(s.ID())
 		startsEmpty := held != nil && b.data.IsNeedless(*held) && r.Brings() && !b.in.SkipBackup // else no backup gets its later files
