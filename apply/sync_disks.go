@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
@@ -14,7 +15,7 @@ import (
 const syncTimeout = 10 * time.Minute
 
 // syncDisks makes the work of the engines survive a power cut: they don't sync all files of containers, volumes and
-// pulled images. It comes last, when the applications run. A host that has gone away fails no run.
+// pulled images. It comes last, when the applications run.
 func (r *runner) syncDisks(ctx context.Context) error {
 	syncer, canSync := r.Hosts.(ports.DiskSyncer)
 	if !canSync {
@@ -36,11 +37,9 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	}
 	call, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	if err := syncer.SyncDisks(call, lists.Map(nodes, r.host)); err != nil {
-		if errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
-			return err
-		}
-		r.emit(Event{Type: Note, Text: "a host has not confirmed that its disks are synced", Error: err.Error()})
+	err := syncer.SyncDisks(call, lists.Map(nodes, r.host))
+	if err == nil || errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
+		return err
 	}
-	return nil
+	return fmt.Errorf("a host has not confirmed that its disks are synced, so the result may not survive a power cut: %w", err)
 }

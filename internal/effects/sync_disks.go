@@ -30,7 +30,7 @@ func (w *World) syncDisks(ctx context.Context, seen state.Host) error {
 	if err != nil || w.o.Isolated {
 		return err
 	}
-	if err = (host.Disks{Host: h, DataRoot: dataRootOf(seen)}).Sync(ctx); errors.Is(err, host.ErrNotSynced) {
+	if err = (host.Disks{Host: h, DataRoot: dataRootOf(seen)}).Sync(ctx, w.began); errors.Is(err, host.ErrNotSynced) {
 		return fmt.Errorf("%w: %w", ports.ErrDisk, err)
 	}
 	return err

@@ -83,7 +83,8 @@ type Options struct {
 type World struct {
 	asides asideList
 
-	o Options
+	o     Options
+	began time.Time
 
 	mu   sync.Mutex
 	keys map[string][]byte // unlock keys by swarm ID, in memory only
@@ -123,7 +124,7 @@ type World struct {
 
 // New makes a World. Nothing is contacted.
 func New(o Options) *World {
-	w := &World{o: o, nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
+	w := &World{o: o, began: time.Now(), nonce: clusterlock.NewNonce(), keys: map[string][]byte{}, replaced: map[string][][]byte{}, besides: map[string][]byte{}, prepared: map[string]state.Inventory{},
 		survivors: map[string]survivor{}, heldContainers: map[string]map[string]engine.Definition{},
 		held: map[string]*swarmobjects.Objects{}, holders: map[string]lock.Sight{}}
 	w.sources = source.New(doors{w})

@@ -226,3 +226,27 @@ func TestACopyOfASingleFile(t *testing.T) {
 		t.Errorf("the file has %q", read(t, c.r.Place))
 	}
 }
+
+func TestACopyIsFetchedAgainAfterAnotherSyncHasFailed(t *testing.T) {
+	c := newCopyHost(t)
+	c.host.Env = append(c.host.Env, "records_dir="+c.path("state"))
+	order := c.order()
+	order.Source = failingDisk{order.Source, func() { write(t, c.path("state/sync-failed"), "", 0o600) }}
+	if err := c.build(order); err == nil || c.recorded().Holds != nil {
+		t.Fatalf("the copy counts as complete: %v", err)
+	}
+	if again := c.update(); again.Transfer != order.Transfer || again.Transfer.Bytes == 0 {
+		t.Errorf("fetched were %+v, and then %+v", order.Transfer, again.Transfer)
+	}
+}
+
+// failingDisk calls fail while the chunks are sent.
+type failingDisk struct {
+	staging.Source
+	fail func()
+}
+
+func (s failingDisk) Fetch(ctx context.Context, ids []staging.ChunkID, send func([]byte) error) error {
+	s.fail()
+	return s.Source.Fetch(ctx, ids, send)
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
@@ -31,9 +33,10 @@ func (d Disks) run(ctx context.Context, args ...string) (string, error) {
 	return out, d.Host.refused(err)
 }
 
-// Sync makes all that was written to them survive a power cut.
-func (d Disks) Sync(ctx context.Context) error {
-	_, err := d.run(ctx, "sync")
+// Sync makes all that was written to them survive a power cut. It also fails if any other sync has failed since
+// the run began: that one may have got the error of the run's writes.
+func (d Disks) Sync(ctx context.Context, began time.Time) error {
+	_, err := d.run(ctx, "sync", strconv.Itoa(int(time.Since(began).Seconds())))
 	return err
 }
 

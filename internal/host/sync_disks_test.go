@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/internal/host/hosttest"
+	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
 )
 
@@ -38,7 +40,7 @@ func TestAFailedSyncTearsTheImagesOfALoad(t *testing.T) {
 	for _, isOwnSync := range []bool{true, false} {
 		disks, failOnce := newDisks(t)
 		err := disks.Load(t.Context(), ids, func() error {
-			if failOnce(); !isOwnSync && disks.Sync(t.Context()) == nil {
+			if failOnce(); !isOwnSync && disks.Sync(t.Context(), time.Now()) == nil {
 				t.Error("the other sync has succeeded")
 			}
 			return nil
@@ -78,6 +80,40 @@ func TestARebootTearsAllImagesOfALoad(t *testing.T) {
 		}
 		if torn, err := disks.TornImages(t.Context()); err != nil || !slices.Equal(torn, c.torn) {
 			t.Errorf("torn are %q, want %q: %v", torn, c.torn, err)
+		}
+	}
+}
+
+func TestTheLastSyncFailsIfAnotherHasFailedDuringTheRun(t *testing.T) {
+	disks, failOnce := newDisks(t)
+	failOnce()
+	other := ssh.Command{Script: scripts.Guard + `dir=$1; sync -f "$1"`, Args: []string{disks.DataRoot}}
+	if disks.Host.Run(t.Context(), other) == nil {
+		t.Fatal("the other sync has succeeded")
+	}
+	if err := disks.Sync(t.Context(), time.Now().Add(-time.Hour)); !errors.Is(err, ErrNotSynced) {
+		t.Errorf("in that run: %v", err)
+	}
+	if err := disks.Sync(t.Context(), time.Now()); err != nil {
+		t.Errorf("in the next run: %v", err)
+	}
+}
+
+func TestASyncThatHangsFails(t *testing.T) {
+	disks, _ := newDisks(t)
+	hosttest.Write(t, filepath.Join(disks.DataRoot, "sync"), "#!/bin/sh\nexec sleep 600\n", 0o755)
+	disks.Host.Env = append(disks.Host.Env, "sync_seconds=0.2")
+	if err := disks.Sync(t.Context(), time.Now()); !errors.Is(err, ErrNotSynced) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestTheSyncOfUutilsGetsAnOption(t *testing.T) {
+	for version, want := range map[string]string{"sync (uutils coreutils) 0.8.0": "-d file\n", "sync (GNU coreutils) 9.7": "file\n"} {
+		disks, _ := newDisks(t)
+		hosttest.Write(t, filepath.Join(disks.DataRoot, "sync"), "#!/bin/sh\n[ \"$1\" != --version ] || set -- '"+version+"'\nprintf '%s\\n' \"$*\"\n", 0o755)
+		if got, err := disks.Host.Output(t.Context(), ssh.Command{Script: scripts.Guard + "sync file"}); got != want || err != nil {
+			t.Errorf("%s gets %q: %v", version, got, err)
 		}
 	}
 }

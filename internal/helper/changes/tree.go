@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"hash/maphash"
@@ -201,9 +202,6 @@ func Flush(trees []*Tree) error {
 	return nil
 }
 
-// ErrNotFlushed reports that a write to a file system has failed. Linux reports that only once.
-var ErrNotFlushed = errors.New("the data can't be synced to the disk")
-
 func flush(trees []*Tree) (failed error) {
 	flushed, tick := map[uint64]bool{}, time.Duration(0)
 	for _, t := range trees {
@@ -214,11 +212,13 @@ func flush(trees []*Tree) (failed error) {
 		var st unix.Stat_t
 		if err = unix.Fstat(int(dir.Fd()), &st); err == nil && !flushed[device(&st)] {
 			flushed[device(&st)] = true
-			if err := flushFileSystem(dir); err != nil {
-				failed = fmt.Errorf("%w: %w", ErrNotFlushed, err)
-			}
+			err = SyncDisk(dir)
 		}
 		_ = dir.Close()
+		if err != nil && !errors.Is(err, ErrNotFlushed) {
+			return err
+		}
+		failed = cmp.Or(failed, err)
 		tick = max(tick, t.tick)
 	}
 	time.Sleep(tick)

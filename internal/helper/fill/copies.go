@@ -39,6 +39,8 @@ type Copy struct {
 	Holds []byte
 	// Attempt is the only one that may build it.
 	Attempt string `json:",omitempty"`
+	// Failure is changes.LastFailure as it was when the build began.
+	Failure int64 `json:",omitempty"`
 
 	// The rest is in no record.
 
@@ -65,7 +67,7 @@ func (s Copies) recordsDir() string { return filepath.Join(s.Dir, CopiesDir, s.C
 func (s Copies) recordFile(c Copy) string { return filepath.Join(s.recordsDir(), c.Key+recordSuffix) }
 
 func (s Copies) write(c Copy) error {
-	text, _ := json.Marshal(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt}) // of texts and bytes
+	text, _ := json.Marshal(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Holds, Attempt: c.Attempt, Failure: c.Failure}) // of texts and bytes
 	if err := os.MkdirAll(s.recordsDir(), 0o700); err != nil {
 		return err
 	}
@@ -131,8 +133,9 @@ func (s Copies) Prepare(attempt string, orders []Copy, isLast bool) (prepared []
 			prepared = append(prepared, recorded)
 			continue
 		}
-		c.Dir, c.Attempt = s.directoryFor(c), attempt
-		if info, err := os.Lstat(c.data()); err == nil && recorded.Dir == c.Dir && info.IsDir() != c.Place.IsFile {
+		c.Dir, c.Attempt, c.Failure = s.directoryFor(c), attempt, changes.LastFailure()
+		isSound := recorded.Holds != nil || recorded.Failure == c.Failure // else its files may be only in memory
+		if info, err := os.Lstat(c.data()); err == nil && isSound && recorded.Dir == c.Dir && info.IsDir() != c.Place.IsFile {
 			c.Place.Bytes = c.growth(isLast)
 		} else if err := s.remove(recorded); err != nil {
 			return nil, err
@@ -259,8 +262,11 @@ func (s Copies) Finish(built []Copy) error {
 	if err := errors.Join(lists.Map(built, s.checkAttempt)...); err != nil {
 		return err
 	}
-	if err := syncDisks(lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) }))); err != nil {
+	if err := syncEach(lists.Set(lists.Map(built, func(c Copy) string { return filepath.Dir(c.Dir) })), changes.SyncDisk); err != nil {
 		return err
+	}
+	if slices.ContainsFunc(built, func(c Copy) bool { return c.Failure != changes.LastFailure() }) {
+		return fmt.Errorf("%w: a write has failed meanwhile", changes.ErrNotFlushed)
 	}
 	return errors.Join(lists.Map(built, func(c Copy) error { return s.write(Copy{Key: c.Key, Dir: c.Dir, Holds: c.Wanted}) })...)
 }

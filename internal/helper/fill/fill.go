@@ -126,18 +126,10 @@ func (h Host) Lay(attempt string, places []Place, whole []string) (laid []Place,
 	if err != nil || len(laid) == 0 {
 		return nil, err
 	}
-	if err := syncDisks(disks); err != nil {
+	if err := syncEach(disks, changes.SyncDisk); err != nil {
 		return nil, err
 	}
 	return laid, h.mark(laid, phaseUnpacked, "")
-}
-
-// syncDisks syncs the file systems of some paths.
-func syncDisks(paths []string) error {
-	if said, err := exec.Command("sync", append([]string{"-f", "--"}, paths...)...).CombinedOutput(); err != nil {
-		return fmt.Errorf("the unpacked data can't be synced: %s: %w", said, err)
-	}
-	return nil
 }
 
 // topOf returns the directory or file that takes a place. An archive has a directory's content, and a folder of a

@@ -63,13 +63,15 @@ func removeEmpty(path string) bool {
 	return err == nil || errors.Is(err, fs.ErrNotExist)
 }
 
-func syncAll(paths []string) error {
+func syncAll(paths []string) error { return syncEach(paths, (*os.File).Sync) }
+
+func syncEach(paths []string, sync func(*os.File) error) error {
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		if err := errors.Join(sync(f), f.Close()); err != nil {
 			return err
 		}
 	}

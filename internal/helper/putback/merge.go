@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/database"
+	"github.com/requeen/requeen/internal/helper/changes"
 )
 
 // merge puts what is unpacked into the place. All of it is compared before the first file is moved. Files that are
@@ -53,6 +54,14 @@ func (p *place) finish() (Answer, error) {
 		err = m.setDirectories()
 	}
 	return m.answer, errors.Join(err, syncDisk(p.data))
+}
+
+func syncDisk(root *os.Root) error {
+	f, err := openDirectory(root, ".")
+	if err != nil {
+		return err
+	}
+	return errors.Join(changes.SyncDisk(f), f.Close())
 }
 
 // names returns the entries of a directory. Unlike io/fs it takes names that are no UTF-8.

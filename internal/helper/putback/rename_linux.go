@@ -2,7 +2,6 @@ package putback
 
 import (
 	"errors"
-	"os"
 
 	"golang.org/x/sys/unix"
 )
@@ -28,12 +27,4 @@ func renameToNew(from, to int, base string) error {
 		return unix.EEXIST
 	}
 	return unix.Renameat(from, base, to, base)
-}
-
-func syncDisk(root *os.Root) error {
-	f, err := openDirectory(root, ".")
-	if err != nil {
-		return err
-	}
-	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
 }

@@ -2,13 +2,9 @@
 
 package putback
 
-import (
-	"errors"
-	"os"
-)
+import "errors"
 
 // Hosts run Linux. These let the program be built for the other systems on which it is typed.
 
 func exchange(int, int, string) error    { return errors.ErrUnsupported }
 func renameToNew(int, int, string) error { return errors.ErrUnsupported }
-func syncDisk(*os.Root) error            { return nil }

@@ -4,7 +4,8 @@
 # Exit statuses that host.go types: 101 guard, 102 token, 103 run in flight,
 # 104 no room, 105 tool missing, 106 unit at work, 107 key not taken, 108 engine
 # left stopped, 109 changed while read, 111 held by a recovery, 112 a newer requeen's,
-# 115 a systemd that is too old, 117 no drill now, 118 data that do not unpack, 120 no schedule.
+# 115 a systemd that is too old, 117 no drill now, 118 data that do not unpack, 120 no schedule,
+# 121 still needed, 122 a repository in the way.
 PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin:/run/current-system/sw/bin
 umask 077
 
@@ -33,7 +34,7 @@ reason() { # TEXT: the last line that names one; tar ends with others
 
 need() { # TOOL…
 	for t; do
-		command -v "$t" >/dev/null 2>&1 || refuse 105 "$t is not installed"
+		if [ "$t" = sync ]; then (unset -f sync && command -v sync); else command -v "$t"; fi >/dev/null 2>&1 || refuse 105 "$t is not installed"
 	done
 }
 

@@ -13,5 +13,6 @@ need tar stat id sync
 case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
 # Whoever owns the directory above may have put something else there since.
 cd -P -- "$6" && [ "$(pwd -P)" = "$6" ] && [ "$(stat -c %u .)" = "$(id -u)" ] || refuse 101 "$6 is not the directory that requeen has made"
+read_failure
 said=$(unpack_here) || refuse 101 "the files can't be unpacked: $(reason "$said")"
-sync -f .
+sync_since "$failure" . || refuse 104 "the files can't be synced to the disk: $said"

@@ -35,6 +35,8 @@ take_over() { # ATTEMPT COMPARES META
 			fetched=$found
 			return
 		fi
+		# shellcheck disable=SC3013 # dash and BusyBox have it
+		! [ "$dir/sync-failed" -nt "$r/meta" ] || continue # the files would be compared with memory, not with the disk
 		for left in "$old".part.*; do
 			[ "$2" = 1 ] && has_entries "$left/data" && mv -T "$left" "$part" && fetched=some && return
 		done

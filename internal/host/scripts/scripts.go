@@ -12,7 +12,8 @@ var files embed.FS
 
 var (
 	// What scripts begin with.
-	Guard   = Join("first_line", "unit_directory", "guard")
+	Guard   = Join("first_line", "unit_directory", "sync", "guard")
+	Sync    = Join("sync")
 	List    = Join("first_line", "list")
 	Surgery = Guard + Join("mounts") + surgery
 
@@ -58,12 +59,12 @@ var (
 	DataPause       = Guard + Join("data_pause")
 	DataHelper      = Guard + Join("data_helper")
 	MakeMounts      = Guard + Join("mounts", "make_mounts")
-	SyncDisks       = Guard + Join("sync_disk", "sync_disks")
+	SyncDisks       = Guard + Join("sync_disks")
 	Fill            = Guard + Join("fill")
 	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
-	RestoreData     = Guard + Join("mounts", "unpack", "sync_disk", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
+	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
 	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
 
 	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
