@@ -188,7 +188,11 @@ func (r remover) aside(ctx context.Context, a status.Aside) error {
 			return err
 		}
 	}
-	if err := r.world.RemoveAside(ctx, aside); err != nil {
+	needed, err := r.world.RemoveUnneeded(ctx, aside)
+	if needed != "" {
+		_, err = fmt.Fprintf(r.s.Err, "%s: %s stays: %s.\n", a.Node, a.Path, needed)
+	}
+	if needed != "" || err != nil {
 		return err
 	}
 	return r.removed(map[string]any{"type": "removed", "node": a.Node, "path": a.Path, "bytes": a.Bytes}, a.Node+": "+a.Path+" was deleted.")

@@ -2,11 +2,13 @@ package effects
 
 import (
 	"context"
+	"errors"
 	"path"
 	"strings"
 	"sync"
 
 	"github.com/requeen/requeen/internal/host"
+	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -56,6 +58,15 @@ func (w *World) ExcludedFileIn(ctx context.Context, a Aside, patterns []string) 
 		return err
 	})
 	return file, err
+}
+
+// RemoveUnneeded is RemoveAside that returns, as a clause, why one stays that a process uses or that holds a repository.
+func (w *World) RemoveUnneeded(ctx context.Context, a Aside) (needed string, _ error) {
+	err := w.RemoveAside(ctx, a)
+	if refusal, is := errors.AsType[*ssh.Error](err); is && errors.Is(err, host.ErrNeeded) {
+		return strings.TrimSuffix(refusal.Diagnostic.Detail, "."), nil
+	}
+	return "", err
 }
 
 // RemoveAside removes one. A directory of another name, or of a recovery that

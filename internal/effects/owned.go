@@ -105,17 +105,14 @@ func innerData(ctx context.Context, repo dataReader, d ports.DataRestore) (state
 	return held, stored, err
 }
 
-// withoutOuterMounts hides the mounts of directories around a place. A panel or a file manager keeps running while
-// an inner source is replaced.
-func withoutOuterMounts(beside engine.Beside) engine.Beside {
-	return func(ctx context.Context, place string, dirs []string) (map[string]string, error) {
-		known, err := beside(ctx, place, dirs)
-		names := map[string]string{}
-		for _, dir := range dirs {
-			if names[dir] = cmp.Or(known[dir], dir); !state.Within(names[dir], place) {
+// hideOuterMounts removes the names of the directories around each place. A panel or a file manager keeps running
+// while an inner source is replaced.
+func hideOuterMounts(byPlace map[string]map[string]string) {
+	for place, names := range byPlace {
+		for dir, name := range names {
+			if !state.Within(name, place) {
 				names[dir] = ""
 			}
 		}
-		return names, err
 	}
 }

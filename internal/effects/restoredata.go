@@ -10,7 +10,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/diag"
@@ -199,38 +198,6 @@ func (w *World) inPlace(ctx context.Context, d ports.DataRestore, held state.Bac
 	return w.inVolume(ctx, d.Node, v, use)
 }
 
-// unusedPlace asks the engine of the data who uses their place.
-func (w *World) unusedPlace(ctx context.Context, d ports.DataRestore, place dataPlace) error {
-	return w.onEngineFor(ctx, d.Node, forceTimeout, func(ctx context.Context, c *engine.Client) error {
-		err := unused(ctx, c, d, place.path, w.beside(d))
-		if err == nil && place.bound { // containers may also reach it as the directory that it is
-			d.Volume = ""
-			return unused(ctx, c, d, place.path, w.beside(d))
-		}
-		return err
-	})
-}
-
-// userLister is what of an engine tells who uses a place.
-type userLister interface {
-	Users(ctx context.Context, name, place string, beside engine.Beside) ([]engine.User, error)
-}
-
-// beside asks the host of the data which directories are the same.
-func (w *World) beside(d ports.DataRestore) engine.Beside {
-	if d.Inside != nil {
-		d.Inside = nil
-		return withoutOuterMounts(w.beside(d))
-	}
-	return func(ctx context.Context, place string, dirs []string) (map[string]string, error) {
-		h, err := w.host(d.Node)
-		if err != nil {
-			return nil, err
-		}
-		return h.Beside(ctx, d.Host.MachineID, place, dirs)
-	}
-}
-
 // besidePaths asks the hosts of directories which others are the same. Of one that can't be
 // asked now the text counts: before anything is replaced there its containers are looked at.
 func (w *World) besidePaths(ctx context.Context, held ports.Withheld) func([]string) map[string][]string {
@@ -256,26 +223,6 @@ func (w *World) besidePaths(ctx context.Context, held ports.Withheld) func([]str
 		}
 		return all
 	}
-}
-
-// unused is a *ports.DataUsedError where containers that are up use the place.
-func unused(ctx context.Context, c userLister, d ports.DataRestore, place string, beside engine.Beside) error {
-	users, err := c.Users(ctx, d.Volume, place, beside)
-	if err != nil || len(users) == 0 {
-		return err
-	}
-	used := &ports.DataUsedError{Node: d.Node, Source: d.Kind + "." + d.Name}
-	for _, u := range users {
-		name := u.Name
-		if u.Service != "" && !strings.HasPrefix(name, u.Service+".") {
-			name += " of " + u.Service
-		}
-		used.Containers = append(used.Containers, name)
-		if u.Service == "" && !slices.Contains(d.Stopping, name) {
-			used.Strangers = append(used.Strangers, name)
-		}
-	}
-	return used
 }
 
 func volumeOf(ctx context.Context, c *engine.Client, d ports.DataRestore, held state.BackupData) (state.Volume, error) {

@@ -14,7 +14,7 @@ import (
 // the services are not stopped for data that could not be put back.
 func TestStrangersAreToldFirst(t *testing.T) {
 	d := ports.DataRestore{Kind: "volume", Name: "pg"}
-	told := func(users ...engine.User) error { return noStranger(unused(t.Context(), usedBy(users), d, "/v", nil)) }
+	told := func(users ...engine.User) error { return noStranger(usedBy(d, users)) }
 	if err := told(engine.User{Name: "db.1.x", Service: "db"}); err != nil {
 		t.Error(err)
 	}

@@ -91,19 +91,12 @@ func TestHeldData(t *testing.T) {
 	}
 }
 
-// usedBy is an engine that tells of these containers.
-type usedBy []engine.User
-
-func (u usedBy) Users(context.Context, string, string, engine.Beside) ([]engine.User, error) {
-	return u, nil
-}
-
 func TestUnusedNamesWhoUsesIt(t *testing.T) {
 	d := ports.DataRestore{Kind: "volume", Name: "pgdata", Volume: "db_pgdata"}
-	if err := unused(t.Context(), usedBy{}, d, "/data", nil); err != nil {
+	if err := usedBy(d, nil); err != nil {
 		t.Error(err)
 	}
-	err := unused(t.Context(), usedBy{{Name: "db_pg.1.x", Service: "db_pg"}, {Name: "odd", Service: "db_pg"}, {Name: "psql"}}, d, "/data", nil)
+	err := usedBy(d, []engine.User{{Name: "db_pg.1.x", Service: "db_pg"}, {Name: "odd", Service: "db_pg"}, {Name: "psql"}})
 	var used *ports.DataUsedError
 	if !errors.As(err, &used) || strings.Join(used.Containers, ", ") != "db_pg.1.x, odd of db_pg, psql" || strings.Join(used.Strangers, ", ") != "psql" {
 		t.Errorf("got %v", err)

@@ -139,9 +139,13 @@ func (w *World) FillTogether(ctx context.Context, list []ports.DataRestore, laid
 	if err != nil {
 		return nil, err
 	}
+	places := make([]engine.Place, len(list))
+	for i, d := range list {
+		places[i] = engine.Place{Volume: d.Volume, Path: laid[i].Place}
+	}
 	var filled []string
 	err = h.Guarded(ctx, guardOf(list[0]), func(ctx context.Context) error {
-		users, err := w.usersOfEach(ctx, h, list, laid)
+		users, err := w.usersOfEach(ctx, list[0].Node, list[0].Host.MachineID, places, false)
 		if err != nil {
 			return err
 		}
@@ -163,19 +167,4 @@ func (w *World) FillTogether(ctx context.Context, list []ports.DataRestore, laid
 		return err
 	})
 	return lists.Map(list, func(d ports.DataRestore) bool { return slices.Contains(filled, dataRestoreID(d)) }), err
-}
-
-// usersOfEach returns the containers that use each place.
-func (w *World) usersOfEach(ctx context.Context, h *host.Host, list []ports.DataRestore, laid []ports.Unpacked) (users [][]engine.User, err error) {
-	places := make([]engine.Place, len(list))
-	for i, d := range list {
-		places[i] = engine.Place{Volume: d.Volume, Path: laid[i].Place}
-	}
-	err = w.onEngineFor(ctx, list[0].Node, forceTimeout, func(ctx context.Context, c *engine.Client) (err error) {
-		users, err = c.UsersOfEach(ctx, places, func(ctx context.Context, paths, dirs []string) (map[string]map[string]string, error) {
-			return h.BesideEach(ctx, list[0].Host.MachineID, paths, dirs)
-		})
-		return err
-	})
-	return users, err
 }

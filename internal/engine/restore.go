@@ -144,21 +144,33 @@ func (c *Client) UsersOfEach(ctx context.Context, places []Place, beside BesideE
 // usersAmong returns the containers that use a place. names has other names for the sources of their mounts.
 func usersAmong(list []container.Summary, p Place, names map[string]string) (users []User) {
 	isUse := func(m container.MountPoint) bool {
-		m.Source = cmp.Or(names[m.Source], m.Source)
+		if name, isKnown := names[m.Source]; isKnown {
+			m.Source = name
+		}
 		return uses(m, p.Volume, p.Path)
 	}
 	for _, s := range list {
 		if !slices.ContainsFunc(s.Mounts, isUse) {
 			continue
 		}
-		u := User{Name: s.ID, Service: s.Labels[labelServiceName]}
-		if len(s.Names) > 0 {
-			u.Name = strings.TrimPrefix(s.Names[0], "/")
-		}
-		users = append(users, u)
+		users = append(users, User{Name: nameOf(s), Service: s.Labels[labelServiceName]})
 	}
 	slices.SortFunc(users, func(a, b User) int { return strings.Compare(a.Name, b.Name) })
 	return users
+}
+
+// UsersIn returns the containers that are up in some control groups, and the groups that are of no container.
+func (c *Client) UsersIn(ctx context.Context, cgroups []string) (users []User, others []string, _ error) {
+	list, err := callWith(ctx, c, "list containers", c.api.ContainerList, container.ListOptions{})
+	for _, cgroup := range cgroups {
+		s := lists.Pointer(list, func(s *container.Summary) bool { return strings.Contains(cgroup, s.ID) })
+		if s == nil {
+			others = append(others, cgroup)
+		} else if !isHolder(*s) {
+			users = append(users, User{Name: nameOf(*s), Service: s.Labels[labelServiceName]})
+		}
+	}
+	return users, others, err
 }
 
 // Writer is a container that may write to a place.

@@ -34,7 +34,12 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 	if err != nil {
 		return s, err
 	}
-	isMounted := map[string]bool{}
+	isMounted, devices := map[string]bool{}, map[string]string{}
+	for _, v := range volumes.Volumes {
+		if v != nil {
+			devices[v.Name] = localVolume(v).Device
+		}
+	}
 	for _, o := range containers {
 		if o.Labels[LabelRecovery] != "" || isHolder(o) {
 			continue
@@ -44,8 +49,8 @@ func (c *Client) Storage(ctx context.Context) (state.Storage, error) {
 			return s, err
 		}
 		one := localContainer(o, isTemporary)
-		for _, m := range one.Mounts {
-			isMounted[m.Source] = true
+		for i, m := range one.Mounts {
+			isMounted[m.Source], one.Mounts[i].Device = true, devices[m.Source]
 		}
 		s.Containers = append(s.Containers, one)
 	}

@@ -18,6 +18,8 @@ var (
 	ErrUnpack = fmt.Errorf("%w: the data can't be unpacked", ErrGuard)
 	// ErrNoSchedule is the ErrGuard of a command for a schedule that is not installed.
 	ErrNoSchedule = fmt.Errorf("%w", ErrGuard)
+	// ErrNeeded is the ErrGuard of a set-aside that a process uses, or that holds a repository.
+	ErrNeeded = fmt.Errorf("%w", ErrGuard)
 	// ErrToken: the host has seen a higher run token.
 	ErrToken = errors.New("run token refused")
 	// ErrRunInFlight: another run of the cluster is under way on the host.
@@ -97,6 +99,8 @@ var refusals = map[int]struct {
 }{
 	101: {ErrGuard, diag.PlanStale, ""},
 	120: {ErrNoSchedule, diag.PlanStale, ""},
+	121: {ErrNeeded, "", ""},
+	122: {ErrGuard, diag.DataUnfit, "Move the repository out of that directory. Or get the files with: requeen backup files"},
 	102: {ErrToken, diag.RunTokenRefused, ""},
 	103: {ErrRunInFlight, diag.UnfinishedRun, "Wait until it is done; requeen plan shows how far it is."},
 	104: {ErrNoRoom, diag.NoRoom, ""},

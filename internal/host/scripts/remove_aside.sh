@@ -19,6 +19,7 @@ guard_token "$cluster" "$token"
 mounts_at "$path"
 [ -z "$mounted_at$mounted_below" ] || refuse 101 "something is mounted on $mounted_at$mounted_below"
 ! [ -e "$rec/hold" ] || refuse 111 "recovery $id still holds the engine of this host"
+guard_unneeded "$path"
 { rm -rf "$path" && sync "${path%/*}/"; } || refuse 101 "$path can't be removed"
 for d in "$base$id" "$base$id".new "$base$id".part.*; do
 	[ -e "$d" ] && exit 0

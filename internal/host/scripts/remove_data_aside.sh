@@ -28,6 +28,7 @@ fi
 ! [ -L "$path" ] || refuse 101 "$path is a link"
 mounts_at "$path"
 [ -z "$mounted_at$mounted_below" ] || refuse 101 "something is mounted on $mounted_at$mounted_below"
+[ -n "$staged" ] || guard_unneeded "$path"
 if [ -n "$staged" ]; then # renamed first, so that half of it does not pass for the whole
 	{ { ! [ -e "$base.new" ] || mv -T "$base.new" "$base.part.$$"; } && rm -rf "$base".part.*; } || refuse 101 "$path can't be removed"
 fi

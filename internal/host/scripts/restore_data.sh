@@ -102,6 +102,10 @@ guard_place() {
 	[ -z "$away" ] || refuse 101 "$away: once it is, it would hide what is restored now"
 }
 
+guard_repository() { # FILL
+	[ "$1" = 1 ] || ! find_repository "$place" || refuse 122 "$place holds the repository $repository, which a restore would move aside"
+}
+
 room() { # BYTES FILES
 	at=$parent
 	while ! [ -d "$at" ]; do at=${at%/*} at=${at:-/}; done
@@ -185,6 +189,7 @@ ready() { # BYTES FILES FILL
 	[ -f "$rec/meta" ] && return # it is gone on with, and has its room
 	guard_place
 	case $(tar --version 2>/dev/null) in *'GNU tar'*) ;; *) refuse 105 "GNU tar is not installed: another does not keep extended attributes" ;; esac
+	guard_repository "$3"
 	if [ "$3" = 1 ] && filled; then return; fi
 	room "$1" "$2"
 }
@@ -196,6 +201,7 @@ guards() {
 }
 
 begin() { # ATTEMPT FILL BYTES FILES META META COMPARES INCOMPLETE
+	[ -f "$rec/meta" ] || guard_repository "$2" # a long search, so without the host's lock
 	guards
 	about="$5
 place=$place

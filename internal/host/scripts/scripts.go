@@ -22,6 +22,7 @@ var (
 	Paths     = Join("paths")
 	Beside    = Guard + Join("beside")
 	Inside    = Guard + Join("inside")
+	Mounters  = Guard + Join("mounters")
 	Databases = Guard + Join("databases")
 	ReadLive  = Guard + Join("read_live")
 
@@ -34,7 +35,7 @@ var (
 
 	// Recovery.
 	Guarded     = Guard + surgery + Join("guarded")
-	RemoveAside = Guard + Join("mounts", "remove_aside")
+	RemoveAside = Guard + Join("mounts", "needed", "remove_aside")
 
 	// The operations of a recovery. Each follows Surgery.
 	Hold              = Join("hold")
@@ -64,8 +65,8 @@ var (
 	PutBack         = Guard + Join("unpack", "put_back")
 	DataMounted     = Guard + Join("mounts", "data_mounted")
 	DumpAside       = Guard + Join("dump_aside")
-	RestoreData     = Guard + Join("mounts", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
-	RemoveDataAside = Guard + Join("mounts", "remove_data_aside")
+	RestoreData     = Guard + Join("mounts", "needed", "unpack", "restic", "restore_inside", "restore_stage", "restore_excluded", "restore_data")
+	RemoveDataAside = Guard + Join("mounts", "needed", "remove_data_aside")
 
 	FindRestic = Join("restic_version") + `say_restic; echo; echo "uname=$(uname -sm)"`
 

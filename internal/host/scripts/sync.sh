@@ -1,7 +1,7 @@
 # Every sync of a script goes through these functions. internal/helper/changes has the helper's.
 # Linux reports a failed write once, to whichever sync of its file system comes first. So the time of the last failed one is
 # kept: data that were written before it, and not synced, may be lost. The file is empty, since its disk may be full.
-# shellcheck disable=SC2034,SC2154 # a fragment
+# shellcheck disable=SC2032,SC2033,SC2034,SC2154 # a fragment; timeout runs the program sync
 sync() { # [-f] PATH…
 	if [ "$1" = -f ]; then
 		# A sync that hangs can't be killed and keeps its output open, so its reader has a limit, too.

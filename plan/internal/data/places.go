@@ -3,6 +3,8 @@ package data
 import (
 	"cmp"
 	"fmt"
+	"net/url"
+	"path"
 	"slices"
 	"strings"
 
@@ -315,21 +317,39 @@ func (p *Planner) roomHazards(r Restore, ordered []Restored) {
 }
 
 // repositoryIn returns a repository that lies in a directory which the restore replaces, "" for none.
+// The host finds those of which no URL shows that.
 func (p *Planner) repositoryIn(d Restored) string {
-	seesRepository := d.Node.Declared.Connection.Local || d.Held.Shared
+	var paths []string
+	if !d.IsGone() {
+		paths = sftpPaths(p.cluster.Declared, d.Node)
+	}
+	if d.Node.Declared.Connection.Local || d.Held.Shared {
+		paths = append(paths, applications.RepositoryPaths(p.cluster.Declared)...)
+	}
 	place := d.Place.Path
 	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
 		place = storage.Volume(d.Place.Volume).Device
 	}
-	if place == "" || !seesRepository || p.in.Restore == "" {
+	if place == "" || p.in.Restore == "" {
 		return ""
 	}
-	for _, dir := range applications.RepositoryPaths(p.cluster.Declared) {
+	for _, dir := range paths {
 		if state.Within(dir, place) {
 			return dir
 		}
 	}
 	return ""
+}
+
+// sftpPaths returns the directories of the sftp:// repositories on a node.
+func sftpPaths(cfg *schema.Config, n *cluster.Node) (paths []string) {
+	names := []string{n.Declared.Address, n.Declared.Connection.SSH.Host}
+	for _, r := range cfg.Repositories {
+		if u, err := url.Parse(r.URL); err == nil && u.Scheme == "sftp" && slices.Contains(names, u.Hostname()) {
+			paths = append(paths, path.Clean(u.Path))
+		}
+	}
+	return paths
 }
 
 // IsGone reports whether nothing is in the place of the data. The files of a volume with options may outlast it.

@@ -1,6 +1,7 @@
 package data
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -125,15 +126,18 @@ func (p *Planner) usersNow(d Restored) (names []string) {
 	if !p.cluster.Usable() {
 		return nil
 	}
-	device := ""
-	if storage := d.Node.Host.Storage; storage != nil && storage.Volume(d.Place.Volume) != nil {
-		device = storage.Volume(d.Place.Volume).Device
+	device, storage := "", cmp.Or(d.Node.Host.Storage, &state.Storage{})
+	if v := storage.Volume(d.Place.Volume); v != nil {
+		device = v.Device
 	}
 	for i := range p.cluster.Observed.Swarm.Applications {
 		a := &p.cluster.Observed.Swarm.Applications[i]
 		isHere := func(t state.PlannedTask) bool { return t.NodeID == "" || d.Node.Host.IsNode(t.NodeID) }
 		mayBeHere := d.Held.Shared || len(a.Tasks) == 0 || slices.ContainsFunc(a.Tasks, isHere) || p.IsAdrift(a)
-		if mounts := Uses(a, &d.Place) || device != "" && a.UsesPath(device); mounts && mayBeHere && !a.IsJob() && !a.Finished {
+		hasBoundVolume := slices.ContainsFunc(storage.Containers, func(c state.LocalContainer) bool { // which its spec may only name
+			return c.Service == a.Name && c.Running && mounts(lists.Filter(c.Mounts, func(m state.DataMount) bool { return m.Device != "" }), &d.Place)
+		})
+		if isUser := Uses(a, &d.Place) || device != "" && a.UsesPath(device) || hasBoundVolume; isUser && mayBeHere && !a.IsJob() && !a.Finished {
 			names = append(names, a.Name)
 		}
 	}
