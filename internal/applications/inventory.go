@@ -74,17 +74,18 @@ type Source struct {
 	// IsPruned reports that only backups have the image.
 	IsPruned bool
 
-	inUse        bool          // a running container mounts it
-	wanted       bool          // something uses it that is not labelled
-	isAccessory  bool          // it is stored only to make containers outside the swarm again
-	device       string        // the directory behind a volume with the option o=bind
-	real         string        // a path without links
-	mount        string        // the mount point of a path's file system
-	server       string        // the share that a path lies on
-	isNested     bool          // it is another file system below a bind mount
-	links        []state.Link  // lead to real
-	owner, mode  string        // of a path
-	sharers      []string      // the nodes that use it on its share
+	inUse        bool         // a running container mounts it
+	wanted       bool         // something uses it that is not labelled
+	isAccessory  bool         // it is stored only to make containers outside the swarm again
+	device       string       // the directory behind a volume with the option o=bind
+	real         string       // a path without links
+	mount        string       // the mount point of a path's file system
+	server       string       // the share that a path lies on
+	isNested     bool         // it is another file system below a bind mount
+	links        []state.Link // lead to real
+	owner, mode  string       // of a path
+	sharers      []string     // the nodes that use it on its share
+	parents      []state.Parent
 	listedLayout *state.Layout // in the newest backup, of one that can't be read
 	shrinkLabels shrinkLabels
 }

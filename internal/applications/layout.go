@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/schema"
 )
@@ -14,6 +15,8 @@ func (s *Source) locate(n *Node, p *state.LocalPath) {
 	s.owner, s.mode, s.Bytes = p.Owner, p.Mode, cmp.Or(p.Bytes, s.Bytes)
 	if p.Server != "" {
 		s.Shared, s.sharers = true, []string{n.Name}
+	} else if s.Kind == state.DataDirectory {
+		s.parents = lists.Filter(n.storage().Parents, func(o state.Parent) bool { return o.Path != p.Real && state.Within(p.Real, o.Path) })
 	}
 }
 
@@ -22,14 +25,14 @@ func (s Source) Layout() *state.Layout {
 	if s.Unreadable != "" {
 		return s.listedLayout
 	}
-	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers}
+	l := &state.Layout{Real: s.directory(), Links: s.links, Server: s.server, Nodes: s.sharers, Parents: s.parents}
 	if len(s.links) > 0 { // without them a restore puts the data at the path itself
 		l.Real = s.real
 	}
 	if s.server != "" || s.isNested {
 		l.Mount = s.mount
 	}
-	if s.real == "" || l.Real == s.Subject && l.Mount == "" {
+	if s.real == "" || l.Real == s.Subject && l.Mount == "" && len(l.Parents) == 0 {
 		return nil
 	}
 	return l

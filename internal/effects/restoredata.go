@@ -69,6 +69,9 @@ func (w *World) RestoreData(ctx context.Context, d ports.DataRestore, progress f
 	if d.Dump != nil {
 		return w.restoreDump(ctx, d, dumpRecord(h, d), held.Bytes, open)
 	}
+	if err := w.makeParents(ctx, d, held); err != nil {
+		return out, err
+	}
 	if err := h.MakeLinks(ctx, guardOf(d), held.Links()); err != nil {
 		return out, err
 	}

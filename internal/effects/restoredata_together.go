@@ -86,7 +86,7 @@ func (w *World) unpacking(ctx context.Context, repo *repository.Repository, d po
 	case isTree(stored):
 		u.Snapshot = servedSnapshot(repo, d.Backup, stored, progress)
 	}
-	return u, held, nil
+	return u, held, w.makeParents(ctx, d, held)
 }
 
 // placeVolumes makes the missing volumes that have no options, and sets the places of plain volumes.

@@ -81,7 +81,8 @@ type Options struct {
 // World is the real world behind apply's ports. Its methods may be called at
 // once from several goroutines.
 type World struct {
-	asides asideList
+	asides  asideList
+	parents sync.Map // the directories that makeParents has dealt with, by node and path
 
 	o     Options
 	began time.Time

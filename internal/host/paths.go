@@ -20,6 +20,8 @@ type PathReport struct {
 	// Links lead to the paths, by path. Where one belongs to another user than root, the path has none: a restore
 	// follows no such link.
 	Links map[string][]state.Link
+	// Parents are the directories above the paths that are not root's.
+	Parents []state.Parent
 	// Nested are the other file systems below the paths that can hold data, each named by way of its path.
 	Nested []string
 }
@@ -58,7 +60,11 @@ func parsePaths(paths, lines []string) PathReport {
 		p, links := &r.Paths[number], r.Links[paths[number]]
 		switch first, second, _ := strings.Cut(rest, " "); word {
 		case "owner":
-			p.Owner, p.Mode = first, second
+			if mode, dir, _ := strings.Cut(second, " "); p.Owner == "" {
+				p.Owner, p.Mode = first, mode
+			} else if first != "0:0" {
+				r.Parents = lists.AppendNew(r.Parents, state.Parent{Path: dir, Owner: first, Mode: mode})
+			}
 		case "link":
 			if r.Links[p.Path] = append(links, state.Link{Path: second}); first != "0" {
 				hasOthersLink = append(hasOthersLink, p.Path)

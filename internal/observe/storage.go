@@ -74,6 +74,7 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 		defer cancel()
 		r := m.Paths(call, paths)
 		h.Storage.Paths = append(h.Storage.Paths, r.Paths...)
+		h.Storage.Parents = lists.AppendNew(h.Storage.Parents, r.Parents...)
 		maps.Copy(h.Storage.Links, r.Links)
 		return lists.Filter(r.Nested, func(p string) bool { return applications.IsData(p, h.Engine.DataRoot) })
 	}
@@ -81,6 +82,7 @@ func (l *look) paths(ctx context.Context, m machine, h *state.Host, paths []stri
 	nested := ask(paths)
 	ask(lists.Filter(nested, func(p string) bool { return !slices.Contains(paths, p) }))
 	slices.SortFunc(h.Storage.Paths, func(a, b state.LocalPath) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortFunc(h.Storage.Parents, func(a, b state.Parent) int { return strings.Compare(a.Path, b.Path) })
 	for _, p := range nested {
 		h.Storage.Path(p).Nested = true
 	}

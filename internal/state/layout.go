@@ -9,7 +9,7 @@ type Link struct {
 }
 
 // Layout is how a found directory, or the directory behind a volume, lay on its host. A directory that is reached
-// without links and lies on its parent's local disk has none.
+// without links, lies on its parent's local disk and has only root's directories above it has none.
 type Layout struct {
 	Real string `json:"real"` // the path without links
 	// Links lead to Real, in the order in which they are followed.
@@ -19,6 +19,15 @@ type Layout struct {
 	// Server names its share, and Nodes are those that used it there.
 	Server string   `json:"server,omitempty"`
 	Nodes  []string `json:"nodes,omitempty"`
+	// Parents are the directories above Real that are not root's, the outermost first.
+	Parents []Parent `json:"parents,omitempty"`
+}
+
+// Parent is a directory above a source.
+type Parent struct {
+	Path  string `json:"path"`  // without links
+	Owner string `json:"owner"` // UID:GID
+	Mode  string `json:"mode"`  // in octal
 }
 
 // RealPath returns the path of a host, without links, at which a found source lay. It is "" for a volume that

@@ -16,6 +16,8 @@ type Storage struct {
 	Paths []LocalPath `json:"paths,omitempty"`
 	// Links lead to those of the Paths whose links all belong to root, by Path.
 	Links map[string][]Link `json:"links,omitempty"`
+	// Parents are the directories above the Paths that are not root's, sorted by Path.
+	Parents []Parent `json:"parents,omitempty"`
 	// Databases are the servers that run in its containers.
 	Databases []LocalDatabase `json:"databases,omitempty"`
 }

@@ -1,7 +1,7 @@
 # Prints the mount table, then for each path what lies there, as root. Standard input: absolute
 # paths, one a line. Each answer is one line: NUMBER KIND PATH-WITHOUT-LINKS. Paths are checked
 # side by side, because a share whose server is gone never answers. Before an answer come
-# "owner NUMBER UID:GID MODE", and for each link on the way "link NUMBER UID PATH" and "target NUMBER TARGET".
+# "owner NUMBER UID:GID MODE PATH" for it and each directory above, and for each link on the way "link NUMBER UID PATH" and "target NUMBER TARGET".
 mounts() { sed 's/^/mount /' "${mount_table:-/proc/self/mountinfo}"; }
 mounts
 
@@ -35,7 +35,10 @@ while IFS= read -r path; do
 		else
 			kind=missing real=$(readlink -m -- "$path") || real=$path
 		fi
-		[ $kind = missing ] || stat -L -c "owner $number %u:%g %a" -- "$path"
+		set -- "$path"
+		above=$real
+		while above=${above%/*} && [ -n "$above" ]; do set -- "$@" "$above"; done
+		[ $kind = missing ] || stat -L -c "owner $number %u:%g %a %n" -- "$@"
 		[ "$real" = "$path" ] || links "$path"
 		printf '%s %s %s\n' "$number" "$kind" "$real"
 	) 2>/dev/null &
