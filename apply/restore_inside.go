@@ -55,7 +55,7 @@ func mountFault(m state.LiveMount, node string) string {
 	switch {
 	case m.IsOutdated:
 		return fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
-	case m.HasForeignOwner && m.Volume != "": // the host's root often owns a bind mount
+	case m.HasForeignOwner && m.IsPlainVolume: // the host's root often owns another directory
 		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
 	}

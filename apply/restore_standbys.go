@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -42,8 +43,12 @@ func (t *task) rejoinStandbys(ctx context.Context, watches []*restore.Watch) err
 		list[i].failure = keeper.RefillStandby(ctx, t.task(*r.restored).dataRestore(), r.Name)
 	}
 	for _, r := range list {
-		if r.failure == nil {
+		if !errors.Is(r.failure, ports.ErrNoServer) { // one that could not be filled may follow by itself
+			unfilled := r.failure
 			r.failure = errors.Join(eachNode(t.engineNodes(), func(_ int, node string) error { return keeper.CheckStandby(ctx, node, r.Name) })...)
+			if r.failure != nil {
+				r.failure = cmp.Or(unfilled, r.failure)
+			}
 		}
 		if r.failure == nil {
 			continue
@@ -81,12 +86,21 @@ func (t *task) replicasOf(watches []*restore.Watch) (list []replica) {
 			if at < 0 {
 				at, list = len(list), append(list, replica{Replica: member, backup: b})
 			}
-			if member.Source == held.ID() && !outcome.Skipped {
+			isWatched := slices.ContainsFunc(watched, func(w *restore.Watch) bool { return w.Name == member.Name })
+			if member.Source == held.ID() && isWatched && !outcome.Skipped && !t.restoresOlder(group, s) {
 				list[at].restored = &s
 			}
 		}
 	}
 	return list
+}
+
+// restoresOlder reports whether a server of a group comes from an older backup than a step's. The step's copy has newer rows then.
+func (t *task) restoresOlder(group []state.Replica, step plan.Step) bool {
+	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
+		isOlder := s.Kind == plan.RestoreVolume && s.DataRestore.Backup < step.DataRestore.Backup
+		return isOlder && slices.ContainsFunc(group, func(r state.Replica) bool { return r.Source == sourceOf(s) })
+	})
 }
 
 // listedBackup returns a backup of any repository, or an empty one.

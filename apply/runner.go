@@ -160,8 +160,9 @@ func (r *runner) run(ctx context.Context) error {
 	if err := r.tryLate(ctx); err != nil {
 		return err
 	}
-	if err := r.syncDisks(ctx); err != nil {
-		return err
+	unsynced := r.syncDisks(ctx)
+	if errors.Is(unsynced, ports.ErrDisk) || unsynced != nil && ctx.Err() != nil { // a silent host holds up no other
+		return unsynced
 	}
 	if r.setbacks.first != nil {
 		r.result.Unmade = r.setbacks.unmade
@@ -174,6 +175,9 @@ func (r *runner) run(ctx context.Context) error {
 	if len(r.failures()) > 0 {
 		r.closeSuperseded()
 		return r.applicationsNotBack()
+	}
+	if unsynced != nil {
+		return unsynced
 	}
 	r.releaseLocks(ctx)
 	if err := r.record(journal.Record{Type: journal.Finished}); err != nil {

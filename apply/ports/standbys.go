@@ -1,6 +1,9 @@
 package ports
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // StandbyKeeper is a DataRestorer that can make a PostgreSQL standby follow its primary. name is that of a service, or
 // of a container outside the swarm. A server that is no standby stays as it is, and is no error.
@@ -10,3 +13,6 @@ type StandbyKeeper interface {
 	// CheckStandby returns why a standby on a node does not follow its primary.
 	CheckStandby(ctx context.Context, node, name string) error
 }
+
+// ErrNoServer reports that a container runs, and has not started its database.
+var ErrNoServer = errors.New("its server has not started")

@@ -26,6 +26,12 @@ standby_login() { # DIRECTORY
 	pattern="\$\$(?:^|\\s)password\\s*=\\s*('(?:\\\\.|[^'\\\\])*'|\\S+)\$\$"
 	primary=$(ask "select regexp_replace(current_setting('primary_conninfo'), $pattern, '')") || exit
 	secret=$(ask "select regexp_replace(substring(current_setting('primary_conninfo') from $pattern), \$\$^'|'\$|\\\\(.)\$\$, '\\1', 'g')") || exit
+	login=${primary#*://}
+	case $primary in postgres*://*@*) login=${login%%@*} ;; *) login= ;; esac
+	case $login in
+	*%*) ;; # only libpq decodes it
+	*:*) secret=${login#*:} primary=${primary%%://*}://${login%%:*}@${primary#*@} ;;
+	esac
 	case $primary in
 	'') exit 0 ;;
 	postgres*://*\?*) replication="$primary&replication=true" ;;

@@ -3,10 +3,12 @@ package effects
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/state"
 )
 
@@ -16,8 +18,11 @@ func (w *World) setLogsAside(ctx context.Context, d ports.DataRestore, held stat
 	if d.Kind != state.DataDirectory || d.OnlyStage || !held.File && !hasSQLite {
 		return nil
 	}
+	isRestored := func(source string) bool { // an excluded file stays, and needs its log
+		return state.Within(source, d.Path) && (source == d.Path || !host.IsExcluded(strings.TrimPrefix(source, d.Path+"/"), held.Exclude))
+	}
 	return w.onEngineFor(ctx, d.Node, containersTimeout, func(ctx context.Context, c *engine.Client) error {
-		logs, err := c.FileLogs(ctx, func(source string) bool { return state.Within(source, d.Path) }, database.SQLiteLogs...)
+		logs, err := c.FileLogs(ctx, isRestored, database.SQLiteLogs...)
 		for _, log := range logs {
 			if err == nil && !log.IsUp {
 				err = c.SetLogAside(ctx, log, ".requeen-"+d.RestoreID)

@@ -52,7 +52,7 @@ func liveMountsOf(o container.Summary, volumes []*volume.Volume) (mounts []state
 		if m.Type == mount.TypeVolume {
 			v := lists.Find(volumes, func(v *volume.Volume) bool { return v != nil && v.Name == m.Name && v.Driver == "local" })
 			if live.Path = ""; v != nil && len(v.Options) == 0 {
-				live.Path = v.Mountpoint
+				live.Path, live.IsPlainVolume = v.Mountpoint, true
 			} else if v != nil {
 				live.Path = state.BindDevice(v.Options)
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
@@ -19,14 +20,33 @@ func (r *Reader) RefillStandby(ctx context.Context, req ports.DataRequest, name 
 		return err
 	}
 	return r.inPlace(ctx, req, v, func(req ports.DataRequest, place dataPlace) error {
-		list, _, err := r.databasesIn(ctx, req, place)
-		for _, db := range list {
-			if db.Kind == state.PostgreSQL && db.Name == name && !db.server.Spread {
+		servers, err := r.awaitServers(ctx, req, place, name)
+		for _, db := range servers {
+			if !db.server.Spread {
 				err = cmp.Or(err, r.inStandby(ctx, req.Source.Node, db.server, true))
 			}
 		}
 		return err
 	})
+}
+
+// serverPatience is how long a container may run before it starts its server. That of a standby often waits for its primary.
+const serverPatience = time.Minute
+
+// awaitServers returns the PostgreSQL servers of a service or container in a place, once there is one.
+func (r *Reader) awaitServers(ctx context.Context, req ports.DataRequest, place dataPlace, name string) ([]foundDatabase, error) {
+	for end := time.Now().Add(serverPatience); time.Now().Before(end); {
+		list, _, err := r.databasesIn(ctx, req, place)
+		if list = lists.Filter(list, func(db foundDatabase) bool { return db.Kind == state.PostgreSQL && db.Name == name }); err != nil || len(list) > 0 {
+			return list, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+	return nil, ports.ErrNoServer
 }
 
 // CheckStandby returns why the PostgreSQL of a service or container does not follow its primary, if it is a standby on that node.

@@ -8,13 +8,16 @@ is_mount_point() { # PID PATH
 	while read -r _ _ _ _ point _; do
 		case $point in *\\*) point=$(printf '%b' "$point") ;; esac
 		[ "$point" != "$2" ] || return 0
-	done 2>/dev/null <"${proc:-/proc}/$1/mountinfo"
+	done 2>/dev/null <"/proc/$1/mountinfo"
 	return 1
 }
 number=0
 while read -r pid && IFS= read -r target && IFS= read -r source; do
-	if is_mount_point "$pid" "$target" && read -r ids 2>/dev/null <"${proc:-/proc}/$pid/uid_map"; then
-		both=$(timeout -s KILL 5 stat -L --printf '%d:%i %u ' -- "${proc:-/proc}/$pid/root$target" "$source" 2>/dev/null) && echo "$number $both$ids"
+	if is_mount_point "$pid" "$target" && read -r ids 2>/dev/null <"/proc/$pid/uid_map"; then
+		# In a host that is a container itself, the ranges of its own namespace are those of the machine around it.
+		# shellcheck disable=SC3013 # every shell of a host has -ef
+		[ ! "/proc/$pid/ns/user" -ef /proc/self/ns/user ] || ids='0 0 4294967295'
+		both=$(timeout -s KILL 5 stat -L --printf '%d:%i %u ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) && echo "$number $both$ids"
 	fi
 	number=$((number + 1))
 done

@@ -107,14 +107,19 @@ func (s Succession) dataRoot() *Difference {
 		return nil
 	}
 	var users []string
-	isInRoot := func(m state.DataMount) bool { return state.Within(m.Directory(), was) }
+	isOnlyRead := true // as by a monitor, for which no recovery is to wait
+	isInRoot := func(m state.DataMount) bool {
+		isIn := state.Within(m.Directory(), was)
+		isOnlyRead = isOnlyRead && (!isIn || m.ReadOnly)
+		return isIn
+	}
 	for _, a := range s.Services {
-		if s.ranThere(a) && slices.ContainsFunc(a.Mounts, isInRoot) {
+		if s.ranThere(a) && lists.Count(a.Mounts, isInRoot) > 0 {
 			users = append(users, a.Name)
 		}
 	}
 	for _, c := range s.containers() {
-		if slices.ContainsFunc(c.Mounts, isInRoot) {
+		if lists.Count(c.Mounts, isInRoot) > 0 {
 			users = append(users, c.Name)
 		}
 	}
@@ -122,7 +127,7 @@ func (s Succession) dataRoot() *Difference {
 		return nil
 	}
 	return &Difference{Reason: fmt.Sprintf("%s %s a path in %s, where Docker had its data. On %s it has them in %s.", words.Some(users), words.Plural(len(users), "mounts", "mount"), was, s.Host.Name, now),
-		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + edit(s.Host, fmt.Sprintf(`write "data-root": %q into`, was))}
+		Remedy: "If Docker has a disk of its own, mount it at " + was + ". " + edit(s.Host, fmt.Sprintf(`write "data-root": %q into`, was)), MayBeWanted: isOnlyRead}
 }
 
 // takenPorts finds the published ports on which something else listens. On the same machine that may be the application itself.
