@@ -24,8 +24,7 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 		return nil
 	}
 	restored := lists.Filter(t.plan.Steps, func(s plan.Step) bool {
-		done := t.journal.Outcomes[s.ID]
-		return s.Kind == plan.RestoreVolume && s.DataRestore.Dump == nil && t.journal.Done(s.ID) && !done.LeftOut && !done.Kept
+		return t.hasRestored(s) && s.DataRestore.Dump == nil
 	})
 	nodes := lists.Filter(t.engineNodes(), func(node string) bool {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
@@ -34,7 +33,8 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 		isRestored := func(m state.LiveMount) bool {
 			return slices.ContainsFunc(restored, func(s plan.Step) bool {
 				r := s.DataRestore
-				return s.Node == node && (r.Volume != "" && r.Volume == m.Volume || r.Path != "" && state.Within(m.Path, r.Path))
+				isVolume, isInDirectory := r.Volume != "" && r.Volume == m.Volume, r.Path != "" && state.Within(m.Path, r.Path)
+				return s.Node == node && (isVolume || isInDirectory)
 			})
 		}
 		mounts, err := inspector.LiveMounts(ctx, node, t.host(node).MachineID, isRestored)
@@ -44,6 +44,13 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node) })
 	})
 	return lists.Filter(lists.AppendNew(nil, slices.Concat(found...)...), func(text string) bool { return text != "" })
+}
+
+// hasRestored reports whether a step has put data in their place.
+func (t *task) hasRestored(s plan.Step) bool {
+	outcome, isDone := t.journal.Outcomes[s.ID]
+	isPassedOver := outcome.Kept || outcome.LeftOut
+	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
 }
 
 // mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.

@@ -69,8 +69,7 @@ func (t *task) rejoinStandbys(ctx context.Context, watches []*restore.Watch) err
 // replicasOf returns the replicas of the restored servers among the watches, but for groups of which one does not run.
 func (t *task) replicasOf(watches []*restore.Watch) (list []replica) {
 	for _, s := range t.plan.Steps {
-		outcome, isDone := t.journal.Outcomes[s.ID]
-		if s.Kind != plan.RestoreVolume || !isDone || outcome.Kept || outcome.LeftOut {
+		if !t.hasRestored(s) {
 			continue
 		}
 		held, b := t.heldSource(s.DataRestore.Backup, sourceOf(s)), t.listedBackup(s.DataRestore.Backup)
@@ -87,7 +86,7 @@ func (t *task) replicasOf(watches []*restore.Watch) (list []replica) {
 				at, list = len(list), append(list, replica{Replica: member, backup: b})
 			}
 			isWatched := slices.ContainsFunc(watched, func(w *restore.Watch) bool { return w.Name == member.Name })
-			if member.Source == held.ID() && isWatched && !outcome.Skipped && !t.restoresOlder(group, s) {
+			if member.Source == held.ID() && isWatched && !t.journal.Outcomes[s.ID].Skipped && !t.restoresOlder(group, s) {
 				list[at].restored = &s
 			}
 		}

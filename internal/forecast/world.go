@@ -171,14 +171,6 @@ func (w *World) Nodes() []*Node {
 	return slices.DeleteFunc(slices.Clone(w.nodes), func(n *Node) bool { return !n.TakesTasks() })
 }
 
-// Lose takes a node away, as the death of its host does.
-func (w *World) Lose(nodeID string) {
-	if n := w.byID[nodeID]; n != nil {
-		n.Status = "down"
-		w.changed(n)
-	}
-}
-
 // changed lets every service answer a change of one node.
 func (w *World) changed(n *Node) {
 	for _, s := range w.services {
