@@ -146,13 +146,13 @@ func (s *storage) runsEveryOperation() {
 	s.prints(s.does("validate", "-repository"), safety)
 
 	s.writeLedger()
-	s.does("apply", "-auto-approve")
-	if s.front != nil && s.front.Downloaded.Load() > ledgerSize/10 {
-		s.t.Errorf("the backup has downloaded %d bytes", s.front.Downloaded.Load())
-	}
+	downloaded := s.downloadsOf("apply", "-auto-approve")
 	first, packs := s.backups()[0].ID, s.stored("/data/")
 	tuesday := s.writeLedger()
-	s.does("apply", "-auto-approve", "-backup")
+	// A ledger is one pack, and one pack in 32 is read back as a sample.
+	if next := s.downloadsOf("apply", "-auto-approve", "-backup"); min(downloaded, next) > ledgerSize/10 {
+		s.t.Errorf("the backups have downloaded %d and %d bytes", downloaded, next)
+	}
 	serverBucket{s.objects, s.t}.ageBackups() // else a saved plan might still restore the first
 	s.does("backup", "prune", "-auto-approve")
 	largest := slices.MaxFunc(packs, func(a, b store.Object) int { return int(a.Size - b.Size) })
@@ -184,6 +184,17 @@ func (s *storage) runsEveryOperation() {
 	case s.front != nil:
 		s.refuses([]string{"no versions"}, "backup", "list", asOf)
 	}
+}
+
+// downloadsOf runs requeen, and returns the bytes that the provider has sent meanwhile. They are 0 without a front.
+func (s *storage) downloadsOf(args ...string) int64 {
+	if s.front == nil {
+		s.does(args...)
+		return 0
+	}
+	before := s.front.Downloaded.Load()
+	s.does(args...)
+	return s.front.Downloaded.Load() - before
 }
 
 // copiesPinned copies the pinned backup within the storage, and reads the copy.
