@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -41,5 +42,5 @@ func (r *runner) syncDisks(ctx context.Context) error {
 	if err == nil || errors.Is(err, ports.ErrDisk) || ctx.Err() != nil {
 		return err
 	}
-	return fmt.Errorf("a host has not confirmed that its disks are synced, so the result may not survive a power cut: %w", err)
+	return fmt.Errorf("the sync of the disks of %s is not confirmed, so the result may not survive a power cut: %w", words.Some(nodes), err)
 }
