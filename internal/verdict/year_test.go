@@ -81,7 +81,7 @@ var harmless = []event{
 var harmful = []event{
 	{"most data deleted", func(y *year, a *application) bool {
 		v := a.data()
-		if v.bytes < 4<<20 || a.isDatabase {
+		if v.bytes < 4<<20 || v.files < 3 || a.isDatabase { // fewer files that shrink may be compacted, which is no alarm
 			return false
 		}
 		y.lose(a)
