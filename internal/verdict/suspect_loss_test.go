@@ -63,7 +63,7 @@ func TestLossesOverSeveralBackups(t *testing.T) {
 		"sessions":                     {day, "orders=50 sessions=9000, orders=50 sessions=0"},
 		"a burst in a queue":           {day, "a=9000 mail=0, a=9000 mail=2000, +a=9000 mail=0"},
 		"a known queue":                {day, "mail=9, mail=0, mail=30, mail=2, mail=5000, +mail=0, mail=900, mail=3"},
-		"renamed":                      {hour, "orders=5000, +purchases=5010, purchases=5020"},
+		"renamed":                      {hour, "orders=5000, purchases=5010, purchases=5020"},
 		"an old partition":             {day, "a=9000 events_2026_01=2000, a=9000"},
 		"compacted":                    {day, "orders=5000, orders=5000 MIB=20"},
 		"statistics are reset":         {day, "orders=~900000, orders=~10000, orders=~900000, orders=~400000"},
