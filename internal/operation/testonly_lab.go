@@ -157,7 +157,8 @@ func askNodes(dial func(context.Context) (net.Conn, error)) (nodes []state.Swarm
 	}
 	defer c.Close()
 	info, err := c.Info(ctx)
-	if err != nil || !info.ControlAvailable || info.LocalNodeState != "active" {
+	hasReconnected := info.Failed() && info.SwarmError == "" // the state stays "error" then
+	if err != nil || !info.ControlAvailable || info.LocalNodeState != "active" && !hasReconnected {
 		return nil, false
 	}
 	nodes, err = c.Nodes(ctx)
