@@ -244,6 +244,9 @@ func (e *blockEdits) takerOf(r forecast.Result, home *forecast.Node) (best *clus
 		if n.Role != e.cluster.EntryOf(home.ID).Role {
 			cost++
 		}
+		if hasOtherRole := n.Declared.Entry != nil && n.Declared.Entry.Role != n.Role; hasOtherRole { // its change may wait for a move, too
+			cost += 8
+		}
 		if fits && (best == nil || cost < least || cost == least && n.Name < best.Declared.Name) {
 			best, least = n.Declared, cost
 		}

@@ -22,6 +22,20 @@ func TestTheBlocksOfARefusalMakeItAMove(t *testing.T) {
 			w.backUp()
 			w.set("w1", `role = "manager"`)
 		}, "redis moves w2"},
+		"two nodes swap their labels": {func(w *team) {
+			w.label("w2", "cache")
+			w.deploy("redis", "keys", []string{"node.labels.cache==true"}, "w2")
+			shopOnW1(w)
+			w.set("w1", `labels = { cache = "true" }`)
+			w.set("w2", `labels = { db = "true" }`)
+		}, "redis moves w1"},
+		"two nodes swap their roles": {func(w *team) {
+			w.deploy("accounts", "users", []string{"node.role==manager"}, "m1")
+			w.deploy("redis", "keys", []string{"node.role==worker"}, "w2")
+			w.backUp()
+			w.set("m1", `role = "worker"`)
+			w.set("w2", `role = "manager"`)
+		}, "accounts moves m2"},
 		"it has moved before": {func(w *team) {
 			w.deploy("redis", "keys", []string{"node.hostname==w1"}, "w1")
 			w.backUp()

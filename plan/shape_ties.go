@@ -119,7 +119,8 @@ func isMovable(r forecast.Result) bool {
 	return r.Service.Mode == state.ModeReplicated && isOnOneNode && !r.Homes[0].IsLost()
 }
 
-// withPostponed returns a configuration that declares the postponed nodes as they are.
+// withPostponed returns a configuration that declares the postponed nodes as they are. They get their new labels at once,
+// since data may move to them as well.
 func (r restraints) withPostponed(cfg *schema.Config, st *state.State) *schema.Config {
 	if len(r.postponed) == 0 {
 		return cfg
@@ -127,7 +128,10 @@ func (r restraints) withPostponed(cfg *schema.Config, st *state.State) *schema.C
 	now, next := cluster.Join(cfg, st), *cfg
 	next.Nodes = lists.Map(cfg.Nodes, func(d schema.Node) schema.Node {
 		if n := now.Node(d.Name); slices.Contains(r.postponed, d.Name) {
-			d.Role, d.Availability, d.Labels, d.Address = n.Entry.Role, "", nil, cmp.Or(n.OtherAddress(), d.Address)
+			d.Role, d.Availability, d.Address = n.Entry.Role, "", cmp.Or(n.OtherAddress(), d.Address)
+			if d.Labels = maps.Clone(d.Labels); d.Labels != nil {
+				maps.Copy(d.Labels, cluster.Unmarked(n.Entry.Labels))
+			}
 		}
 		return d
 	})
