@@ -86,7 +86,8 @@ func (t *task) replicasOf(watches []*restore.Watch) (list []replica) {
 				at, list = len(list), append(list, replica{Replica: member, backup: b})
 			}
 			isWatched := slices.ContainsFunc(watched, func(w *restore.Watch) bool { return w.Name == member.Name })
-			if member.Source == held.ID() && isWatched && !t.journal.Outcomes[s.ID].Skipped && !t.restoresOlder(group, s) {
+			isJustRestored := member.Source == held.ID() && !t.journal.Outcomes[s.ID].Skipped
+			if isJustRestored && isWatched && !t.restoresOlder(group, s) {
 				list[at].restored = &s
 			}
 		}

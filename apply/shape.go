@@ -349,7 +349,8 @@ func carriesOut(p Ports, pl *plan.Plan) error {
 		if s.BringsObjects() && p.Objects == nil {
 			return errors.New("nothing here can bring objects back")
 		}
-		if (s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil) && p.Applications == nil {
+		needsApplications := s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil
+		if needsApplications && p.Applications == nil {
 			return errors.New("nothing here can load images or adapt services")
 		}
 		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0

@@ -301,7 +301,8 @@ func through(st *state.State, last func(*state.Host) bool) []Manager {
 
 // onNode tells whether the step is on its node, and not only goes through it.
 func (t *task) onNode() bool {
-	return t.step.Kind != plan.UpdateSwarm && t.step.Kind != plan.Rebalance && t.step.Tie == nil && !t.step.RestoresData() && !t.step.BringsObjects()
+	isOfSwarm := t.step.Kind == plan.UpdateSwarm || t.step.Kind == plan.Rebalance || t.step.Tie != nil
+	return !isOfSwarm && !t.step.RestoresData() && !t.step.BringsObjects()
 }
 
 // listed is the swarm's entry of a node as it was last seen, nil where it has none.

@@ -84,8 +84,9 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 	if len(unmet) > 0 {
 		w.Reason = "no node that takes tasks fulfils " + words.List(unmet)
 	}
+	hasNode := !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0
 	switch {
-	case !w.lacksTasks || !a.IsUnplaced() && len(unmet) == 0 && len(a.Tasks) > 0:
+	case !w.lacksTasks || hasNode:
 		w.unplaced = time.Time{}
 	case w.unplaced.IsZero():
 		w.unplaced = now
@@ -182,7 +183,8 @@ func (w *Watch) IsHopeless(now time.Time) bool {
 		patience = steadyTime
 	}
 	findsNoNode := !w.unplaced.IsZero() && now.Sub(w.unplaced) >= patience
-	getsNoTask := (len(w.running) == 0 || w.lacksTasks) && (len(w.refused) >= refusals || findsNoNode)
+	needsTask := len(w.running) == 0 || w.lacksTasks
+	getsNoTask := needsTask && (len(w.refused) >= refusals || findsNoNode)
 	keepsCrashing := len(w.crashes) >= crashLimit && w.crashes[len(w.crashes)-1].Sub(w.crashes[0]) >= crashTime
 	return w.HasEnded || getsNoTask || keepsCrashing
 }
