@@ -130,9 +130,13 @@ const (
 
 // Prune removes the data that none of the needed snapshots has. It may be interrupted anywhere.
 func (r Repository) Prune(ctx context.Context, c Contents, needed []string, reads func(int64)) error {
+	unused := "10%"
+	if c.IsHalfPruned() { // an interrupted prune leaves duplicates, which older restics don't count as unused
+		unused = "0"
+	}
 	prune := func(repack int64) error {
 		_, err := r.Run(ctx, Access{Snapshots: needed, MayAdd: true, MayRemove: true, Reads: reads},
-			Command{Args: []string{"prune", "--quiet", "--max-unused=10%", "--max-repack-size=" + strconv.FormatInt(repack, 10)}})
+			Command{Args: []string{"prune", "--quiet", "--max-unused=" + unused, "--max-repack-size=" + strconv.FormatInt(repack, 10)}})
 		return err
 	}
 	err := prune(max(c.Bytes/repackShare, leastRepack))
