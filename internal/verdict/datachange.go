@@ -92,7 +92,10 @@ func (l *changeLog) recurs(source, part string, had, left, margin int64) bool {
 func (l *changeLog) addRowDrops(c pastCopy, d *state.BackupData) {
 	for _, was := range c.Contents {
 		if now := d.ContentsLike(was); now != nil {
-			list := lists.Filter(Drops(was, *now), func(o Drop) bool {
+			list := lists.Filter(dropsAndRenames(was, *now, false), func(o Drop) bool {
+				if o.MayBeRenamed && !o.IsGone {
+					return false
+				}
 				hasAlarm := slices.Contains(d.LostTables, o.Was.Mark)
 				mayBeAccident := o.IsGone && lists.Count(l.list, func(c state.DataChange) bool { return c.Source == d.ID() && c.Part == o.Was.Mark }) < 2
 				return !hasAlarm && (mayBeAccident || !l.recurs(d.ID(), o.Was.Mark, o.Was.Rows, o.Left, leastRowsLost))

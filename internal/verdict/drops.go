@@ -14,12 +14,18 @@ type Drop struct {
 	Was    state.Table
 	Left   int64
 	IsGone bool
+	// MayBeRenamed reports that a table of about its size is new.
+	MayBeRenamed bool
 }
 
 // Drops compares two counts of a database. Sessions, caches, renamed tables and old partitions are no drops.
 func Drops(was, now state.Contents) []Drop { return drops(was, now, false) }
 
-func drops(was, now state.Contents, isReported bool) (list []Drop) {
+func drops(was, now state.Contents, isReported bool) []Drop {
+	return lists.Filter(dropsAndRenames(was, now, isReported), func(d Drop) bool { return !d.MayBeRenamed })
+}
+
+func dropsAndRenames(was, now state.Contents, isReported bool) (list []Drop) {
 	if database.Named(now.Kind).IsCache && transientStore.MatchString(now.Name) {
 		return nil
 	}
@@ -38,11 +44,11 @@ func drops(was, now state.Contents, isReported bool) (list []Drop) {
 			_, isNew := before(o.Mark)
 			return (isGone || isNew) && mayBeRenamedTo(old, o)
 		}
-		if at := slices.IndexFunc(added, isRenamed); at >= 0 {
+		at := slices.IndexFunc(added, isRenamed)
+		if at >= 0 {
 			added = slices.Delete(added, at, at+1)
-		} else {
-			list = append(list, Drop{old, left, isGone})
 		}
+		list = append(list, Drop{old, left, isGone, at >= 0})
 	}
 	return list
 }
@@ -62,6 +68,8 @@ func (d Drop) text(in state.Contents) string {
 	switch {
 	case database.Named(in.Kind).IsCache:
 		return fmt.Sprintf("has %d of %s keys left in %s", d.Left, d.Was.RowsWords(), in.Words())
+	case d.MayBeRenamed:
+		return fmt.Sprintf("has lost a table with %s rows in %s, unless that was renamed: one of about its size is new", d.Was.RowsWords(), in.Words())
 	case d.IsGone:
 		return fmt.Sprintf("has lost a table with %s rows in %s", d.Was.RowsWords(), in.Words())
 	}

@@ -206,19 +206,23 @@ func (t trend) hasOnlyGrown(table state.Table) bool {
 
 // trends returns the past of a database's tables up to a good copy, by their marks.
 func (h history) trends(d *state.BackupData, good pastCopy, contents state.Contents) map[string]trend {
-	trends, later := map[string]trend{}, contents.List()
+	trends, tables, later, successor := map[string]trend{}, contents.List(), contents.List(), contents
 	for _, c := range h.copies[d.ID()] {
 		earlier := c.ContentsLike(contents)
 		if earlier == nil || !c.backup.TakenAt.Before(good.backup.TakenAt) {
 			continue
 		}
-		find := earlier.Index()
+		find, gone := earlier.Index(), goneTables(*earlier, successor)
+		successor = *earlier
 		for i, next := range later {
-			table, _ := find(next.Mark)
+			table, isAbsent := find(next.Mark)
+			if at := slices.IndexFunc(gone, func(o state.Table) bool { return mayBeRenamedTo(o, next) }); isAbsent && at >= 0 {
+				table = gone[at] // a renamed table keeps its past
+			}
 			if table.Unknown {
 				continue
 			}
-			t := trends[next.Mark]
+			t := trends[tables[i].Mark]
 			if next.HasLostMost(table) {
 				t.halvings++
 			}
@@ -227,10 +231,19 @@ func (h history) trends(d *state.BackupData, good pastCopy, contents state.Conte
 			if t.wasEmpty = t.wasEmpty || table.Rows == 0; !t.wasEmpty {
 				t.filledFor = good.backup.TakenAt.Sub(c.backup.TakenAt)
 			}
-			trends[next.Mark], later[i] = t, table
+			trends[tables[i].Mark], later[i] = t, table
 		}
 	}
 	return trends
+}
+
+// goneTables returns the tables with rows that a later count lacks.
+func goneTables(was, now state.Contents) []state.Table {
+	find := now.Index()
+	return lists.Filter(was.List(), func(t state.Table) bool {
+		_, isGone := find(t.Mark)
+		return isGone && t.Rows > 0
+	})
 }
 
 // crashingDatabase returns a server that ran on a source and can't start, unless that was accepted. It reduces

@@ -62,6 +62,13 @@ var drops = []event{
 		a.data().history, a.data().purgedAt = 40, y.now
 		return true
 	}},
+	{"a table is renamed", func(y *year, a *application) bool {
+		if !y.isCounted(a) || a.data().orders <= 1000 || y.hasChange(a, state.RowsPurged) {
+			return false
+		}
+		a.data().renamed += "x"
+		return y.expectOnce(a.source() + " has lost a table")
+	}},
 	{"a table is dropped", func(y *year, a *application) bool {
 		if !y.isCounted(a) || a.data().history < 900 || y.hasChange(a, state.RowsPurged) {
 			return false
@@ -93,7 +100,6 @@ var harmlessToData = []event{
 		return name != "" && y.expectOnce(name+" is gone.")
 	}},
 	inDatabase("sessions are purged", false, func(v *volume) { v.sessions = 9000 - v.sessions }),
-	inDatabase("a table is renamed", false, func(v *volume) { v.renamed += "x" }),
 	inDatabase("a database is compacted", false, func(v *volume) { v.bytes = max(v.bytes/3, 22<<20) }),
 	{"a database crashes once", func(y *year, a *application) bool {
 		a.crashedAt = y.now.Add(23 * time.Hour)
