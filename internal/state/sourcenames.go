@@ -94,8 +94,10 @@ func matches(pattern, text string) bool {
 // RestoreArguments returns the command that restores one source. A plain name also stands for the copies of other nodes.
 func (b *Backup) RestoreArguments(id string) []string {
 	arguments := []string{"apply", "-restore=" + b.ID, "-only=" + id}
+	named := strings.Split(id, ",")
 	for _, other := range b.Data {
-		if strings.HasPrefix(other.ID(), id+"@") {
+		isNamesake := slices.ContainsFunc(named, func(id string) bool { return strings.HasPrefix(other.ID(), id+"@") })
+		if isNamesake && !slices.Contains(named, other.ID()) {
 			arguments = append(arguments, "-exclude="+other.ID())
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/verdict"
 	"github.com/requeen/requeen/internal/words"
 )
 
@@ -96,6 +97,7 @@ func setAsideText(group []Finding) string {
 func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 	certain := lists.Count(problems, func(f Finding) bool { return f.Severity == NeedsHand })
 	open := len(problems) - certain
+	failed := lists.Filter(r.Protection, func(a verdict.Application) bool { return a.Drills.HasFailed })
 	found, unknown := words.Count(certain, "problem", "problems"), words.Count(open, "thing", "things")+" could not be checked"
 	switch {
 	case certain > 0 && open > 0:
@@ -106,6 +108,8 @@ func (r *Report) Headline(problems []Finding) (text string, isClear bool) {
 		return "No problems found, but " + unknown, false
 	case slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == diag.SourcesDamaged }):
 		return "The newest backup is good, but earlier backups are damaged", false
+	case len(failed) > 0:
+		return "The last drill of " + words.Few(lists.Map(failed, func(a verdict.Application) string { return a.Name }), mostNamed) + " has failed", false
 	case reservation(r.Applications) != "":
 		return "No problems found, but " + reservation(r.Applications), false
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/status"
+	"github.com/requeen/requeen/internal/verdict"
 )
 
 func TestARunOnThisMachineIsOneItemWithoutTheClusterLock(t *testing.T) {
@@ -33,5 +34,25 @@ func TestOnlyOldDataChangesAreMerged(t *testing.T) {
 		if _, notes := r.Items(all); lists.Count(notes, func(f status.Finding) bool { return f.Code == diag.DataChanged }) != want {
 			t.Errorf("want %d: %+v", want, notes)
 		}
+	}
+}
+
+func TestAFailedDrillIsInTheHeadline(t *testing.T) {
+	r := status.Report{Protection: []verdict.Application{{Name: "shop", Drills: verdict.Drills{HasFailed: true}}, {Name: "wiki"}}}
+	if text, isClear := r.Headline(nil); isClear || text != "The last drill of shop has failed" {
+		t.Errorf("%q, %v", text, isClear)
+	}
+}
+
+func TestSourcesThatShrinkTogetherGoBackTogether(t *testing.T) {
+	r := judged(t, "fresh", func(in *status.Input) {
+		b := &in.State.Repositories[0].Backups[0]
+		for _, source := range []string{"volume.etcd-1", "volume.etcd-2", "volume.etcd-3"} {
+			b.Changes = append(b.Changes, state.DataChange{Kind: state.SourceShrunk, Source: source, Application: "etcd", Text: state.ShrunkWords(16<<20, 32<<10), Before: b.ID, At: in.Now})
+		}
+	})
+	notes := lists.Filter(r.Findings, func(f status.Finding) bool { return f.Code == diag.DataChanged })
+	if len(notes) != 1 || !strings.Contains(notes[0].Remedy, "-only=volume.etcd-1,volume.etcd-2,volume.etcd-3") {
+		t.Errorf("%+v", notes)
 	}
 }

@@ -35,6 +35,9 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 		})
 	})
 	key := func(c state.DataChange) string {
+		if isWholeShrunk(c) { // the members of a quorum are compacted together, and can't go back one by one
+			return c.Kind + c.Before + cmp.Or(c.Application, c.Source) + c.At.String()
+		}
 		if c.Text != "" {
 			return c.Kind + c.Before + c.Source + c.At.String()
 		}
@@ -51,6 +54,8 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 			text = cmp.Or(c.Application, "An application") + " has a new or empty volume in place of the data of " + sources
 		case c.Kind == state.FilesRewritten:
 			text = "Most old files of " + sources + " were rewritten"
+		case isWholeShrunk(c) && len(group) > 1:
+			text = sources + " have shrunk; the first " + c.Text
 		case c.Text != "":
 			if text = c.Source + " " + c.Text; len(group) > 1 {
 				text += ", and has lost all or most of " + words.Count(len(group)-1, "more table", "more tables")
@@ -61,7 +66,7 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 		}
 		switch names := tableNames(r.copyIn(c.Before, c.Source).BackupData, lists.Map(group, func(c state.DataChange) string { return c.Part })); {
 		case c.Kind == state.SourceShrunk:
-			part = cmp.Or(c.Part, part)
+			part = cmp.Or(c.Part, strings.Join(lists.Map(group, func(c state.DataChange) string { return c.Source }), ","))
 		case c.Kind == state.RowsUncounted:
 			remedy = "The output of the run says why. If rows are lost: "
 		case len(names) > 0:
@@ -72,6 +77,8 @@ func (r Report) warnings(changes []state.DataChange) (list []state.Problem) {
 	}
 	return list
 }
+
+func isWholeShrunk(c state.DataChange) bool { return c.Kind == state.SourceShrunk && c.Part == "" }
 
 // backupsByID holds the backups of all repositories.
 type backupsByID map[string]*state.Backup

@@ -21,6 +21,8 @@ type Drills struct {
 	ProvedBackup string    `json:"proved_backup_id,omitempty"` // which retention may have removed since
 	BackSeconds  float64   `json:"back_seconds,omitempty"`     // how long that took
 	Checked      string    `json:"checked,omitempty"`          // the content that was found then; absent if it has only started
+	// HasFailed reports that its last drill has failed, and that it is still drilled.
+	HasFailed bool `json:"-"`
 }
 
 // Text returns "proved 3 days ago: 14 tables, back in 14 s", and a later result without its reason. when words a time.
@@ -124,6 +126,7 @@ func (j *judge) drills() {
 				continue
 			}
 			a.Drills = Drills{Result: r.last.Result, At: r.last.At, Reason: r.last.Reason, ProvedAt: r.proved.At, ProvedBackup: r.proved.Backup, BackSeconds: r.proved.Took.Seconds(), Checked: r.proved.Checked}
+			a.Drills.HasFailed = r.last.Result == state.ProofFailed && !isDrillExcluded(j.Cluster, name)
 			if cause := r.alarm(); cause != "" && !isDrillExcluded(j.Cluster, name) {
 				j.flaws = append(j.flaws, Flaw{Kind: Drill, State: AtRisk, Applications: []string{name}, Sources: []string{"application." + name}, Block: n.Block.Name, Code: diag.DrillFailed,
 					cause: cause, remedy: "If it can't run in isolation, name it in drill { exclude }. To see its log, or to prove it after a fix and a new backup: requeen backup drill -only=" + words.Argument("application."+name)})
