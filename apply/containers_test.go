@@ -179,3 +179,14 @@ func TestAPrunedContainerIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestAFailedMoveNamesNoCommandForItsNewContainers(t *testing.T) {
+	w, p := withContainers()
+	w.HeldContainers[edge] = applytest.Container{Problem: "the port is taken"}
+	p.Move = &plan.Move{Stage: "start"}
+	_, err, _ := start(w.Process(), request(p, t.TempDir()))
+	var failed *apply.RunError
+	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "the port is taken") || strings.Contains(failed.Diag.Detail, "docker start") {
+		t.Errorf("the run ends with: %v", err)
+	}
+}

@@ -30,7 +30,7 @@ func restoreContainers(ctx context.Context, t *task) error {
 		if made[i].Aside != "" {
 			t.note(t.step, "the other container %s is stopped, and kept as %s", c.Name, made[i].Aside)
 		}
-		why := fmt.Sprintf("%s. Once that is fixed: requeen apply -restore=%s -only=%s", words.Clause(made[i].Problem), t.step.DataRestore.Backup, c.Source)
+		why := words.Clause(made[i].Problem) + t.unlessMoving(fmt.Sprintf(". Once that is fixed: requeen apply -restore=%s -only=%s", t.step.DataRestore.Backup, c.Source))
 		isLeftover := !c.Start && t.plan.Recovery != nil && !slices.Contains(t.containersToStop(), c.Name)
 		switch {
 		case made[i].Problem == "" && c.Start:

@@ -70,7 +70,7 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 			remedy = ". To bring it back: requeen apply -restore=" + t.step.DataRestore.Backup + " -only=" + state.ContainerID(name, node)
 		}
 		if problems[name] != "" {
-			if err := t.record(downComplaint(name, node, words.Clause(problems[name])+remedy)); err != nil {
+			if err := t.record(downComplaint(name, node, words.Clause(problems[name])+t.unlessMoving(remedy))); err != nil {
 				return err
 			}
 		} else if wasRemoved {
@@ -78,6 +78,14 @@ func (t *task) startContainers(ctx context.Context, node string, names []string)
 		}
 	}
 	return nil
+}
+
+// unlessMoving returns the remedy for a container, or "" on the new side of a move: the move returns, and removes it.
+func (r *runner) unlessMoving(remedy string) string {
+	if r.plan.Move != nil && r.plan.Move.Stage != plan.StageReturn {
+		return ""
+	}
+	return remedy
 }
 
 // startStopped starts the containers that the step's restore has stopped, also in an earlier run. It comes before the
@@ -114,7 +122,7 @@ func (t *task) startStopped(ctx context.Context) error {
 		}
 		if err != nil && !t.ends(ctx, err) {
 			names := strings.Join(byNode[node], " ")
-			err = t.record(downComplaint(names, node, words.Clause(whatHappened(err))+". Type there: docker start "+names))
+			err = t.record(downComplaint(names, node, words.Clause(whatHappened(err))+t.unlessMoving(". Type there: docker start "+names)))
 		}
 		if err != nil {
 			return err

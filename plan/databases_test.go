@@ -19,3 +19,15 @@ func TestARecoveryNamesWhatDatabasesComeBackWithout(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSlotsOfRestoredStandbysAreNotLeftToDo(t *testing.T) {
+	p := recoveryWithPaths(t, []string{"directory./srv/db m1", "directory./srv/standby m1"}, func(b *state.Backup) {
+		for i, lacks := range []string{"its replication slots", ""} {
+			b.Data[i].Databases = []state.Database{{Kind: state.PostgreSQL, Name: fmt.Sprint("db", i), Method: state.ByBaseBackup, Lacks: lacks}}
+			b.Data[i].Instances = []state.Instance{{Kind: state.PostgreSQL, Mark: "one"}}
+		}
+	})
+	if all := fmt.Sprint(p.Hazards); strings.Contains(all, "without its replication slots") || !strings.Contains(all, "only the replication slots of its standbys") {
+		t.Error(all)
+	}
+}

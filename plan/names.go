@@ -164,7 +164,8 @@ const (
 	ForObjects  = document.ForObjects
 	ForMove     = document.ForMove
 
-	StageLast = document.StageLast
+	StageLast   = document.StageLast
+	StageReturn = document.StageReturn
 )
 
 // The risks.

@@ -17,6 +17,9 @@ var postgreSQLScript string
 //go:embed postgresql_standby.sh
 var standbyScript string
 
+// Slots are the words for the replication slots that a copy lacks.
+const Slots = "its replication slots"
+
 // Unreachable is the output of a StandbyCommand that has failed because no network leads to the primary.
 const Unreachable = "unreachable\n"
 
@@ -43,7 +46,7 @@ var postgreSQL = Kind{
 		Parts: []string{"PG_VERSION", "backup_label", "global/pg_control", "pg_wal/0*"}},
 	Omissions: []Omission{
 		{Word: "unlogged", Words: "the rows of its unlogged tables"}, // a server empties them whenever it starts from its log
-		{Word: "slot", Words: "its replication slots", IsOfTool: true},
+		{Word: "slot", Words: Slots, IsOfTool: true},
 	},
 	HasDump:   true,
 	DumpMarks: Marks{Begin: "-- PostgreSQL database ", End: " dump complete\n"},

@@ -60,9 +60,16 @@ func (p *Planner) pauseHazard(s document.Step) {
 
 // lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
 // would need an approval of its own, so it is of no step.
-func (p *Planner) lackHazards(held state.BackupData) {
+func (p *Planner) lackHazards(r Restore, held state.BackupData) {
+	replicas := p.Holder(r.From, held.Earlier).Backup.Replicas(held)
+	fillsStandbys := len(replicas) > 0 && !slices.ContainsFunc(replicas, func(o state.Replica) bool {
+		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == o.Source })
+	})
 	for _, db := range held.Databases {
-		if db.Lacks != "" {
+		if db.Lacks == database.Slots && fillsStandbys {
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
+				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
+		} else if db.Lacks != "" {
 			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
 				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}

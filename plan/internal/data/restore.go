@@ -80,7 +80,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 	p.plan.Steps[id-1].Repository = p.Holder(r.From, d.Held.Earlier).Repository
 	p.plan.Steps[id-1].Origin = &origin
 	p.gradeHazards(id, r, d.Held)
-	p.lackHazards(d.Held)
+	p.lackHazards(r, d.Held)
 	p.readElsewhere(r.From, d.Held)
 	if r.Purpose != Recovery && !back {
 		p.findsNot(id, d)

@@ -92,7 +92,8 @@ func (b *objectsBack) letGo(now, was state.Spec) bool {
 // is tied to another one.
 func (b *objectsBack) untied(o objectMade) {
 	s := o.Spec
-	for _, d := range b.volumesOf(s) {
+	volumes := b.volumesOf(s)
+	for _, d := range volumes {
 		n := b.cluster.Node(d.Node)
 		if o.home != "" || n == nil || n.Entry == nil || state.AnySourceMatches(s.Shared, d.Volume) {
 			continue
@@ -107,9 +108,13 @@ func (b *objectsBack) untied(o objectMade) {
 			continue
 		}
 		if b.startsElsewhere(s, d) {
+			remedy := fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)
+			if slices.ContainsFunc(volumes, func(o *cluster.Source) bool { return o.Node != d.Node }) {
+				remedy = "Don't tie it to one node: its volumes are on several. To see where its tasks run: docker service ps " + s.Name
+			}
 			b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas, Node: d.Node,
 				Text:   fmt.Sprintf("Service %s may start on another node than %s, with an empty volume: only %s has its volume %s, and nothing ties the service to it.", s.Name, d.Node, d.Node, d.Volume),
-				Remedy: fmt.Sprintf("If it does, tie it: docker service update --constraint-add %s %s", b.cluster.Observed.Swarm.Tie(n.Entry), s.Name)})
+				Remedy: remedy})
 		}
 	}
 }
