@@ -16,6 +16,31 @@ patiently() { # COMMAND…
 }
 answers() { postgres_address . && postgres_login rolsuper; }
 
+percent_decoded() { # TEXT
+	text=$1
+	while [ "${text#*%??}" != "$text" ]; do
+		printf %s "${text%%\%*}"
+		text=${text#*%}
+		printf %b "\\0$(printf %o "0x${text%"${text#??}"}")"
+		text=${text#??}
+	done
+	printf %s "$text"
+}
+
+# take_uri_password moves the password of the URI in primary into secret.
+take_uri_password() {
+	login=${primary#*://}
+	login=${login%%/*}
+	case $login in *@*) login=${login%%@*} ;; *) login= ;; esac
+	case $login in *:*) secret=$(percent_decoded "${login#*:}") primary=${primary%%://*}://${login%%:*}@${primary#*@} ;; esac
+	case $primary in *[?\&]password=*)
+		rest=${primary#*[?&]password=}
+		secret=$(percent_decoded "${rest%%&*}") primary=${primary%password="$rest"}
+		case $rest in *\&*) primary=$primary${rest#*&} ;; *) primary=${primary%?} ;; esac
+		;;
+	esac
+}
+
 # standby_login ends the script unless the server is a standby that streams. It takes the password out of the primary's address.
 standby_login() { # DIRECTORY
 	cd "$1" || exit
@@ -26,12 +51,7 @@ standby_login() { # DIRECTORY
 	pattern="\$\$(?:^|\\s)password\\s*=\\s*('(?:\\\\.|[^'\\\\])*'|\\S+)\$\$"
 	primary=$(ask "select regexp_replace(current_setting('primary_conninfo'), $pattern, '')") || exit
 	secret=$(ask "select regexp_replace(substring(current_setting('primary_conninfo') from $pattern), \$\$^'|'\$|\\\\(.)\$\$, '\\1', 'g')") || exit
-	login=${primary#*://}
-	case $primary in postgres*://*@*) login=${login%%@*} ;; *) login= ;; esac
-	case $login in
-	*%*) ;; # only libpq decodes it
-	*:*) secret=${login#*:} primary=${primary%%://*}://${login%%:*}@${primary#*@} ;;
-	esac
+	case $primary in postgres*://*) take_uri_password ;; esac
 	case $primary in
 	'') exit 0 ;;
 	postgres*://*\?*) replication="$primary&replication=true" ;;

@@ -1,0 +1,21 @@
+package database
+
+import (
+	"os/exec"
+	"testing"
+)
+
+func TestNoPasswordStaysInThePrimarysURI(t *testing.T) {
+	for uri, want := range map[string]string{
+		"postgres://copier:plain@db:5432/x":           "postgres://copier@db:5432/x plain",
+		"postgres://co%70ier:a%40b%25%c3%A4%5c1@db":   `postgres://co%70ier@db a@b%ä\1`,
+		"postgresql://db:5432/?password=a@%26&user=u": "postgresql://db:5432/?user=u a@&",
+		"postgres://db?user=u&password=p":             "postgres://db?user=u p",
+		"postgres://copier@db:5432":                   "postgres://copier@db:5432 ",
+	} {
+		got, err := exec.Command("sh", "-c", standbyScript+`primary=$0 secret=; take_uri_password; printf %s "$primary $secret"`, uri).CombinedOutput()
+		if err != nil || string(got) != want {
+			t.Errorf("%s: %v: %s", uri, err, got)
+		}
+	}
+}
