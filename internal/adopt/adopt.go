@@ -152,7 +152,7 @@ func (m *maker) cluster() {
 			c.DefaultAddrPoolMaskLength = v.DefaultAddrPoolMaskLength
 		}
 	}
-	c.ListenAddr = m.listens()
+	c.ListenAddr, c.DataPathAddr = m.listens(), m.dataPath()
 	m.out.Config.Cluster = c
 }
 
@@ -171,6 +171,21 @@ func (m *maker) listens() string {
 		}
 	}
 	return ""
+}
+
+// dataPath returns the interface that all nodes use for overlay traffic alone, or "".
+func (m *maker) dataPath() (name string) {
+	for _, h := range m.in.Hosts {
+		if h.SwarmDir.Presence != state.Present {
+			continue
+		}
+		at := slices.IndexFunc(h.Addresses, func(a state.InterfaceAddress) bool { return a.Address() == h.SwarmDir.DataPathAddr })
+		if at < 0 || h.SwarmDir.DataPathAddr == h.Engine.NodeAddr || name != "" && name != h.Addresses[at].Interface {
+			return ""
+		}
+		name = h.Addresses[at].Interface
+	}
+	return name
 }
 
 func (m *maker) repository() {

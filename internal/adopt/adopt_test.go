@@ -212,3 +212,18 @@ func TestRoundTrip(t *testing.T) {
 		}
 	})
 }
+
+func TestTheInterfaceForOverlayTraffic(t *testing.T) {
+	for ofWorker, want := range map[string]string{"eth1": "eth1", "eth2": ""} {
+		in := observed()
+		for id, name := range map[string]string{"m1id": "eth1", "m2id": "eth1", "w1id": ofWorker} {
+			h := in.Hosts[id]
+			h.SwarmDir.DataPathAddr = strings.Replace(h.Engine.NodeAddr, "10.0.", "10.9.", 1)
+			h.Addresses = []state.InterfaceAddress{{Interface: name, Prefix: h.SwarmDir.DataPathAddr + "/24"}}
+			in.Hosts[id] = h
+		}
+		if got := adopt.Config(in).Config.Cluster.DataPathAddr; got != want {
+			t.Errorf("with %s on the worker: %q", ofWorker, got)
+		}
+	}
+}
