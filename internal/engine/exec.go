@@ -104,13 +104,14 @@ type Started struct {
 	User
 	Image        string // its ID
 	Command, Env []string
+	PID          int // on the host
 }
 
 // Started inspects a container.
 func (c *Client) Started(ctx context.Context, id string) (Started, error) {
 	found, err := call(ctx, c, "inspect a container", func(ctx context.Context) (container.InspectResponse, error) { return c.api.ContainerInspect(ctx, id) })
-	if err != nil || found.Config == nil {
+	if err != nil || found.Config == nil || found.State == nil {
 		return Started{}, err
 	}
-	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Command: append([]string{found.Path}, found.Args...), Env: found.Config.Env}, nil
+	return Started{User: User{Name: found.Name[1:], Service: found.Config.Labels[labelServiceName]}, Image: found.Image, Command: append([]string{found.Path}, found.Args...), Env: found.Config.Env, PID: found.State.Pid}, nil
 }

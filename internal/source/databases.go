@@ -15,6 +15,7 @@ import (
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/host/ssh"
 	"github.com/requeen/requeen/internal/lists"
@@ -38,10 +39,11 @@ type foundDatabase struct {
 	server     state.LocalDatabase // empty for SQLite
 	started    engine.Started
 	survey     database.Survey
-	paths      []string // of its files, relative to the source
-	sqlite     []string // the main files among them
-	containers []string // that write to them
-	targets    []string // of a saver: where its container mounts the source
+	paths      []string        // of its files, relative to the source
+	sqlite     []string        // the main files among them
+	containers []string        // that write to them
+	targets    []string        // of a saver: where its container mounts the source
+	mounted    changes.Mounted // of a SQLite file that is mounted alone, by one container that runs
 }
 
 // copyError is the failure of a method. The next one may work.

@@ -50,7 +50,8 @@ type spoolRequest struct {
 type settleRequest struct {
 	Folders             []string
 	SetsAside, IsPaused bool
-	Limit               time.Duration // for the copies
+	Limit               time.Duration              // for the copies
+	Mounted             map[string]changes.Mounted // by folder
 }
 
 // answer has the fields that its request asks for. The first has the ID 0, and describes the helper.

@@ -282,7 +282,9 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 	}
 	return parallel.Map(q.Folders, parallel.All, func(folder string) (a treeAnswer) {
 		var err error
-		switch a.IsStill, err = h.tree(folder).Settle(ctx, step); {
+		t := h.tree(folder)
+		t.Mounted = q.Mounted[folder]
+		switch a.IsStill, err = t.Settle(ctx, step); {
 		case errors.Is(err, context.DeadlineExceeded):
 			a.IsTooSlow = true
 		case errors.Is(err, changes.ErrCopy):
@@ -290,7 +292,6 @@ func (h *hostHelper) settle(ctx context.Context, q settleRequest) []treeAnswer {
 		case err != nil:
 			a.Error = err.Error()
 		}
-		t := h.tree(folder)
 		if a.HasChanged = t.HasChanged(); len(t.counter.census.Owned) > 0 {
 			a.Changed = t.ChangedPaths()
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -114,6 +115,10 @@ var errUnpausedWriter = errors.New("it has changed while its containers on this 
 func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 	if q.Folders = folders(m.items); len(q.Folders) == 0 {
 		return true
+	}
+	q.Mounted = map[string]changes.Mounted{}
+	for _, it := range m.items {
+		q.Mounted[it.folder.Name] = it.mounted
 	}
 	a, err := m.helper.call(ctx, request{Settle: &q})
 	list := m.items

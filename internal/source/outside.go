@@ -3,12 +3,15 @@ package source
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/engine"
+	"github.com/requeen/requeen/internal/helper/changes"
 	"github.com/requeen/requeen/internal/host"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -38,8 +41,16 @@ func (r *Reader) keptOutside(ctx context.Context, req ports.DataRequest, place d
 		}
 		logs, err := c.FileLogs(ctx, isSQLite, "-wal")
 		logs = lists.Filter(logs, func(l engine.FileLog) bool { return l.IsUp || slices.Contains(d.Containers, l.Name) })
+		var mounted changes.Mounted
+		if len(logs) == 1 && logs[0].IsUp {
+			started, err := c.Started(ctx, logs[0].Container)
+			if err != nil {
+				return err
+			}
+			mounted = changes.Mounted{Root: fmt.Sprintf("/proc/%d/root", started.PID), Path: strings.TrimSuffix(logs[0].Path[1:], "-wal")}
+		}
 		for _, name := range lists.Set(lists.Map(logs, func(l engine.FileLog) string { return cmp.Or(l.Service, l.Name) })) {
-			list = append(list, foundDatabase{Database: state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}})
+			list = append(list, foundDatabase{Database: state.Database{Kind: state.SQLite, Name: name, Method: state.ByFileAlone}, mounted: mounted})
 		}
 		return err
 	})

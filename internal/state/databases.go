@@ -158,7 +158,7 @@ func (d Database) Flaw(source string) (has, remedy string) {
 	}
 	if d.Method == ByFileAlone {
 		return d.Words() + " without its latest writes: its file is mounted alone, so its -wal file is in the container",
-			"Stop the container, copy the -wal file beside the database with docker cp, and mount their directory instead"
+			"Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead"
 	}
 	return "no consistent copy of " + d.Words() + ", only its files as they were read", "To stop it meanwhile, give " + source + " a block with quiesce"
 }

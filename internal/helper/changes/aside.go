@@ -197,6 +197,9 @@ func (t *Tree) copyFile(ctx context.Context, e *entry, s Step) (name string, err
 		return "", fmt.Errorf("no file can be made in %s: %v", s.Into, err) //nolint:errorlint // the source's file has not vanished
 	}
 	defer func() {
+		if err == nil {
+			err = t.applyLog(ctx, e, to)
+		}
 		if err = errors.Join(err, to.Close()); err != nil {
 			_ = os.Remove(to.Name())
 		}

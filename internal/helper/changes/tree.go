@@ -50,6 +50,8 @@ type Size struct {
 type Tree struct {
 	Source
 	Size // at the last walk
+	// Mounted may be set for a single file, before it is settled.
+	Mounted Mounted
 
 	root  *os.Root // the directory, or the one in which the single file lies
 	file  string   // the name of the single file
@@ -83,7 +85,11 @@ type mark uint64
 var seed = maphash.MakeSeed()
 
 func (t *Tree) mark(name string, st *unix.Stat_t) mark {
-	return mark(maphash.Comparable(seed, struct {
+	var log mark
+	if name == t.file {
+		log = t.logMark()
+	}
+	return log ^ mark(maphash.Comparable(seed, struct {
 		name              string
 		inode             uint64
 		size              int64

@@ -72,8 +72,6 @@ func TestDatabasesComeBackServing(t *testing.T) {
 		t.Errorf("the active slots are %q", active)
 	}
 
-	h.setsALogAside()
-
 	// The standby has a row that the restored primary lacks. Only the printed command may replace it.
 	h.prints(h.applies(1, "-restore="+id, "-only=volume.pair_primary"), "PostgreSQL of pair_standby does not follow its primary",
 		"requeen apply -restore="+id+" -only=volume.pair_standby")
@@ -94,19 +92,38 @@ func (h realHost) addsANote(rows string) {
 	h.succeeds(h.manager, `[ "$(`+inPair("standby", "select count(*) from notes")+`)" = `+rows+` ]`)
 }
 
-// setsALogAside expects a SQLite with a log in its container to be at risk, and a restore not to replay that log.
-func (h realHost) setsALogAside() {
-	h.t.Helper()
-	tell := func(statements, rows string) {
-		h.t.Helper()
+// TestSQLiteMountedAlone expects a backup to have the rows in a container's log, and a restore not to replay a later log.
+func TestSQLiteMountedAlone(t *testing.T) {
+	h := realHost{&shop{swarm: newSwarm(t, lab.Options{Name: "alone", Suite: "sid", Managers: 1}), manager: "m1"}}
+	must(t, h.lab.ImportStores(h.ctx, h.manager, func(line string) { t.Log(line) }))
+	run := func(statements, rows string) {
+		t.Helper()
 		h.succeeds(h.manager, `docker exec notes sh -c 'test -p /in && echo "`+statements+`" >/in'`)
 		h.succeeds(h.manager, `[ "$(docker exec notes /usr/bin/sqlite3 /app/app.db 'select count(*) from notes')" = `+rows+` ]`)
 	}
 	h.on(h.manager, aloneScript)
-	tell("pragma journal_mode=wal; create table notes(n); insert into notes values (1), (2), (3); pragma wal_checkpoint(truncate);", "3")
-	_, command, _ := strings.Cut(h.does("backup", "run", "state", "-only=application.notes").both(), "To go back to this state: requeen apply ")
-	tell("delete from notes where n > 1;", "1")
+	run("pragma journal_mode=wal; create table notes(n); insert into notes select randomblob(999) from generate_series(1, 500);", "500")
+	id := h.firstBackup()
+	run("delete from notes where rowid > 10;", "10")
+	t.Log(h.applies(0, "-restore="+id, "-only=application.notes").both())
+	run("select count(*) from notes;", "500")
+
+	// A writer that never rests is paused, and its copy comes back where container and file are gone.
+	h.on(h.manager, `docker exec -d notes sh -c 'while :; do echo "update notes set n = randomblob(999) where rowid % 7 = 0;"; done >/in'`)
+	h.does("backup", "run", "state")
+	h.on(h.manager, "docker rm -f notes && rm /srv/notes/app.db")
+	h.applies(0, "-restore=latest", "-only=application.notes")
+	run("select count(*) from notes;", "500")
+	if said := h.on(h.manager, "docker exec notes /usr/bin/sqlite3 /app/app.db 'pragma integrity_check'"); said != "ok" {
+		t.Error(said)
+	}
+	h.does("backup", "drill", id, "-only=application.notes")
+
+	// The log of a stopped container is not copied. The printed remedy keeps its rows.
+	run("delete from notes where rowid > 400;", "400")
+	h.on(h.manager, "docker stop notes")
 	h.refuses([]string{"mounted alone"}, "backup", "run", "state", "-only=application.notes")
-	h.t.Log(h.applies(0, strings.Fields(command)[:2]...).both())
-	tell("select 1;", "3")
+	h.on(h.manager, "docker cp -a notes:/app/app.db-wal /srv/notes/ && docker rm notes")
+	h.on(h.manager, strings.Replace(aloneScript, "/srv/notes/app.db:/app/app.db", "/srv/notes:/app", 1))
+	run("select count(*) from notes;", "400")
 }
