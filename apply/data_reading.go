@@ -106,6 +106,8 @@ func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
 }
 
 func (r *reading) node(ctx context.Context, list []plan.DataSource) {
+	mounts := r.mountsOf(ctx, list)
+	defer mounts()
 	for _, group := range batches(list) {
 		if ctx.Err() != nil {
 			return
@@ -113,6 +115,7 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource) {
 		results := r.read(ctx, group)
 		r.notePauses(results)
 		for i, result := range results {
+			result.Stored.Data.Places = mountedPlaces(result.Stored.Data, list, mounts())
 			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
 				return
 			}

@@ -30,18 +30,16 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
 	})
 	found := parallel.Map(nodes, parallel.All, func(node string) []string {
-		isRestored := func(m state.LiveMount) bool {
-			return slices.ContainsFunc(restored, func(s plan.Step) bool {
-				r := s.DataRestore
-				isVolume, isInDirectory := r.Volume != "" && r.Volume == m.Volume, r.Path != "" && state.Within(m.Path, r.Path)
-				return s.Node == node && (isVolume || isInDirectory)
+		stepsOf := func(m state.LiveMount) []plan.Step {
+			return lists.Filter(restored, func(s plan.Step) bool {
+				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
 			})
 		}
-		mounts, err := inspector.LiveMounts(ctx, node, t.host(node).MachineID, isRestored)
+		mounts, err := inspector.LiveMounts(ctx, node, t.host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
 		if err != nil {
 			return []string{fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, oneText(err))}
 		}
-		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node) })
+		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node, t.placesAtBackup(m, stepsOf(m))) })
 	})
 	return lists.Filter(lists.AppendNew(nil, slices.Concat(found...)...), func(text string) bool { return text != "" })
 }
@@ -53,18 +51,49 @@ func (t *task) hasRestored(s plan.Step) bool {
 	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
 }
 
+// placeAtBackup is a mounted path as containers saw it at a backup.
+type placeAtBackup struct {
+	state.MountedPlace
+	backup, source string
+}
+
+// placesAtBackup returns the backups' notes of a mount that some steps have restored. Older backups have none.
+func (t *task) placesAtBackup(m state.LiveMount, steps []plan.Step) (places []placeAtBackup) {
+	for _, s := range steps {
+		r := s.DataRestore
+		for _, p := range t.heldSource(r.Backup, sourceOf(s)).Places {
+			if p.Path == m.PlaceIn(r.Volume, r.Path) {
+				places = append(places, placeAtBackup{p, r.Backup, sourceOf(s)})
+			}
+		}
+	}
+	return places
+}
+
 // mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
-func mountFault(m state.LiveMount, node string) string {
+func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
 	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
 	if m.Service != "" {
 		subject, restart = "Service "+m.Service, "On a manager:\n$ docker service update --force "+m.Service
 	}
+	if m.Seen == nil {
+		return ""
+	}
+	hasItsOwner := slices.ContainsFunc(before, func(p placeAtBackup) bool { return p.Owner == m.Seen.Owner })
 	switch {
 	case m.IsOutdated:
 		return fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
-	case m.HasForeignOwner && m.IsPlainVolume: // the host's root often owns another directory
+	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner: // the host's root often owns another directory
 		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
+	case len(before) == 0 || m.ChangedAt.After(m.StartedAt): // an application may empty a directory, or take it over
+		return ""
+	case before[0].HasFiles && !m.Seen.HasFiles:
+		return fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
+			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
+	case !hasItsOwner && before[0].Owner != state.ForeignOwner:
+		return fmt.Sprintf("%s on %s sees another owner of %s than user %d, who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
+			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
 	}
 	return ""
 }

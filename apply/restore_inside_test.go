@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
@@ -23,15 +24,27 @@ func (e mountingEngine) LiveMounts(_ context.Context, _, _ string, isWanted func
 }
 
 func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
+	sees := func(owner int64, hasFiles bool) *state.MountedPlace {
+		return &state.MountedPlace{Path: ".", Owner: owner, HasFiles: hasFiles}
+	}
+	later := time.Unix(1, 0)
 	for name, c := range map[string]struct {
-		mount state.LiveMount
-		says  string // "" of a success
+		mount  state.LiveMount
+		before *state.MountedPlace // nil of an older backup
+		says   string              // "" of a success
 	}{
-		"it has the restored volume":      {mount: state.LiveMount{IsPlainVolume: true}},
-		"it has the copy that is aside":   {state.LiveMount{IsOutdated: true}, "docker restart busy"},
-		"the owner is none of its users":  {state.LiveMount{IsPlainVolume: true, HasForeignOwner: true}, "userns-remap"},
-		"the host's root owns its folder": {mount: state.LiveMount{HasForeignOwner: true}},
-		"it has another, outdated volume": {mount: state.LiveMount{Volume: "other", IsOutdated: true}},
+		"it has the restored volume":      {state.LiveMount{IsPlainVolume: true, Seen: sees(33, true)}, sees(33, true), ""},
+		"it has the copy that is aside":   {state.LiveMount{IsOutdated: true, Seen: sees(0, true)}, nil, "docker restart busy"},
+		"the owner is none of its users":  {state.LiveMount{IsPlainVolume: true, Seen: sees(state.ForeignOwner, true)}, nil, "userns-remap"},
+		"the owner never was one of them": {state.LiveMount{IsPlainVolume: true, Seen: sees(state.ForeignOwner, true)}, sees(state.ForeignOwner, true), ""},
+		"the host's root owns its folder": {state.LiveMount{Seen: sees(state.ForeignOwner, true)}, nil, ""},
+		"it has another, outdated volume": {state.LiveMount{Volume: "other", IsOutdated: true, Seen: sees(0, true)}, nil, ""},
+		"its files are not there":         {state.LiveMount{Seen: sees(33, false)}, sees(33, true), "has no files"},
+		"it never had files":              {state.LiveMount{Seen: sees(33, false)}, sees(33, false), ""},
+		"it has removed its files":        {state.LiveMount{Seen: sees(33, false), ChangedAt: later}, sees(33, true), ""},
+		"it sees another owner":           {state.LiveMount{Seen: sees(7, true), HostOwner: 1007, UserOffset: 1000}, sees(33, true), "chown -hR --from=1007 1033"},
+		"it has changed the owner":        {state.LiveMount{Seen: sees(7, true), ChangedAt: later}, sees(33, true), ""},
+		"it mounts another subpath":       {state.LiveMount{Subpath: "other", Seen: sees(7, false)}, sees(33, true), ""},
 	} {
 		w, p := withContainers()
 		restored := lists.Find(p.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume })
@@ -41,9 +54,33 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 		engine := mountingEngine{w.Process(), c.mount}
 		all := engine.Ports()
 		all.Applications = engine
+		if c.before != nil {
+			all.Observer = notingObserver{all.Observer, *c.before}
+		}
 		_, err := apply.Start(t.Context(), all, request(p, t.TempDir()))
 		if (err == nil) != (c.says == "") || err != nil && !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: the run ends with %v", name, err)
 		}
 	}
+}
+
+// notingObserver gives each source of each backup the note of one mount.
+type notingObserver struct {
+	apply.Observer
+	place state.MountedPlace
+}
+
+func (o notingObserver) Observe(ctx context.Context) (*state.State, error) {
+	seen, err := o.Observer.Observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range seen.Repositories {
+		for _, b := range r.Backups {
+			for i := range b.Data {
+				b.Data[i].Places = []state.MountedPlace{o.place}
+			}
+		}
+	}
+	return seen, nil
 }

@@ -115,6 +115,8 @@ func waitRestored(_ context.Context, t *task) (string, error) {
 		t.routine.Mark(strings.TrimPrefix(aside, "; "))
 	}
 	switch {
+	case r.Kept && t.cameWithAnother(t.step, t.heldSource(d.Backup, sourceOf(t.step))):
+		return t.routine.Mark("it came with the directory that it lies in"), nil
 	case r.Kept:
 		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
 	case r.Before:

@@ -122,7 +122,7 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		if old.State.Status == container.StateCreated {
 			err = c.api.ContainerRemove(ctx, old.ID, container.RemoveOptions{})
 		} else {
-			err = c.setAside(ctx, old, r.Name+asideInfix+r.RestoreID)
+			err = c.setAside(ctx, old, r.Name+state.AsideInfix+r.RestoreID)
 		}
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
@@ -36,8 +37,10 @@ func (c *Client) LiveMounts(ctx context.Context, isWanted func(state.LiveMount) 
 		}
 		for _, m := range wanted {
 			if asked := lists.Find(one.HostConfig.Mounts, func(asked mount.Mount) bool { return path.Clean(asked.Target) == m.Target }); asked.VolumeOptions != nil {
-				m.Path = path.Join(m.Path, asked.VolumeOptions.Subpath)
+				m.Subpath = asked.VolumeOptions.Subpath
+				m.Path = path.Join(m.Path, m.Subpath)
 			}
+			m.StartedAt, _ = time.Parse(time.RFC3339Nano, one.State.StartedAt) // without it, every change counts as the container's
 			m.Container, m.Process = strings.TrimPrefix(one.Name, "/"), one.State.Pid
 			mounts = append(mounts, m)
 		}

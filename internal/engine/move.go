@@ -108,6 +108,6 @@ func (c *Client) RemoveRestored(ctx context.Context, list []state.MovedContainer
 // SetContainersAside keeps containers as a restore keeps those that it replaces.
 func (c *Client) SetContainersAside(ctx context.Context, list []state.MovedContainer, id string) error {
 	return c.eachContainer(ctx, "rename containers", list, func(m *state.MovedContainer, one container.InspectResponse) error {
-		return c.setAside(ctx, one, m.Name+asideInfix+id)
+		return c.setAside(ctx, one, m.Name+state.AsideInfix+id)
 	})
 }

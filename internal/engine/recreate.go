@@ -43,14 +43,6 @@ func (r Recreation) login(ctx context.Context) string {
 	return r.Login(ctx, r.Image)
 }
 
-// A container has these endings to its name until it is complete, and once it is set aside.
-const (
-	unfinishedEnding = "-requeen-new"
-	asideInfix       = "-before-"
-)
-
-var ownName = regexp.MustCompile(unfinishedEnding + `$|` + asideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
-
 // Recreate makes a container unless the engine has it, and does not start it. Another one of its name is stopped, and
 // stays under the name that is returned. A call that was interrupted can be repeated.
 func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err error) {
@@ -65,7 +57,7 @@ func (c *Client) Recreate(ctx context.Context, r Recreation) (aside string, err 
 		}
 		id, err := c.createUnfinished(ctx, r, asked)
 		if err == nil && isTaken {
-			aside = r.Name + asideInfix + r.RestoreID
+			aside = r.Name + state.AsideInfix + r.RestoreID
 			err = c.setAside(ctx, other, aside)
 		}
 		if err != nil {
@@ -118,7 +110,7 @@ func (c *Client) setAside(ctx context.Context, other container.InspectResponse, 
 
 // createUnfinished makes the container with all that it refers to, under a name of its own.
 func (c *Client) createUnfinished(ctx context.Context, r Recreation, asked creation) (id string, err error) {
-	name := r.Name + unfinishedEnding
+	name := r.Name + state.UnfinishedEnding
 	if err := c.api.ContainerRemove(ctx, name, container.RemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}

@@ -101,7 +101,7 @@ func (c *Client) isTemporary(ctx context.Context, s container.Summary) (bool, er
 		return false, nil
 	case s.Labels[composeOneOff] == "True" || s.State == container.StateRemoving:
 		return true, nil
-	case ownName.MatchString(nameOf(s)): // unless somebody has put it to use
+	case state.IsLeftByRestore(nameOf(s)): // unless somebody has put it to use
 		return s.State != container.StateRunning, nil
 	case s.Labels[composeService] != "" || s.State == container.StateExited:
 		return false, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/internal/host/scripts"
 	"github.com/requeen/requeen/internal/host/ssh"
@@ -25,11 +26,18 @@ func (h *Host) Inside(ctx context.Context, machineID string, mounts []state.Live
 	for line := range strings.Lines(out) {
 		var number int
 		var inside, outside string
-		var owner, firstInside, first, count uint64
-		if _, err := fmt.Sscan(line, &number, &inside, &owner, &outside, &owner, &firstInside, &first, &count); err != nil || number < 0 || number >= len(mounts) {
+		var owner, firstInside, first, count int64
+		var changed float64
+		var hasFiles bool
+		if _, err := fmt.Sscan(line, &number, &inside, &owner, &changed, &outside, &owner, &changed, &firstInside, &first, &count, &hasFiles); err != nil || number < 0 || number >= len(mounts) {
 			return nil, fmt.Errorf("%s: unexpected answer about a mount: %q", h.Target().Name, line)
 		}
-		mounts[number].IsOutdated, mounts[number].HasForeignOwner = inside != outside, owner < first || owner-first >= count
+		m := &mounts[number]
+		m.IsOutdated, m.HostOwner, m.UserOffset = inside != outside, owner, first-firstInside
+		m.Seen, m.ChangedAt = &state.MountedPlace{Owner: owner - m.UserOffset, HasFiles: hasFiles}, time.UnixMilli(int64(changed*1000))
+		if owner < first || owner-first >= count {
+			m.Seen.Owner = state.ForeignOwner
+		}
 	}
 	return mounts, nil
 }

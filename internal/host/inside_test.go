@@ -23,4 +23,7 @@ func TestInsideComparesAMountWithItsPlaceOnTheHost(t *testing.T) {
 	if err != nil || !slices.Equal(outdated, []bool{false, true, false, false}) {
 		t.Errorf("of its place, another place, no mount point and no process, outdated are %v: %v", outdated, err)
 	}
+	if root := seen[0]; root.Seen == nil || !root.Seen.HasFiles || root.ChangedAt.IsZero() || seen[3].Seen != nil {
+		t.Errorf("the root is observed as %+v, and the mount of no process as %+v", root, seen[3])
+	}
 }

@@ -120,6 +120,8 @@ type BackupData struct {
 	Layout *Layout `json:"layout,omitempty"`
 	// Owned are the paths of applications inside a found directory that several use.
 	Owned []OwnedPath `json:"owned,omitempty"`
+	// Places are those of its paths that running containers mounted.
+	Places []MountedPlace `json:"places,omitempty"`
 	// Inside is set of an inner source. No file has it.
 	Inside *Inside `json:"-"`
 	// Image is set for the kind DataImage.

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/requeen/requeen/internal/lists"
@@ -77,3 +78,14 @@ type ContainerState struct {
 	Restarts  bool   // it has ended, and the engine starts it again
 	Problem   string // why it does not run, as a clause
 }
+
+// A container has these endings to its name until a restore has completed it, and once a restore has set it aside.
+const (
+	UnfinishedEnding = "-requeen-new"
+	AsideInfix       = "-before-"
+)
+
+var restoresName = regexp.MustCompile(UnfinishedEnding + `$|` + AsideInfix + `\d{8}T\d{6}Z-[0-9a-f]{6}$`)
+
+// IsLeftByRestore reports whether a container's name is that of an unfinished one, or of one that is set aside.
+func IsLeftByRestore(name string) bool { return restoresName.MatchString(name) }

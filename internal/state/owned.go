@@ -98,6 +98,12 @@ func (d BackupData) Narrowed(name string, in Inside) BackupData {
 			inner.Contents = append(inner.Contents, *c)
 		}
 	}
+	inner.Places = nil
+	for _, p := range d.Places {
+		if p.Path = Below(p.Path, in.Path); p.Path != "" {
+			inner.Places = append(inner.Places, p)
+		}
+	}
 	for _, i := range d.Instances {
 		if i.Directory = Below(i.Directory, in.Path); i.Directory != "" {
 			inner.Instances = append(inner.Instances, i)

@@ -1,8 +1,9 @@
 # Reports what containers have behind their mounts, through their processes. Arguments: MACHINE. Standard input: three
 # lines for each mount: the process, the path in its container, and the path of the host.
-# Each answer is one line: NUMBER ID-INSIDE OWNER ID-ON-THE-HOST OWNER, and the first range of the process's user IDs.
+# Each answer is one line: NUMBER, then ID OWNER CTIME inside and on the host, the first range of the process's user IDs,
+# and whether there are files.
 # A mount gets none if its process has ended, has another root, or reaches it through a link.
-need stat timeout
+need stat timeout find
 guard_machine "$1"
 is_mount_point() { # PID PATH
 	while read -r _ _ _ _ point _; do
@@ -11,13 +12,19 @@ is_mount_point() { # PID PATH
 	done 2>/dev/null <"/proc/$1/mountinfo"
 	return 1
 }
+has_files() { # PATH; sockets and pipes are in no backup
+	first=$1
+	[ -f "$1" ] || first=$(timeout -s KILL 5 find "$1/" -mindepth 1 -maxdepth 1 \( -type f -o -type d -o -type l \) -print -quit 2>/dev/null) || return
+	if [ -n "$first" ]; then echo true; else echo false; fi
+}
 number=0
 while read -r pid && IFS= read -r target && IFS= read -r source; do
 	if is_mount_point "$pid" "$target" && read -r ids 2>/dev/null <"/proc/$pid/uid_map"; then
 		# In a host that is a container itself, the ranges of its own namespace are those of the machine around it.
 		# shellcheck disable=SC3013 # every shell of a host has -ef
 		[ ! "/proc/$pid/ns/user" -ef /proc/self/ns/user ] || ids='0 0 4294967295'
-		both=$(timeout -s KILL 5 stat -L --printf '%d:%i %u ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) && echo "$number $both$ids"
+		both=$(LC_ALL=C timeout -s KILL 5 stat -L --printf '%d:%i %u %.3Z ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) &&
+			files=$(has_files "/proc/$pid/root$target") && echo "$number $both$ids $files"
 	fi
 	number=$((number + 1))
 done

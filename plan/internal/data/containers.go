@@ -329,7 +329,7 @@ func (p *Planner) ContainersHazard(r Restore) {
 	for _, d := range r.List {
 		for _, name := range d.Held.Containers {
 			isHeld := slices.ContainsFunc(r.From.Backup.Containers, func(c state.BackupContainer) bool { return c.Name == name })
-			if !isHeld {
+			if !isHeld && !state.IsLeftByRestore(name) {
 				names = append(names, name)
 			}
 		}
