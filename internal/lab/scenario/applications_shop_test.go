@@ -97,7 +97,8 @@ func (s *shop) applies(status int, flags ...string) result {
 	r := s.run("apply", "-digest", p.Digest, file)
 	if r.status != status {
 		tasks, _ := s.lab.Run(s.ctx, s.manager, "timeout 10 docker service ps --no-trunc $(timeout 10 docker service ls -q)")
-		s.t.Fatalf("apply: exit %d, want %d. The tasks:\n%s", r.status, status, tasks)
+		s.t.Logf("The tasks:\n%s", tasks)
+		s.t.Fatalf("apply: exit %d, want %d:\n%s", r.status, status, r.both()) // a log's summary shows a message's end
 	}
 	for _, secret := range []string{lab.RegistryPassword, strings.TrimSpace(lab.Payload(s.lab.Name(), "shop_password"))} {
 		if strings.Contains(planned.both()+string(document)+r.both(), secret) {

@@ -39,6 +39,7 @@
 //	incremental data, single files                TestDataIncremental
 //	databases, counted rows                       TestDatabases
 //	containers, panels, rollback, undo, drill     TestRoundTrip
+//	two nodes, slots, subpaths, other engines     TestRoundTripOfTwoNodes
 //	move                                          TestRoundTrip, TestMoveOfAServer
 //	schedule                                      TestSchedule
 //	bucket and break-in                           TestBreakIn

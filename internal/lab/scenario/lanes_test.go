@@ -19,7 +19,7 @@ import (
 var lanes = []string{
 	"TestRoundTrip",
 	"TestThreeManagers|TestShapeOn28",
-	"TestApplications|TestDatabases|TestDataIncremental",
+	"TestApplications|TestDatabases|TestDataIncremental|TestRoundTripOfTwoNodes",
 }
 
 // programVariable hands the built program to the lanes.

@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -191,6 +192,9 @@ func (f facts) addContainer(c inspectedContainer, networks map[string]string) st
 	config := facts{}
 	config.addJSON("", c.Config)
 	key, isTask := config[".Labels.part"], config[".Labels.com.docker.swarm.task.id"] != ""
+	if name := strings.Split(config[".Labels.com.docker.swarm.task.name"], "."); len(name) == 3 && name[1] != "1" {
+		key += "." + name[1] // a further replica
+	}
 	switch isStopped := c.State.Pid == 0; {
 	case isStopped && isTask:
 		return ""
@@ -207,7 +211,7 @@ func (f facts) addContainer(c inspectedContainer, networks map[string]string) st
 	f.addJSON(key+" container.Config", c.Config)
 	f.addJSON(key+" container.HostConfig", c.HostConfig)
 	for _, m := range c.Mounts {
-		f[key+" mount "+m.Destination] = fmt.Sprint(m.Type, " ", m.Source, " ", m.RW)
+		f[key+" mount "+m.Destination] = fmt.Sprint(m.Type, " ", cmp.Or(m.Name, m.Source), " ", m.RW)
 	}
 	for name, endpoint := range c.NetworkSettings.Networks {
 		aliases := slices.DeleteFunc(endpoint.Aliases, func(alias string) bool { return alias == c.ID[:12] })

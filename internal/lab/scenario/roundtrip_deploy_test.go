@@ -105,8 +105,12 @@ func (a *drawnApplication) composeFile(t *testing.T, release int) string {
 }
 
 func (a *drawnApplication) serviceCommand(p part) string {
-	command := fmt.Sprintf(`docker service create -qd --no-resolve-image --endpoint-mode dnsrr --constraint "node.id == $(docker node ls -q)" --dns 127.0.0.1 `+
-		"--name %s --network %s --container-label %s --stop-signal %s --hostname '%s'", p.name, a.network, p.Labels[0], p.StopSignal, p.Hostname)
+	constraint := "node.id == $(docker node ls -q)"
+	if a.isOnWorker {
+		constraint = "node.role == worker"
+	}
+	command := fmt.Sprintf(`docker service create -qd --no-resolve-image --endpoint-mode dnsrr --constraint "%s" --dns 127.0.0.1 `+
+		"--name %s --network %s --container-label %s --stop-signal %s --hostname '%s'", constraint, p.name, a.network, p.Labels[0], p.StopSignal, p.Hostname)
 	for _, variable := range p.Environment {
 		command += " -e " + variable
 	}
@@ -127,6 +131,11 @@ func (a *drawnApplication) serviceCommand(p part) string {
 // deployment returns the script for a release. Release 1 creates the application.
 func (a *drawnApplication) deployment(t *testing.T, release int) string {
 	script := fmt.Sprintf("set -e; name=%s release=%d\n", a.name, release)
+	if a.script != "" && release == 1 {
+		return script + placeScripts + a.script
+	} else if a.script != "" {
+		return script
+	}
 	for _, p := range a.parts {
 		for _, mount := range p.Volumes {
 			if source, _, _ := strings.Cut(mount, ":"); path.Ext(source) == ".conf" {
@@ -188,7 +197,7 @@ docker image ls -q localhost/$name | xargs -r docker image rm -f
 }
 
 // workScript is a day's work in every container: it adds, changes and deletes files, and adds a row. Wants: day.
-const workScript = "set -e; name=day$day\n" + addRedirect + `for id in $(docker ps -qf label=part); do
+const workScript = "set -e; name=day$day\n[ ! -e " + middlewares + " ] || " + addRedirect + `for id in $(docker ps -qf label=part); do
 	docker exec -e day=$day $id sh -ec '
 		for dir in /files/*; do
 			[ -d $dir ] || continue

@@ -48,6 +48,9 @@ type drawnApplication struct {
 	name   string
 	shapes []string
 	parts  []*part
+	// script makes its one part, in place of a layout's commands.
+	script     string
+	isOnWorker bool
 }
 
 // part is a service of a Compose file.
@@ -256,14 +259,18 @@ func drawApplications(seed int) (subjects, bystanders []*drawnApplication) {
 		}
 	}
 	for _, a := range slices.Concat(subjects, bystanders) {
-		a.web()
-		for _, shape := range applicationShapes {
-			if slices.Contains(a.shapes, shape.name) {
-				shape.add(a)
-			}
-		}
+		a.addShapes()
 	}
 	return subjects, bystanders
+}
+
+func (a *drawnApplication) addShapes() {
+	a.web()
+	for _, shape := range applicationShapes {
+		if slices.Contains(a.shapes, shape.name) {
+			shape.add(a)
+		}
+	}
 }
 
 func (a *drawnApplication) canBeDrilled() bool {

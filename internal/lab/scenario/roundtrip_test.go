@@ -3,8 +3,10 @@
 package scenario
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +21,7 @@ import (
 	"github.com/requeen/requeen/internal/testing/seed"
 )
 
-// roundTrip is one server with drawn applications, and the configuration that init writes.
+// roundTrip is one server, or a manager and a worker, with drawn applications, and the configuration that init writes.
 type roundTrip struct {
 	*shop
 	subjects, all []*drawnApplication
@@ -39,21 +41,33 @@ func TestRoundTrip(t *testing.T) {
 	must(t, s.lab.ImportDatabaseImages(s.ctx, s.manager))
 	s.on(s.manager, panelsScript)
 	s.deploys(s.all)
-	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
-	s.adopts("written/cluster.rq.hcl")
+	s.initialisesIncrementally()
 
-	for i, episode := range []struct {
-		name string
-		run  func(backedUp facts)
-	}{{"rollback", s.rollsBack}, {"drill", s.drills}, {"other volume", s.fillsOthers}, {"deletion", s.bringsBack}, {"recovery", s.recovers}, {"move", s.moves}} {
-		t.Run(episode.name, func(t *testing.T) {
+	for i, e := range []episode{{"rollback", s.rollsBack}, {"drill", s.drills}, {"other volume", s.fillsOthers}, {"deletion", s.bringsBack}, {"recovery", s.recovers}, {"move", s.moves}} {
+		t.Run(e.name, func(t *testing.T) {
 			s.t = t
 			s.setsExclusions(i == 0 || (seed.Value()+i)%2 == 0)
-			backedUp := s.works()
-			s.applies(0, "-backup")
-			episode.run(backedUp)
+			s.plays(t, e)
 		})
 	}
+}
+
+func (s *roundTrip) initialisesIncrementally() {
+	s.does("init", "-name", s.lab.Name(), "-out", "written", "-from", "ssh://root@"+s.address(s.manager), "-repository", "file://"+s.repository(), "-identity", s.identity())
+	s.adopts("written/cluster.rq.hcl")
+}
+
+// episode follows a day's work and its backup.
+type episode struct {
+	name string
+	run  func(backedUp facts)
+}
+
+func (s *roundTrip) plays(t *testing.T, e episode) {
+	s.t = t
+	backedUp := s.works()
+	s.applies(0, "-backup")
+	e.run(backedUp)
 }
 
 func (s *roundTrip) setsExclusions(excludes bool) {
@@ -74,15 +88,29 @@ func (s *roundTrip) onServer(script string) (string, error) {
 	return s.lab.Run(s.ctx, s.manager, script)
 }
 
+// observes returns the facts of all hosts.
+func (s *roundTrip) observes() (facts, error) {
+	seen, err := observeFacts(s.onServer, s.all)
+	if err != nil || s.worker == "" {
+		return seen, err
+	}
+	ofWorker, err := observeFacts(func(script string) (string, error) { return s.lab.Run(s.ctx, s.worker, script) }, s.all)
+	maps.Copy(seen, ofWorker.with(`/migration\d+\.sql`, nil)) // no backed-up directory holds the project's folder
+	return seen, err
+}
+
 // deploys makes the next release of some applications.
 func (s *roundTrip) deploys(applications []*drawnApplication) {
 	s.release++
-	scripts := map[string]string{}
+	scripts, hosts := map[string]string{}, map[string]string{}
 	for _, a := range applications {
-		scripts[a.name] = a.deployment(s.t, s.release)
+		scripts[a.name], hosts[a.name] = a.deployment(s.t, s.release), s.manager
+		if a.isOnWorker && a.form == asProject {
+			hosts[a.name] = s.worker
+		}
 	}
 	s.atOnce(namesOf(applications), func(name string) error {
-		_, err := s.onServer(insists + scripts[name])
+		_, err := s.lab.Run(s.ctx, hosts[name], insists+scripts[name])
 		return err
 	})
 	s.succeeds(s.manager, `! docker service ls | grep ' 0/' && ! docker service inspect $(docker service ls -q) | grep '"updating"'`)
@@ -90,12 +118,12 @@ func (s *roundTrip) deploys(applications []*drawnApplication) {
 }
 
 // awaits observes until judge finds no fault, and reports the faults that stay.
-func (s *roundTrip) awaits(limit time.Duration, run func(string) (string, error), judge func(facts) []string) (seen facts) {
+func (s *roundTrip) awaits(limit time.Duration, observe func() (facts, error), judge func(facts) []string) (seen facts) {
 	s.t.Helper()
 	var faults []string
 	if lab.WaitFor(s.ctx, limit, "the facts", func() (bool, error) {
 		var err error
-		if seen, err = observeFacts(run, s.all); err != nil { // a task's container was removed meanwhile
+		if seen, err = observe(); err != nil { // a task's container was removed meanwhile
 			faults = []string{err.Error()}
 		} else {
 			faults = judge(seen)
@@ -111,7 +139,7 @@ func (s *roundTrip) awaits(limit time.Duration, run func(string) (string, error)
 func (s *roundTrip) settled() facts {
 	s.t.Helper()
 	isSettled := false
-	seen := s.awaits(90*time.Second, s.onServer, func(seen facts) (faults []string) {
+	seen := s.awaits(90*time.Second, s.observes, func(seen facts) (faults []string) {
 		for key, value := range seen {
 			if strings.Contains(value, noAnswer) {
 				faults = append(faults, key+": no answer")
@@ -137,7 +165,7 @@ func (s *roundTrip) settled() facts {
 func (s *roundTrip) works() facts {
 	s.t.Helper()
 	s.day++
-	s.on(s.manager, fmt.Sprintf("day=%d\n%s", s.day, workScript))
+	s.on(cmp.Or(s.worker, s.manager), fmt.Sprintf("day=%d\n%s", s.day, workScript))
 	seen := s.settled()
 	for key := range seen.with("^aside/", nil) {
 		if name, dir, isData := strings.Cut(key, " mount /files/"); isData && seen[fmt.Sprintf("%s content /files/%s/day%d", name, dir, s.day)] == "" {
@@ -150,13 +178,13 @@ func (s *roundTrip) works() facts {
 // has compares the server with the wanted facts. A database may need a moment to open its port.
 func (s *roundTrip) has(want facts) facts {
 	s.t.Helper()
-	return s.awaits(20*time.Second, s.onServer, want.differences)
+	return s.awaits(20*time.Second, s.observes, want.differences)
 }
 
 // leftOthersRunning requires that only containers whose part matches a pattern were started since some facts.
 func (s *roundTrip) leftOthersRunning(pattern string, before facts) {
 	s.t.Helper()
-	s.awaits(10*time.Second, s.onServer, func(seen facts) (faults []string) {
+	s.awaits(10*time.Second, s.observes, func(seen facts) (faults []string) {
 		for key, value := range before.with(pattern+"|^aside/", nil) {
 			if strings.HasSuffix(key, " start") && seen[key] != value {
 				faults = append(faults, key+" has changed")
@@ -198,7 +226,7 @@ func (s *roundTrip) types(lines string) {
 		must(s.t, err)
 		switch words := strings.Split(strings.TrimSpace(string(out)), "\n"); {
 		case words[0] == "docker":
-			s.on(s.manager, match[1])
+			s.on(cmp.Or(s.worker, s.manager), match[1]) // the containers are there
 		case words[1] == "apply":
 			s.finishes(s.applies(0, words[2:]...))
 		default:
@@ -311,10 +339,11 @@ func (s *roundTrip) drillsOne(a *drawnApplication, backedUp facts) {
 	if a.form == asServices { // only the site and its databases are drilled
 		data = "^" + a.name + "/(" + a.name + ` (file|link|content|image)|\S+ rows)`
 	}
-	s.awaits(20*time.Second, func(script string) (string, error) {
+	inSandbox := func(script string) (string, error) {
 		return s.onServer(`nsenter -a -t "$(pgrep -nf '^[^ ]*dockerd --host=unix:///run/sandbox')" sh -c ` +
 			singleQuoted("export DOCKER_HOST=unix://$(echo /run/sandbox-*/engine.sock)\n"+script))
-	}, func(seen facts) []string {
+	}
+	s.awaits(20*time.Second, func() (facts, error) { return observeFacts(inSandbox, s.all) }, func(seen facts) []string {
 		return seen.with(data, backedUp).with("/ballast", nil).differences(seen) // the panel's own files are not fetched
 	})
 }
