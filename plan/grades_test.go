@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
+	"github.com/requeen/requeen/plan/document"
 )
 
 func markDamaged(b *state.Backup) { b.AddDamage(state.Damage{Sources: []string{b.Data[0].ID()}}) }
@@ -57,6 +58,24 @@ func TestARecoveryTakesTheNewestCopyThatCanStart(t *testing.T) {
 		if !slices.Equal(restoredFrom(p), []string{used.ID}) || !isExplained || (h.Code == diag.OlderCopyUsed) != c.isOlder {
 			t.Errorf("%s: the data are from %v; %+v", name, restoredFrom(p), p.Hazards)
 		}
+	}
+}
+
+func TestARecoveryFailsForATornStoreInASharedDirectory(t *testing.T) {
+	var torn, older state.Backup
+	p := protected(t, of("grades", "", func(st *state.State) {
+		torn, older = withFound(st, 5*time.Hour, "directory./srv/apps w1"), withFound(st, 25*time.Hour, "directory./srv/apps w1")
+		d := &torn.Data[0]
+		d.OtherApplications, d.Disturbed, d.Databases = []string{"wiki"}, true, []state.Database{{Kind: state.SQLite, Name: "wiki", Method: state.ByReading}}
+		lost(st)
+		for _, node := range []string{"m1", "m2", "m3"} {
+			wiped(st, node)
+		}
+		keep(st, torn, older)
+	}).with(ruled(3, allRungs, "")), "")
+	tasks := document.Tasks(p.Hazards, document.TaskMissing)
+	if !slices.Equal(restoredFrom(p), []string{torn.ID}) || len(tasks) != 1 || !strings.Contains(tasks[0].Task.Commands, older.ID) {
+		t.Errorf("the data are from %v; %+v", restoredFrom(p), p.Hazards)
 	}
 }
 

@@ -71,10 +71,14 @@ func (p *Planner) gradeHazards(step int, r Restore, held state.BackupData) {
 			h.Remedy = "If data are missing, restore the older copy, which lacks " + words.Span(gap) + " of later work"
 		}
 	}
-	if better != nil && held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0 {
+	kind := document.TaskOptional
+	if isShared := held.Inside == nil && held.Kind == state.DataDirectory && len(held.OtherApplications) > 0; isShared && better != nil {
 		h.Text += " Several applications share it. To restore the files of one, add its folder to the path in the command."
+		if r.Purpose == Recovery && grade == state.GradeTorn { // it was chosen for the sake of the other applications
+			kind = document.TaskMissing
+		}
 	}
-	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(document.TaskOptional, commands...))
+	p.plan.Hazards = append(p.plan.Hazards, h.AsTask(kind, commands...))
 }
 
 // storedID returns the ID under which manifests list a restored source.
