@@ -14,6 +14,7 @@ func (f *finder) unfound() {
 		if n.storage() == nil {
 			continue
 		}
+		f.clusterVolumes(n)
 		for k := range n.storage().Containers {
 			c := &n.storage().Containers[k]
 			isTask := f.services[c.Service] != nil && c.Running
@@ -23,6 +24,24 @@ func (f *finder) unfound() {
 			if isTask || c.IsStandalone() && c.Running {
 				f.unfoundMounts(n, c)
 			}
+		}
+	}
+}
+
+// clusterVolumes adds the volumes of CSI plugins. Only the swarm can mount them, and only for a task.
+func (f *finder) clusterVolumes(n *Node) {
+	for i := range f.Swarm.Applications {
+		a := &f.Swarm.Applications[i]
+		for _, name := range a.ClusterVolumes {
+			key := sourceKey{kind: state.DataVolume, node: n.Name, subject: name}
+			if len(f.tasksOn(a, n)) == 0 {
+				continue
+			}
+			if f.sources[key] == nil {
+				s := f.source(key)
+				s.Shared, s.Unreadable = true, "it is a cluster volume (CSI), so back it up at its storage, and exclude it"
+			}
+			f.source(key).usedBy(serviceUser(a))
 		}
 	}
 }

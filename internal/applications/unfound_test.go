@@ -42,3 +42,16 @@ func TestNothingInUseIsSkipped(t *testing.T) {
 		}
 	}
 }
+
+func TestAClusterVolumeIsReportedUntilItIsExcluded(t *testing.T) {
+	s := newStack()
+	*s.on("a") = state.Storage{}
+	s.Swarm.Applications = []state.Application{{Name: "files", ClusterVolumes: []string{"uploads"}, Tasks: []state.PlannedTask{{NodeID: s.Nodes[0].ID}}}}
+	taken := Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{}})
+	if len(taken) != 1 || taken[0].ID() != "volume.uploads" || !strings.Contains(taken[0].Unreadable, "CSI") {
+		t.Errorf("takes %+v", taken)
+	}
+	if taken = Find(s.Input).TakenBy(schema.Backup{Applications: &schema.Applications{Exclude: []string{"volume.uploads"}}}); len(taken) > 0 {
+		t.Errorf("takes the excluded %+v", taken)
+	}
+}

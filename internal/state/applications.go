@@ -36,6 +36,8 @@ type Application struct {
 	Constraints []string      `json:"constraints,omitempty"` // on its placement
 	Mounts      []DataMount   `json:"mounts,omitempty"`      // named volumes and paths of the host
 	Tasks       []PlannedTask `json:"tasks,omitempty"`       // that are to run, sorted by slot and node
+	// ClusterVolumes are the names, or the groups, of the volumes that it mounts from CSI plugins.
+	ClusterVolumes []string `json:"-"`
 	// Ports are those that it publishes on every node, as 8080/tcp.
 	Ports []string `json:"ports,omitempty"`
 	// HostPorts are those that it publishes on the nodes of its tasks.

@@ -93,6 +93,8 @@ func application(s *swarm.Service) state.Application {
 		switch {
 		case m.Type == mount.TypeBind:
 			a.Mounts = append(a.Mounts, state.DataMount{Type: state.MountBind, Source: path.Clean(source), ReadOnly: m.ReadOnly})
+		case m.Type == mount.TypeCluster:
+			a.ClusterVolumes = append(a.ClusterVolumes, strings.TrimPrefix(source, "group:"))
 		case m.Type == mount.TypeVolume && source != "":
 			v := state.DataMount{Type: state.MountVolume, Source: source, ReadOnly: m.ReadOnly, Shared: OnServer(m.VolumeOptions)}
 			if o := m.VolumeOptions; o != nil && o.DriverConfig != nil {
