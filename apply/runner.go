@@ -410,6 +410,8 @@ type Result struct {
 	LacksData bool
 	// IsRolledBack reports that a rollback has changed something, so that there is something to undo.
 	IsRolledBack bool
+
+	awaited *awaited // see CheckStillRunning
 }
 
 var (

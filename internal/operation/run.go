@@ -38,6 +38,12 @@ func (s *Session) runPlan(ctx context.Context, opts ApplyOptions, p *plan.Plan, 
 	schedulesFollow := len(p.LaterSchedules) > 0 && !opts.unattended && isBack(p, err)
 	if err == nil && len(p.FirstBackups) > 0 && !s.NoLock {
 		err = cmp.Or(s.FirstBackups(ctx, opts, p), unmarked)
+		stopsEngine := func(b schema.Backup) bool {
+			return slices.Contains(p.FirstBackups, b.Name) && b.Consistency != schema.ConsistencyLive
+		}
+		if err == nil && !slices.ContainsFunc(s.cfg.Backups, stopsEngine) { // an engine's stop looks like a crash of its tasks
+			err = result.CheckStillRunning(ctx)
+		}
 	}
 	if !schedulesFollow || errors.Is(err, apply.ErrInterrupted) || errors.Is(err, context.Canceled) {
 		return err

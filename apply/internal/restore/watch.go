@@ -30,7 +30,8 @@ const (
 )
 
 // Watch judges whether one service, or one container outside the swarm, runs: it has to stay up for steadyTime, and
-// pass its health check. The swarm reports a task as running only once that check has passed.
+// pass its health check. The swarm reports a task as running only once that check has passed. A program that has
+// crashed later than that has to outlast that try as well.
 type Watch struct {
 	Name      string
 	Node      string    // of a container
@@ -49,6 +50,8 @@ type Watch struct {
 	unplaced     time.Time            // since when the swarm finds no node
 	fitsNoNode   bool                 // no node of the swarm fulfils its constraints
 	stuck        time.Time            // since when no task has a node, although one fits
+	crashedAt    time.Time            // of the service, by its node's clock
+	longestTry   time.Duration        // of those that have crashed after steadyTime, up to crashTime
 	wasRestarted bool
 	lacksTasks   bool // fewer tasks run than it needs
 }
@@ -71,13 +74,17 @@ func (w *Watch) ObserveService(st *state.State, now time.Time) {
 			if !known {
 				since = now
 			}
-			if running[task.ID] = since; now.Sub(since) >= steadyTime {
+			if running[task.ID] = since; now.Sub(since) >= steadyTime+w.longestTry {
 				steady++
 			}
 		}
 	}
 	needed := neededTasks(st, a)
 	w.Runs, w.lacksTasks = a.Finished && !w.HasEnded || steady >= needed, len(running) < needed
+	if hasCrashed := !a.CrashedAt.IsZero() && !a.CrashedAt.Equal(w.crashedAt); hasCrashed {
+		w.measureTries(running, now)
+	}
+	w.crashedAt = a.CrashedAt
 	w.setRunning(running, a.FailedTask, now)
 	w.Reason, w.fitsNoNode = a.Failure, len(a.UnmetConstraints(st.Swarm.Nodes)) > 0
 	unmet := a.UnmetConstraints(lists.Filter(st.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() }))
@@ -150,11 +157,12 @@ func (w *Watch) ObserveContainer(s state.ContainerState, mayBeUnhealthy bool, no
 	if s.Started != "" {
 		running[s.Started] = since
 	}
+	w.measureTries(running, now)
 	w.setRunning(running, "", now)
 	if s.Restarts { // it may end too quickly to be observed running
 		w.crashes, w.Failure = append(w.crashes, now), s.Problem
 	}
-	isSteady := s.Started != "" && now.Sub(since) >= steadyTime
+	isSteady := s.Started != "" && now.Sub(since) >= steadyTime+w.longestTry
 	isAsHealthyAsBefore := !s.Unhealthy || mayBeUnhealthy
 	w.Runs = s.Completed || isSteady && isAsHealthyAsBefore
 	w.HasEnded = s.Started == "" && !s.Restarts
@@ -203,6 +211,15 @@ func Tally(list []*Watch) string {
 		return count(containers, "container runs", "containers run")
 	}
 	return count(services, "service", "services") + " and " + count(containers, "container", "containers") + " run"
+}
+
+// measureTries records for how long those tasks may have run that do not any more.
+func (w *Watch) measureTries(running map[string]time.Time, now time.Time) {
+	for id, since := range w.running {
+		if _, runs := running[id]; !runs && now.Sub(since) >= steadyTime {
+			w.longestTry = max(w.longestTry, min(now.Sub(since), crashTime))
+		}
+	}
 }
 
 // setRunning records the tasks that run now, and counts those that have ended. failed is the ID of one that may never

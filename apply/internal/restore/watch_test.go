@@ -116,3 +116,42 @@ func TestEachReplicaWithDataHasToRun(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramHasToOutlastItsLateCrash(t *testing.T) {
+	began := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	service := func(crashes bool) func(*Watch, int, time.Time) {
+		return func(w *Watch, try int, now time.Time) {
+			a := state.Application{Name: "db", Replicas: 1, Tasks: []state.PlannedTask{{ID: fmt.Sprint(try), NodeID: "m1", Running: true}}}
+			if crashes && try > 0 {
+				a.CrashedAt = began.Add(time.Duration(try))
+			}
+			w.ObserveService(&state.State{Swarm: &state.Swarm{Nodes: []state.SwarmNode{{ID: "m1", Status: "ready"}}, Applications: []state.Application{a}}}, now)
+		}
+	}
+	container := func(w *Watch, try int, now time.Time) {
+		w.ObserveContainer(state.ContainerState{Started: fmt.Sprint(try)}, false, now)
+	}
+	const life = 10 // seconds
+	for name, c := range map[string]struct {
+		observe func(w *Watch, try int, now time.Time)
+		ends    int
+		runsAt  int // the first second after its first end, 0 for never
+	}{
+		"a service keeps crashing":    {service(true), 99, 0},
+		"a service crashes once":      {service(true), 1, 2*life + 4},
+		"a service ends with success": {service(false), 99, life + 4},
+		"a container keeps crashing":  {container, 99, 0},
+		"a container crashes once":    {container, 1, 2*life + 4},
+	} {
+		w, runsAt, now := &Watch{Name: "db"}, 0, began
+		for second := 0; second < 100 && runsAt == 0; second++ {
+			now = began.Add(time.Duration(second) * time.Second)
+			if c.observe(w, min(second/life, c.ends), now); w.Runs && second >= life {
+				runsAt = second
+			}
+		}
+		if runsAt != c.runsAt || runsAt == 0 && !w.IsHopeless(now) {
+			t.Errorf("%s: it runs at %d, want %d: %+v", name, runsAt, c.runsAt, w)
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package apply
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+)
+
+// awaited is what a run's wait for the services has observed.
+type awaited struct {
+	by      *task
+	watches map[string]*restore.Watch
+}
+
+// CheckStillRunning observes the services and containers again for which the run has waited. It waits only for those
+// that have ended since, and fails if they do not stay up. It changes nothing, and needs no lock.
+func (r Result) CheckStillRunning(ctx context.Context) error {
+	if r.awaited == nil {
+		return nil
+	}
+	t, watches := r.awaited.by, r.awaited.watches
+	deadline := t.Clock.Now().Add(t.step.Timeout())
+	for {
+		if err := t.observeSwarm(ctx); err != nil {
+			return err
+		}
+		down := lists.Filter(append(t.watchServices(watches), t.watchContainers(ctx, watches)...), func(w *restore.Watch) bool { return !w.Runs })
+		if len(down) == 0 {
+			return nil
+		}
+		now := t.Clock.Now()
+		if mayComeUp := slices.ContainsFunc(down, func(w *restore.Watch) bool { return !w.IsHopeless(now) }); !mayComeUp || !now.Before(deadline) {
+			texts := lists.Map(down, func(w *restore.Watch) string {
+				return words.Sentence(downComplaint(w.Name, w.Node, diag.Hide(w.Reason)).Text)
+			})
+			return diag.Diagnostic{Severity: diag.Error, Code: diag.ServicesDown, Summary: "All steps are done, but not everything has stayed up",
+				Detail: strings.Join(texts, "\n"), Remedy: diag.Remedy(diag.ServicesDown)}
+		}
+		if err := t.sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
