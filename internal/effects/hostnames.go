@@ -7,7 +7,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/engine"
 	"github.com/requeen/requeen/internal/parallel"
@@ -18,22 +17,20 @@ import (
 func (w *World) hostnamesOn(nodes ...string) engine.Hostnames {
 	search := func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
 		found, errs := parallel.Try(nodes, nodesAtOnce, func(node string) ([]engine.DataName, error) { return w.dataNames(ctx, node, mounts) })
-		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, isOfErlang) { // a silent node keeps no other program down
+		if err := errors.Join(errs...); err != nil && slices.ContainsFunc(mounts, needsHostname) { // a silent node keeps no other program down
 			return nil, fmt.Errorf("the hostname in the data can't be read: %w", err)
 		}
 		return slices.Concat(found...), ctx.Err()
 	}
 	return engine.Hostnames{Search: search, Report: func(kept engine.KeptHostname) {
 		if w.o.OnHostname != nil {
-			w.o.OnHostname(kept.Name, kept.Hostname)
+			w.o.OnHostname(kept)
 		}
 	}}
 }
 
-// isOfErlang reports whether the path of a mount suggests data under a hostname.
-func isOfErlang(m engine.WritableMount) bool {
-	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
-}
+// needsHostname reports whether the user of a mount probably starts empty unless it gets the hostname in its data.
+func needsHostname(m engine.WritableMount) bool { return m.IsOfErlang() && !m.HasFixedHostname }
 
 // dataNames searches the mounts on one node. It mounts a volume of a file server only where it expects a name.
 func (w *World) dataNames(ctx context.Context, name string, mounts []engine.WritableMount) (list []engine.DataName, _ error) {
@@ -63,7 +60,7 @@ func (w *World) dataNames(ctx context.Context, name string, mounts []engine.Writ
 				case !state.SourceMatches(source, v.Name):
 				case v.Directory() != "":
 					local[dir] = append(local[dir], m)
-				case isOfErlang(m):
+				case needsHostname(m):
 					err = errors.Join(err, w.inVolume(ctx, name, v, func(p dataPlace) error {
 						return search(map[string][]engine.WritableMount{path.Join(p.path, m.Subpath): {m}})
 					}))

@@ -110,7 +110,7 @@ func (w *World) ResumeService(ctx context.Context, s ports.Shape) error {
 	return noService(s, w.tells(ctx, s, func(ctx context.Context, c *engine.Client) error {
 		search := c.Hostnames.Search
 		c.Hostnames.Search = func(ctx context.Context, mounts []engine.WritableMount) ([]engine.DataName, error) {
-			if !slices.ContainsFunc(mounts, isOfErlang) { // a search would lengthen every backup's downtime
+			if !slices.ContainsFunc(mounts, needsHostname) { // a search would lengthen every backup's downtime
 				return nil, nil
 			}
 			return search(ctx, mounts)

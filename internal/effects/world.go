@@ -72,8 +72,8 @@ type Options struct {
 	MaxAges map[string]time.Duration
 	// OnStored is called with each backup that was made in a repository, or copied into it. It may be nil.
 	OnStored func(repository string, b *state.Backup)
-	// OnHostname is called with the fields of each engine.KeptHostname, possibly twice or side by side. It may be nil.
-	OnHostname func(name, hostname string)
+	// OnHostname is called with each hostname that matters to data, possibly twice or side by side. It may be nil.
+	OnHostname func(engine.KeptHostname)
 	// Isolated is set where Pool enters a sandbox: all definitions and volumes pass the filter of a drill.
 	Isolated bool
 }

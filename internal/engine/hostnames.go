@@ -24,6 +24,20 @@ import (
 // WritableMount is a mount in which data may lie under a hostname.
 type WritableMount struct {
 	Source, Subpath, Target string // Source is an absolute path or the name of a volume
+	HasFixedHostname        bool   // the data are searched only to report another one
+}
+
+// IsOfErlang reports whether the path of a mount suggests data under a hostname.
+func (m WritableMount) IsOfErlang() bool {
+	return strings.Contains(m.Target, "rabbitmq") || strings.Contains(m.Target, "mnesia")
+}
+
+// underFixedHostname returns those of some mounts that are searched although their user's hostname is fixed.
+func underFixedHostname(mounts []WritableMount) []WritableMount {
+	return lists.Map(lists.Filter(mounts, WritableMount.IsOfErlang), func(m WritableMount) WritableMount {
+		m.HasFixedHostname = true
+		return m
+	})
 }
 
 // DataName is the name of an Erlang node's folder in a mount.
@@ -45,6 +59,7 @@ func (n DataName) isFoundBy(hostname string) bool {
 type KeptHostname struct {
 	Name     string // of the service or container
 	Hostname string // "" where several tasks would each need their own
+	Fixed    string // the hostname that it has kept instead, if any
 }
 
 // Hostnames connects the engine with the files on the hosts. The zero value finds nothing.
@@ -80,22 +95,37 @@ func writableMounts(all []mount.Mount) (list []WritableMount) {
 	for _, m := range all {
 		isData := m.Type == mount.TypeVolume && m.Source != "" || m.Type == mount.TypeBind && applications.IsData(path.Clean(m.Source), "")
 		if isData && !m.ReadOnly {
-			list = append(list, WritableMount{m.Source, cmp.Or(m.VolumeOptions, &mount.VolumeOptions{}).Subpath, m.Target})
+			list = append(list, WritableMount{Source: m.Source, Subpath: cmp.Or(m.VolumeOptions, &mount.VolumeOptions{}).Subpath, Target: m.Target})
 		}
 	}
 	return list
 }
 
-// mountsToSearch returns the writable mounts of a service without a fixed hostname.
+// checkFixed reports a fixed hostname under which a program finds none of its data.
+func (h Hostnames) checkFixed(name, fixed string, names []DataName) {
+	short := func(hostname string) string { first, _, _ := strings.Cut(hostname, "."); return first }
+	isFound := func(n DataName) bool { return short(n.hostname()) == short(fixed) || n.hostname() == "localhost" }
+	if len(names) > 0 && !slices.ContainsFunc(names, isFound) {
+		h.Report(KeptHostname{Name: name, Hostname: names[0].hostname(), Fixed: fixed})
+	}
+}
+
+func hasFixedHostname(spec *swarm.ServiceSpec) bool {
+	deployed := swarmobjects.DeployedHostname(spec)
+	return deployed != "" && !state.IsTemplate(deployed)
+}
+
+// mountsToSearch returns the mounts of a service that may have data under a hostname.
 func mountsToSearch(s swarm.Service) []WritableMount {
 	task := s.Spec.TaskTemplate.ContainerSpec
 	if task == nil {
 		return nil
 	}
-	if deployed := swarmobjects.DeployedHostname(&s.Spec); deployed != "" && !state.IsTemplate(deployed) {
-		return nil
+	mounts := writableMounts(task.Mounts)
+	if hasFixedHostname(&s.Spec) {
+		mounts = underFixedHostname(mounts)
 	}
-	return lists.Map(writableMounts(task.Mounts), func(m WritableMount) WritableMount {
+	return lists.Map(mounts, func(m WritableMount) WritableMount {
 		m.Source = state.FillService(m.Source, "", s.Spec.Name, s.Spec.Labels)
 		return m
 	})
@@ -107,8 +137,13 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 	if task == nil {
 		return false
 	}
+	names := h.namesIn(mountsToSearch(swarm.Service{Spec: *spec}), task.Env)
+	if hasFixedHostname(spec) {
+		h.checkFixed(spec.Name, task.Hostname, names)
+		return false
+	}
 	var newest []DataName // of each node
-	for _, n := range h.namesIn(mountsToSearch(swarm.Service{Spec: *spec}), task.Env) {
+	for _, n := range names {
 		if !slices.ContainsFunc(newest, func(o DataName) bool { return o.NodeHostname == n.NodeHostname }) {
 			newest = append(newest, n)
 		}
@@ -123,7 +158,7 @@ func (h Hostnames) nameService(spec *swarm.ServiceSpec) bool {
 		return false
 	}
 	if swarmobjects.SetHostname(spec, hostname); spec.Labels[swarmobjects.HostnameLabel] != "" {
-		h.Report(KeptHostname{spec.Name, hostname})
+		h.Report(KeptHostname{Name: spec.Name, Hostname: hostname})
 	}
 	return hostname != before
 }

@@ -44,7 +44,7 @@ func (c *Client) NameRecreations(ctx context.Context, list []Recreation) error {
 	for i, was := range former {
 		if slices.ContainsFunc(h.namesIn(mounts[i], was.Env), func(n DataName) bool { return n.isFoundBy(was.Hostname) }) {
 			list[i].Hostname = was.Hostname
-			h.Report(KeptHostname{list[i].Name, was.Hostname})
+			h.Report(KeptHostname{Name: list[i].Name, Hostname: was.Hostname})
 		}
 	}
 	return err
@@ -70,8 +70,10 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 		return nil, err
 	}
 	mounts := lists.Map(list, func(one container.InspectResponse) []WritableMount {
-		if one.State.Running || !generatedHostname.MatchString(one.Config.Hostname) {
+		if one.State.Running {
 			return nil
+		} else if !generatedHostname.MatchString(one.Config.Hostname) {
+			return underFixedHostname(containerMounts(one, nil))
 		}
 		return containerMounts(one, nil)
 	})
@@ -89,6 +91,10 @@ func (c *Client) NameContainers(ctx context.Context, names []string, restoreID s
 	}
 	failures := map[string]error{}
 	for i, one := range list {
+		if !generatedHostname.MatchString(one.Config.Hostname) {
+			h.checkFixed(names[i], one.Config.Hostname, h.namesIn(mounts[i], one.Config.Env))
+			continue
+		}
 		hostnames := lists.Filter(lists.Map(h.namesIn(mounts[i], one.Config.Env), DataName.hostname), generatedHostname.MatchString)
 		isAsInBackup := one.State.Status == container.StateCreated && slices.Contains(hostnames, one.Config.Hostname)
 		ownsData := func(o container.InspectResponse) bool {
@@ -127,7 +133,7 @@ func (c *Client) replaceContainer(ctx context.Context, old container.InspectResp
 		if err != nil {
 			return err
 		}
-		c.Hostnames.Report(KeptHostname{r.Name, r.Hostname})
+		c.Hostnames.Report(KeptHostname{Name: r.Name, Hostname: r.Hostname})
 		return c.api.ContainerRename(ctx, id, r.Name)
 	})
 }

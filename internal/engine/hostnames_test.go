@@ -77,3 +77,13 @@ func TestAContainerKeepsOnlyTheHostnameOfItsData(t *testing.T) {
 		}
 	}
 }
+
+func TestAFixedHostnameStaysAndIsReportedIfItHidesTheData(t *testing.T) {
+	for found, want := range map[string]string{"": "", "a:mq": "", "a:mq a:old": "", "a:mq.example": "", "a:localhost": "", "a:older a:old": "<old>"} {
+		task := &swarm.ContainerSpec{Hostname: "mq", Mounts: []mount.Mount{{Type: mount.TypeVolume, Source: "mq", Target: "/var/lib/rabbitmq"}}}
+		var got string
+		if filedAs(found, &got).nameService(&swarm.ServiceSpec{TaskTemplate: swarm.TaskSpec{ContainerSpec: task}}) || got != want || task.Hostname != "mq" {
+			t.Errorf("%q: reported %q, want %q; the hostname is %q", found, got, want, task.Hostname)
+		}
+	}
+}
