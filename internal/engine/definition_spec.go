@@ -46,6 +46,18 @@ func (d Definition) Spec(name string) state.Spec {
 		}
 	}
 	set("mounts", lists.Set(mounts)...)
+	setFlag := func(path string, isSet bool, flag string) {
+		if isSet {
+			s.Fields[UpdateField+path] = state.SpecField{Value: flag}
+		}
+	}
+	h, policy := c.host, string(c.host.RestartPolicy.Name)
+	if retries := h.RestartPolicy.MaximumRetryCount; retries > 0 {
+		policy += fmt.Sprint(":", retries)
+	}
+	setFlag("restart", !h.RestartPolicy.IsNone(), "--restart "+policy)
+	setFlag("memory", h.Memory > 0, fmt.Sprintf("--memory %d --memory-swap %d", h.Memory, 2*h.Memory)) // the default, as some hosts report none
+	setFlag("cpus", h.NanoCPUs > 0, fmt.Sprintf("--cpus %g", float64(h.NanoCPUs)/1e9))
 	for network, e := range c.endpoints {
 		if mode := container.NetworkMode(network); mode.IsUserDefined() || mode.IsBridge() {
 			aliases := lists.Filter(lists.Set(e.Aliases), func(alias string) bool { return alias != name })
@@ -57,3 +69,6 @@ func (d Definition) Spec(name string) state.Spec {
 
 // NetworkField begins the path of a container's network. The value has the container's name there, then its aliases.
 const NetworkField = "networks."
+
+// UpdateField begins the path of a setting that docker update changes in place. The value is its flag.
+const UpdateField = "update."

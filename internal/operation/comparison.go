@@ -98,10 +98,12 @@ func (c *comparison) container(at document.ComparedContainer, held, live state.S
 		c.report("Container "+held.Name+" is gone", "Restore it", c.restoreCommand(at.Source))
 		return
 	}
-	var settings []string
+	var settings, flags []string
 	for _, path := range specdiff.Unrestored(held, live) {
 		network, isNetwork := strings.CutPrefix(path, engine.NetworkField)
-		if !isNetwork {
+		if strings.HasPrefix(path, engine.UpdateField) { // a restore keeps a container that was changed in place
+			flags = append(flags, held.Fields[path].Value)
+		} else if !isNetwork {
 			settings = append(settings, path)
 		} else if _, isConnected := live.Fields[path]; !isConnected {
 			c.detached(state.Attachment{Name: held.Name, Node: at.Node, Network: network, Aliases: strings.Fields(held.Fields[path].Value)[1:]})
@@ -109,6 +111,10 @@ func (c *comparison) container(at document.ComparedContainer, held, live state.S
 	}
 	if len(settings) > 0 {
 		c.report("Container "+held.Name+" differs from the backup in "+words.Few(settings, 8), "Restore it", c.restoreCommand(at.Source))
+	}
+	if len(flags) > 0 {
+		c.report("Container "+held.Name+" has another restart policy or other limits than in the backup", "Unless you want those, on "+at.Node,
+			"docker update "+strings.Join(flags, " ")+" "+held.Name)
 	}
 }
 

@@ -49,9 +49,10 @@ func TestComparedService(t *testing.T) {
 
 func TestComparedContainer(t *testing.T) {
 	const held = `{"Id": "aaaaaaaaaaaa11", "Image": "sha256:1", "Config": {"Env": ["KEY=hunter2"]},
-		"HostConfig": {"Binds": ["/srv/a:/a"], "PortBindings": {"80/tcp": [{"HostPort": "80"}]}},
+		"HostConfig": {"RestartPolicy": {"Name": "always"}, "Memory": 64000000, "NanoCpus": 1500000000, "Binds": ["/srv/a:/a"], "PortBindings": {"80/tcp": [{"HostPort": "80"}]}},
 		"NetworkSettings": {"Networks": {"back": {"Aliases": ["db", "aaaaaaaaaaaa"]}}}}`
 	const differs = "Container wiki differs from the backup in %s. requeen apply -restore=B -only=container.wiki@m1"
+	const updated = "Container wiki has another restart policy or other limits than in the backup. docker update %s wiki"
 	spec := func(text string) state.Spec { return engine.Definition{Container: []byte(text)}.Spec("wiki") }
 	for _, c := range []struct{ was, is, want string }{
 		{"aaaaaaaaaaaa", "bbbbbbbbbbbb", ""},
@@ -60,6 +61,8 @@ func TestComparedContainer(t *testing.T) {
 		{"hunter2", "other", fmt.Sprintf(differs, "env.KEY")},
 		{`[{"HostPort": "80"}]`, "[]", fmt.Sprintf(differs, "ports.80/tcp")},
 		{"/srv/a", "/srv/b", fmt.Sprintf(differs, "mounts")},
+		{"always", "no", fmt.Sprintf(updated, "--restart always")},
+		{"000000,", "00000,", fmt.Sprintf(updated, "--cpus 1.5 --memory 64000000 --memory-swap 128000000")},
 		{"back", "front", "Container wiki is not on the network back. docker network connect --alias db back wiki"},
 		{held, "", "Container wiki is gone. requeen apply -restore=B -only=container.wiki@m1"},
 	} {
