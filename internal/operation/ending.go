@@ -42,6 +42,20 @@ func (s *Session) endWithoutSteps(ctx context.Context, p *plan.Plan) {
 	s.AddTasks(p.Hazards...)
 }
 
+// checkWithoutSteps fails for a plan that has nothing to run if its apply would.
+func (s *Session) checkWithoutSteps(ctx context.Context, p *plan.Plan) error {
+	if len(p.Comparisons) == 0 {
+		return nil
+	}
+	s.endWithoutSteps(ctx, p)
+	missing := document.Tasks(s.tasks, document.TaskMissing)
+	if s.tasks = nil; len(missing) == 0 { // the lines of a plan have no tasks
+		return nil
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.NotAsItWas, Summary: "The plan has no steps, but not everything is as in the backup",
+		Detail: strings.Join(lists.Map(missing, func(h plan.Hazard) string { return h.Text + " " + h.Remedy }), "\n")}
+}
+
 // conclude returns the result of an apply: a part that is not back fails it.
 func (s *Session) conclude(err error) error {
 	if err == nil && len(document.Tasks(s.tasks, document.TaskMissing)) > 0 {

@@ -78,6 +78,9 @@ func (s *Session) Plan(ctx context.Context, opts PlanOptions) error {
 	if opts.Out != "" && !s.JSON {
 		s.saved(p, digest, opts.Out)
 	}
+	if isLive := s.State == ""; isLive && len(p.Steps)+len(p.Unmet) == 0 {
+		return s.checkWithoutSteps(ctx, p)
+	}
 	return planStatus(p, opts.DetailedExitCode)
 }
 
