@@ -93,7 +93,7 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 			if isRunning {
 				return nil
 			}
-			return c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
+			return c.startInAnyOrder(ctx, one)
 		}
 		return c.attachChecked(ctx, one.ID, "", start, func() error {
 			isRunning = false
@@ -101,6 +101,22 @@ func (c *Client) startContainer(ctx context.Context, one container.InspectRespon
 		})
 	})
 }
+
+// triesPerNetwork leaves a chance of less than one in a million that no try begins with a given network.
+const triesPerNetwork = 40
+
+// startInAnyOrder repeats a start that fails by the order of the networks. The engine connects them in a random order,
+// and an overlay that is the network mode has to come first unless the node has it already. Such a try starts no process.
+func (c *Client) startInAnyOrder(ctx context.Context, one container.InspectResponse) error {
+	for try := 1; ; try++ {
+		err := c.api.ContainerStart(ctx, one.ID, container.StartOptions{})
+		if err == nil || !modeComesLate.MatchString(err.Error()) || try >= triesPerNetwork*len(one.NetworkSettings.Networks) {
+			return err
+		}
+	}
+}
+
+var modeComesLate = regexp.MustCompile(`could not find a network matching network mode`)
 
 // attachTries is even, so that the try after each time-out clears the engine's record of it.
 const attachTries = 4

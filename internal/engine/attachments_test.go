@@ -16,6 +16,10 @@ func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 	assigned, local := inspected(true, `{"IPv4Address": "10.0.1.7"}`), inspected(true, "null")
 	cured := answer{body: local.body, next: &assigned}
 	timeout := answer{status: 500, body: `{"message": "attaching to network failed, make sure your network options are correct"}`, next: &answer{}}
+	late := &answer{}
+	for range 9 {
+		late = &answer{status: 500, body: `{"message": "could not find a network matching network mode shop: network shop not found"}`, next: late}
+	}
 	for name, c := range map[string]struct {
 		driver       string
 		isRunning    bool
@@ -26,6 +30,7 @@ func TestAnOverlayAddressComesFromTheSwarm(t *testing.T) {
 		"a bridge":          {"bridge", false, answer{}, local, "1 0 0"},
 		"after a time-out":  {"overlay", false, timeout, cured, "3 1 0"},
 		"a dropped overlay": {"overlay", false, answer{status: 404, body: `{"message": "network shop not found"}`, next: &answer{}}, assigned, "2 0 0"},
+		"the overlay last":  {"overlay", false, *late, assigned, "10 0 0"},
 		"a continued run":   {"overlay", true, answer{}, cured, "1 1 0"},
 		"never assigned":    {"overlay", false, answer{}, local, "4 4 1"},
 		"any other failure": {"overlay", false, answer{status: 500, body: `{"message": "port is taken"}`}, local, "1 0 1"},
