@@ -82,10 +82,14 @@ func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error
 		}
 	}
 	if t.seen.Swarm == nil {
-		return nil, stepError(t.step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(or(t.seen.SwarmProblem, "no manager answers for the swarm"))),
-			"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
+		return nil, t.servicesUnknown()
 	}
 	return list, nil
+}
+
+func (t *task) servicesUnknown() error {
+	return stepError(t.step, diag.NotHealthy, "It is not known whether the services run", words.Sentence(words.Capital(or(t.seen.SwarmProblem, "no manager answers for the swarm"))),
+		"To see how the swarm stands: requeen status. To continue: requeen apply", nil)
 }
 
 // replaceDetachedTasks stops the tasks that run without their networks, so that the swarm starts others, and reports
@@ -156,8 +160,10 @@ func (t *task) watchContainers(ctx context.Context, watches map[string]*restore.
 				watches[id] = &restore.Watch{Name: c.Name, Node: c.Node}
 			}
 			w := watches[id]
-			if w.ObserveContainer(states[c.Name], c.Unhealthy, t.Clock.Now()); err != nil {
-				w.HasEnded, w.Reason = false, oneText(err)
+			if err != nil {
+				w.Runs, w.HasEnded, w.Reason = false, false, oneText(err)
+			} else {
+				w.ObserveContainer(states[c.Name], c.Unhealthy, t.Clock.Now())
 			}
 			// It may be another container of that name that runs.
 			if t.hasComplainedOf(w) {

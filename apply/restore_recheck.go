@@ -31,11 +31,14 @@ func (r Result) CheckStillRunning(ctx context.Context) error {
 			return err
 		}
 		down := lists.Filter(append(t.watchServices(watches), t.watchContainers(ctx, watches)...), func(w *restore.Watch) bool { return !w.Runs })
-		if len(down) == 0 {
+		now := t.Clock.Now()
+		switch isLate := !now.Before(deadline); {
+		case t.seen.Swarm == nil && isLate:
+			return t.servicesUnknown()
+		case t.seen.Swarm != nil && len(down) == 0:
 			return nil
 		}
-		now := t.Clock.Now()
-		if mayComeUp := slices.ContainsFunc(down, func(w *restore.Watch) bool { return !w.IsHopeless(now) }); !mayComeUp || !now.Before(deadline) {
+		if mayComeUp := t.seen.Swarm == nil || slices.ContainsFunc(down, func(w *restore.Watch) bool { return !w.IsHopeless(now) }); !mayComeUp || !now.Before(deadline) {
 			texts := lists.Map(down, func(w *restore.Watch) string {
 				return words.Sentence(downComplaint(w.Name, w.Node, diag.Hide(w.Reason)).Text)
 			})

@@ -2,6 +2,7 @@ package effects
 
 import (
 	"context"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/engine"
@@ -34,9 +35,12 @@ func (w *World) StopTasks(ctx context.Context, s ports.Shape, names []string) er
 
 var _ ports.MountInspector = (*World)(nil)
 
+// mountsTimeout is for all containers of a node, which may just be starting.
+const mountsTimeout = time.Minute
+
 // LiveMounts implements ports.MountInspector.
 func (w *World) LiveMounts(ctx context.Context, node, machineID string, isWanted func(state.LiveMount) bool) ([]state.LiveMount, error) {
-	mounts, err := fromEngine(ctx, w, node, callTimeout, func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
+	mounts, err := fromEngine(ctx, w, node, mountsTimeout, func(c *engine.Client, ctx context.Context) ([]state.LiveMount, error) {
 		return c.LiveMounts(ctx, isWanted)
 	})
 	if err != nil || len(mounts) == 0 {
@@ -46,7 +50,7 @@ func (w *World) LiveMounts(ctx context.Context, node, machineID string, isWanted
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, mountsTimeout)
 	defer cancel()
 	return h.Inside(ctx, machineID, mounts)
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/events"
+	"github.com/docker/docker/api/types/filters"
 
 	"github.com/requeen/requeen/internal/state"
 )
@@ -172,9 +174,28 @@ func (c *Client) ContainerStates(ctx context.Context, names []string) (map[strin
 	list, names, err := c.inspectEach(ctx, names)
 	states := map[string]state.ContainerState{}
 	for i, one := range list {
-		states[names[i]] = stateOf(one)
+		s := stateOf(one)
+		s.Cycles = one.RestartCount > 0 && one.State.Running && c.hasEndedWell(ctx, one)
+		states[names[i]] = s
 	}
 	return states, err
+}
+
+// hasEndedWell reports whether a container's last run ended with status 0. Once it runs again, only the events have that.
+func (c *Client) hasEndedWell(ctx context.Context, one container.InspectResponse) bool {
+	if one.State.Restarting {
+		return one.State.ExitCode == 0
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ends, over := c.api.Events(ctx, events.ListOptions{Since: one.State.FinishedAt, Until: one.State.StartedAt,
+		Filters: filters.NewArgs(filters.Arg("container", one.ID), filters.Arg("event", string(events.ActionDie)))})
+	select {
+	case end := <-ends:
+		return end.Actor.Attributes["exitCode"] == "0"
+	case <-over:
+		return false
+	}
 }
 
 func stateOf(one container.InspectResponse) state.ContainerState {

@@ -44,9 +44,6 @@ func (s *Session) endWithoutSteps(ctx context.Context, p *plan.Plan) {
 
 // checkWithoutSteps fails for a plan that has nothing to run if its apply would.
 func (s *Session) checkWithoutSteps(ctx context.Context, p *plan.Plan) error {
-	if len(p.Comparisons) == 0 {
-		return nil
-	}
 	s.endWithoutSteps(ctx, p)
 	missing := document.Tasks(s.tasks, document.TaskMissing)
 	if s.tasks = nil; len(missing) == 0 { // the lines of a plan have no tasks

@@ -76,6 +76,7 @@ type ContainerState struct {
 	Unhealthy bool   // its health check has not passed yet, or fails
 	Completed bool   // it has ended well, and is not meant to start again
 	Restarts  bool   // it has ended, and the engine starts it again
+	Cycles    bool   // its last run has ended with status 0, and its restart policy starts the next
 	Problem   string // why it does not run, as a clause
 }
 

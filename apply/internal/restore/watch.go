@@ -157,7 +157,9 @@ func (w *Watch) ObserveContainer(s state.ContainerState, mayBeUnhealthy bool, no
 	if s.Started != "" {
 		running[s.Started] = since
 	}
-	w.measureTries(running, now)
+	if !s.Cycles {
+		w.measureTries(running, now)
+	}
 	w.setRunning(running, "", now)
 	if s.Restarts { // it may end too quickly to be observed running
 		w.crashes, w.Failure = append(w.crashes, now), s.Problem

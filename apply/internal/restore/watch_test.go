@@ -131,6 +131,9 @@ func TestAProgramHasToOutlastItsLateCrash(t *testing.T) {
 	container := func(w *Watch, try int, now time.Time) {
 		w.ObserveContainer(state.ContainerState{Started: fmt.Sprint(try)}, false, now)
 	}
+	cycling := func(w *Watch, try int, now time.Time) {
+		w.ObserveContainer(state.ContainerState{Started: fmt.Sprint(try), Cycles: try > 0}, false, now)
+	}
 	const life = 10 // seconds
 	for name, c := range map[string]struct {
 		observe func(w *Watch, try int, now time.Time)
@@ -141,6 +144,7 @@ func TestAProgramHasToOutlastItsLateCrash(t *testing.T) {
 		"a service crashes once":      {service(true), 1, 2*life + 4},
 		"a service ends with success": {service(false), 99, life + 4},
 		"a container keeps crashing":  {container, 99, 0},
+		"a container cycles":          {cycling, 99, life + 4},
 		"a container crashes once":    {container, 1, 2*life + 4},
 	} {
 		w, runsAt, now := &Watch{Name: "db"}, 0, began
