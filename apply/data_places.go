@@ -2,13 +2,16 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -62,4 +65,20 @@ func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state
 		}
 	}
 	return places
+}
+
+// missedWrites returns the mounts whose writes are not in a source, because its path was replaced under them.
+func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (names []string) {
+	for _, m := range mounts {
+		if writesToFormer := m.IsOutdated && m.IsWritable && m.Seen.HasFiles; writesToFormer && !d.MayShrink && innermostSource(sources, m) == d.ID() {
+			names = append(names, m.Container+":"+m.Target)
+		}
+	}
+	return names
+}
+
+func missedWritesText(backup string, d state.BackupData, mount string) string {
+	name, target, _ := strings.Cut(mount, ":")
+	return fmt.Sprintf("Backup %s lacks what container %s on %s has written to %s: that path of %s was replaced since its start. "+
+		"Save those files there (cp -a /proc/$(docker inspect -f '{{.State.Pid}}' %[2]s)/root%[6]s saved), then restart it.", backup, name, d.Node, target, d.ID(), words.Argument(target))
 }

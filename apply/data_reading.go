@@ -115,7 +115,8 @@ func (r *reading) node(ctx context.Context, list []plan.DataSource) {
 		results := r.read(ctx, group)
 		r.notePauses(results)
 		for i, result := range results {
-			result.Stored.Data.Places = mountedPlaces(result.Stored.Data, list, mounts())
+			d := &result.Stored.Data
+			d.Places, d.MissedWrites = mountedPlaces(*d, list, mounts()), missedWrites(*d, list, mounts())
 			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
 				return
 			}

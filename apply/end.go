@@ -333,6 +333,9 @@ func (r *runner) failedSources() error {
 			texts = append(texts, fmt.Sprintf("Backup %s lacks %s: an engine did not answer, or a restore is not at its end.", b.ID, words.Few(lists.Map(missing, state.BackupContainer.ID), 8)))
 		}
 		for _, d := range b.Data {
+			for _, mount := range d.MissedWrites {
+				texts = append(texts, missedWritesText(b.ID, d, mount))
+			}
 			for _, db := range d.Databases {
 				if db.IsFlawed() {
 					has, remedy := db.Flaw(d.ID())

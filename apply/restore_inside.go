@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/internal/lists"
@@ -55,6 +56,7 @@ func (t *task) hasRestored(s plan.Step) bool {
 type placeAtBackup struct {
 	state.MountedPlace
 	backup, source string
+	restoredAt     time.Time
 }
 
 // placesAtBackup returns the backups' notes of a mount that some steps have restored. Older backups have none.
@@ -63,7 +65,7 @@ func (t *task) placesAtBackup(m state.LiveMount, steps []plan.Step) (places []pl
 		r := s.DataRestore
 		for _, p := range t.heldSource(r.Backup, sourceOf(s)).Places {
 			if p.Path == m.PlaceIn(r.Volume, r.Path) {
-				places = append(places, placeAtBackup{p, r.Backup, sourceOf(s)})
+				places = append(places, placeAtBackup{p, r.Backup, sourceOf(s), t.journal.Outcomes[s.ID].At})
 			}
 		}
 	}
@@ -86,7 +88,7 @@ func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
 	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner: // the host's root often owns another directory
 		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
 			subject, node, m.Volume)
-	case len(before) == 0 || m.ChangedAt.After(m.StartedAt): // an application may empty a directory, or take it over
+	case len(before) == 0 || m.ChangedAt.After(m.StartedAt) || m.ChangedAt.After(before[0].restoredAt): // an application may empty a directory, or take it over
 		return ""
 	case before[0].HasFiles && !m.Seen.HasFiles:
 		return fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",

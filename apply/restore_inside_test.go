@@ -27,7 +27,7 @@ func TestARestoreFailsIfAContainerDoesNotSeeItsData(t *testing.T) {
 	sees := func(owner int64, hasFiles bool) *state.MountedPlace {
 		return &state.MountedPlace{Path: ".", Owner: owner, HasFiles: hasFiles}
 	}
-	later := time.Unix(1, 0)
+	later := time.Unix(1, 0) // than the container's start
 	for name, c := range map[string]struct {
 		mount  state.LiveMount
 		before *state.MountedPlace // nil of an older backup

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -124,9 +125,10 @@ func TestContainersInARecovery(t *testing.T) {
 func TestContainersInALivingSwarm(t *testing.T) {
 	db := state.LocalContainer{ID: "1", Name: "db", Origin: "first db", Running: true, Mounts: volumeMount("pg")}
 	for name, c := range map[string]struct {
-		only []string
-		edit func(*state.State, *state.Storage)
-		want string
+		only    []string
+		edit    func(*state.State, *state.Storage)
+		want    string
+		refusal string
 	}{
 		"its data":        {only: []string{"volume.pg"}, want: "quiesce, stop-containers[db], pg, resume, await 1, lacks 0"},
 		"it is as it was": {only: []string{"container.db"}},
@@ -137,6 +139,10 @@ func TestContainersInALivingSwarm(t *testing.T) {
 		"another one runs in its network": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) {
 			s.Containers = append(s.Containers, state.LocalContainer{Name: "exporter", Running: true, GuestOf: "1"})
 		}, want: "quiesce, stop-containers[db exporter], pg, resume, await 2, lacks 0"},
+		"another one runs in the network of its successor": {only: []string{"container.db"}, edit: func(_ *state.State, s *state.Storage) {
+			s.Containers[0].Origin = "second"
+			s.Containers = append(s.Containers, state.LocalContainer{Name: "exporter", Running: true, GuestOf: "1"})
+		}, refusal: diag.SharedPart},
 		"a stop would remove it": {only: []string{"volume.pg"}, edit: func(_ *state.State, s *state.Storage) { s.Containers[0].Temporary = true }, want: "pg"},
 		"its directory was not asked for": {only: []string{"container.db"}, edit: func(st *state.State, s *state.Storage) {
 			b := withFound(st, time.Hour, "directory./srv/db w1")
@@ -182,7 +188,7 @@ func TestContainersInALivingSwarm(t *testing.T) {
 		if g.only = c.only; len(c.only) > 0 {
 			g.restore = "latest"
 		}
-		if p := protected(t, g, ""); containerSteps(p) != c.want || len(p.Unmet) > 0 {
+		if p := protected(t, g, ""); containerSteps(p) != c.want || lists.Find(p.Unmet, func(plan.Unmet) bool { return true }).Code != c.refusal {
 			t.Errorf("%s: the steps are\n%s\nwant\n%s\nunmet: %+v", name, containerSteps(p), c.want, p.Unmet)
 		}
 	}

@@ -47,6 +47,12 @@ func (p *planner) checkMove(m *cluster.Move) {
 			p.refuseMove(m, fmt.Sprintf("The database of %s lies in no volume, and would be lost with its container", db.Name), "Dump the database, mount a named volume for its files, and load the dump.")
 		}
 	}
+	for _, id := range m.StoredSources() {
+		if p.cluster.HasLogInContainer(m.Block, id) {
+			p.refuseMove(m, "The SQLite file "+id+" is mounted alone, so its latest writes are in a container that does not move",
+				"Stop the container with docker stop. If it still has the -wal file, copy that beside the database with docker cp -a. Then mount their directory instead.")
+		}
+	}
 	for _, r := range forecast.Observed(p.cluster).Results() {
 		if r.Outcome == document.WithoutData && m.Stops(r.Name) && slices.Contains(m.Targets(), r.Homes[0].Name) {
 			p.refuseMove(m, r.Name+" "+r.Text+" The move would replace those data.", r.Remedy)

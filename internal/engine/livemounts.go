@@ -51,7 +51,7 @@ func (c *Client) LiveMounts(ctx context.Context, isWanted func(state.LiveMount) 
 // liveMountsOf returns the mounts of a container that lie in directories of its host.
 func liveMountsOf(o container.Summary, volumes []*volume.Volume) (mounts []state.LiveMount) {
 	for _, m := range o.Mounts {
-		live := state.LiveMount{Service: o.Labels[labelServiceName], Volume: m.Name, Path: m.Source, Target: m.Destination}
+		live := state.LiveMount{Service: o.Labels[labelServiceName], Volume: m.Name, Path: m.Source, Target: m.Destination, IsWritable: m.RW}
 		if m.Type == mount.TypeVolume {
 			v := lists.Find(volumes, func(v *volume.Volume) bool { return v != nil && v.Name == m.Name && v.Driver == "local" })
 			if live.Path = ""; v != nil && len(v.Options) == 0 {

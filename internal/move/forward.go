@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
@@ -103,6 +104,9 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 			return "", fmt.Errorf("the last backup lacks %s", id)
 		} else if d.Changed || d.Busy {
 			return "", fmt.Errorf("something still writes to %s, though its applications are stopped", id)
+		} else if db := lists.Pointer(d.Databases, func(db *state.Database) bool { return db.Method == state.ByFileAlone }); db != nil {
+			has, remedy := db.Flaw(id)
+			return "", fmt.Errorf("the last backup has %s. %s", has, remedy)
 		}
 	}
 	if c.stoppedAt.IsZero() {

@@ -73,13 +73,13 @@ type item struct {
 	place           dataPlace
 	databases       []foundDatabase
 	stores          stores
-	mounted         changes.Mounted // of a SQLite file whose log is in a container
-	census          *census         // of the helper's last walk
-	isTree          bool            // restic reads its files
-	hasDatabase     bool            // which needs one moment, whatever the configuration says
-	mayHaveDatabase bool            // one that did not run may start
-	hasChanged      bool            // since it was observed
-	changed         []string        // the paths that have, of a shared directory
+	lone            foundDatabase // a SQLite file whose log the helper reads in a container
+	census          *census       // of the helper's last walk
+	isTree          bool          // restic reads its files
+	hasDatabase     bool          // which needs one moment, whatever the configuration says
+	mayHaveDatabase bool          // one that did not run may start
+	hasChanged      bool          // since it was observed
+	changed         []string      // the paths that have, of a shared directory
 	vanished        string
 	beside          *item // its liveFiles, where it has become a stream
 }

@@ -118,7 +118,7 @@ func (m *moment) step(ctx context.Context, q settleRequest) (isStill bool) {
 	}
 	q.Mounted = map[string]changes.Mounted{}
 	for _, it := range m.items {
-		q.Mounted[it.folder.Name] = it.mounted
+		q.Mounted[it.folder.Name] = it.lone.mounted
 	}
 	a, err := m.helper.call(ctx, request{Settle: &q})
 	list := m.items
@@ -214,6 +214,9 @@ func (it *item) markFlawed(cause error) {
 		if d.Databases[i].Method == state.ByPause {
 			d.Databases[i].Method = state.ByReading
 		}
+	}
+	if d.LogApplied {
+		d.LogApplied, d.Databases = false, append(d.Databases, it.lone.Database)
 	}
 	it.out.Fallbacks = append(it.out.Fallbacks, d.ID()+" is not of one moment: "+why)
 }

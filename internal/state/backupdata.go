@@ -122,6 +122,8 @@ type BackupData struct {
 	Owned []OwnedPath `json:"owned,omitempty"`
 	// Places are those of its paths that running containers mounted.
 	Places []MountedPlace `json:"places,omitempty"`
+	// MissedWrites are the mounts, as CONTAINER:PATH, that still have a former file or directory of its path, and write there.
+	MissedWrites []string `json:"missed_writes,omitempty"`
 	// Inside is set of an inner source. No file has it.
 	Inside *Inside `json:"-"`
 	// Image is set for the kind DataImage.
@@ -131,6 +133,8 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
+	// LogApplied reports that it is a SQLite file that is mounted alone, with the writes of the log in its container.
+	LogApplied bool `json:"log_applied,omitempty"`
 	// Contents are the tables of those databases, or of a dump, as far as they could be counted.
 	Contents []Contents `json:"contents,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.

@@ -7,20 +7,22 @@ import (
 
 // LiveMount is a local volume or a path of the host in a running container.
 type LiveMount struct {
-	Container string // its name
-	Service   string // "" outside the swarm
-	Process   int    // the container's first one, on the host
-	Volume    string // "" of a bind mount
-	Subpath   string // of the volume, where only that is mounted
-	Path      string // on the host
-	Target    string // in the container
+	Container  string // its name
+	Service    string // "" outside the swarm
+	Process    int    // the container's first one, on the host
+	Volume     string // "" of a bind mount
+	Subpath    string // of the volume, where only that is mounted
+	Path       string // on the host
+	Target     string // in the container
+	IsWritable bool
 	// IsPlainVolume reports that the engine has made its directory, and so has chosen its first owner.
 	IsPlainVolume bool
 	// IsOutdated reports that the container has another file or directory there than the host has at Path now.
 	IsOutdated bool
 	// HostOwner is the owner's user ID on the host. UserOffset is what the host adds to the container's user IDs.
 	HostOwner, UserOffset int64
-	// Seen is what the container has there. It is nil where that can't be observed.
+	// Seen is what the container has there. It is nil where that can't be observed. Of an outdated mount, only files
+	// count that were written since the host's place last changed.
 	Seen *MountedPlace
 	// ChangedAt is when the place's entries or owner last changed, and StartedAt when the container started.
 	ChangedAt, StartedAt time.Time

@@ -12,9 +12,15 @@ is_mount_point() { # PID PATH
 	done 2>/dev/null <"/proc/$1/mountinfo"
 	return 1
 }
-has_files() { # PATH; sockets and pipes are in no backup
+# has_files INSIDE ON-THE-HOST. Of a place that the host has replaced, only files count that were written since.
+has_files() {
 	first=$1
-	[ -f "$1" ] || first=$(timeout -s KILL 5 find "$1/" -mindepth 1 -maxdepth 1 \( -type f -o -type d -o -type l \) -print -quit 2>/dev/null) || return
+	# shellcheck disable=SC3013
+	if [ ! "$1" -ef "$2" ]; then
+		first=$(timeout -s KILL 5 find -H "$1" -xdev -type f -newermc "$2" -print -quit 2>/dev/null)
+	elif [ ! -f "$1" ]; then # sockets and pipes are in no backup
+		first=$(timeout -s KILL 5 find "$1/" -mindepth 1 -maxdepth 1 \( -type f -o -type d -o -type l \) -print -quit 2>/dev/null) || return
+	fi
 	if [ -n "$first" ]; then echo true; else echo false; fi
 }
 number=0
@@ -24,7 +30,7 @@ while read -r pid && IFS= read -r target && IFS= read -r source; do
 		# shellcheck disable=SC3013 # every shell of a host has -ef
 		[ ! "/proc/$pid/ns/user" -ef /proc/self/ns/user ] || ids='0 0 4294967295'
 		both=$(LC_ALL=C timeout -s KILL 5 stat -L --printf '%d:%i %u %.3Z ' -- "/proc/$pid/root$target" "$source" 2>/dev/null) &&
-			files=$(has_files "/proc/$pid/root$target") && echo "$number $both$ids $files"
+			files=$(has_files "/proc/$pid/root$target" "$source") && echo "$number $both$ids $files"
 	fi
 	number=$((number + 1))
 done

@@ -8,9 +8,10 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// notBackScript starts two brokers that file their data under their hostnames, a container with limits, a stack, and a
+// notBackScript starts a container that ends well again and again, two brokers that file their data under their hostnames, a container with limits, a stack, and a
 // service that crashes seven seconds after its start once /run/late/crash exists.
 const notBackScript = `set -e
+	docker run -d --restart always --stop-signal KILL --name cycler localhost/box:1 sleep 6
 	broker='mkdir -p /var/lib/rabbitmq/mnesia/rabbit@$(hostname); echo 1 >/var/lib/rabbitmq/mnesia/rabbit@$(hostname)/queue; exec sleep 86400'
 	serve() { name=$1; shift; docker service create -d --no-resolve-image --stop-signal KILL --restart-delay 1s --name $name "$@"; }
 	run() { name=$1; shift; docker run -d --stop-signal KILL --name $name "$@"; }
@@ -30,6 +31,12 @@ func TestWhatIsNotBackFailsTheRun(t *testing.T) {
 	s.does("init", "-out", "written", "-name", s.lab.Name(), "-from", "ssh://root@"+s.address("m1"), "-repository", "file://"+s.repository(), "-identity", s.identity())
 	s.adopts("written/cluster.rq.hcl")
 	s.applies(0)
+
+	s.on("m1", "mkdir /srv/web && docker run -d --stop-signal KILL --name web -v /srv/web:/data localhost/box:1 sleep 86400 && mv /srv/web /srv/old && cp -a /srv/old /srv/web")
+	s.applies(0, "-backup")
+	s.on("m1", "docker exec web touch /data/order")
+	s.prints(s.applies(1, "-backup"), "lacks what container web on m1 has written to /data")
+	s.on("m1", "docker rm -f web")
 
 	const update = "docker update --cpus 0.5 --memory 67108864 --memory-swap 134217728 --restart always tool"
 	s.on("m1", "docker update --restart no --cpus 0.2 --memory 16m --memory-swap 16m tool")

@@ -38,6 +38,9 @@ func workerApplications() (subjects, bystanders []*drawnApplication) {
 		{panelLayout: workerProject, name: "ginkgo", shapes: []string{"bind-in-panel-dir", "writable-mount"}},
 		{name: "larch", script: "on_subpath"},
 		{name: "oak", script: "mkdir -p /srv/ginkgo/files/uploads/oak; docker volume create -o type=none -o o=bind -o device=/srv/ginkgo/files/uploads/oak oak; container -v oak:/files/data"},
+		{name: "spruce", script: "mkdir -p /srv/spruce; touch /srv/spruce/main.db; " +
+			"docker run -d --restart always --stop-signal KILL --name spruce --label part=spruce/spruce -v /srv/spruce/main.db:/data/app/main.db localhost/sqlite:1 " +
+			`sh -c '/start & until /check; do sleep 0.2; done; mkfifo /in; exec sqlite3 -cmd "select count(*) from a" /data/app/main.db <>/in'`},
 		{panelLayout: panelLayout{form: asServices}, name: "pine", script: "docker service create -qd --no-resolve-image --stop-signal KILL --constraint node.role==worker " +
 			"--name pine --container-label part=pine/pine --replicas 2 --mount 'src=pine-{{.Task.Slot}},dst=/files/data' $box sleep 9999999"},
 	}
@@ -74,6 +77,7 @@ func TestRoundTripOfTwoNodes(t *testing.T) {
 	must(t, s.lab.ImportDatabaseImages(s.ctx, s.worker))
 	s.on(s.manager, "docker network create -d overlay --attachable public && docker run -d --restart always --stop-signal KILL --dns 127.0.0.1 "+
 		"--label part=panels/proxy --name proxy --network public "+lab.BoxImage+" sleep 9999999")
+	s.on(s.manager, "for n in 1 2 3 4 5 6; do docker network create local$n && docker network connect local$n proxy; done") // an engine may take these before the overlay
 	s.deploys(s.all)
 	s.initialisesIncrementally()
 	s.edit(initApplications, "\n  applications {\n    images  = \"all\"\n    exclude = [\"volume.willow\"]\n  }")

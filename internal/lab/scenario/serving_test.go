@@ -3,6 +3,8 @@
 package scenario
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -118,6 +120,13 @@ func TestSQLiteMountedAlone(t *testing.T) {
 		t.Error(said)
 	}
 	h.does("backup", "drill", id, "-only=application.notes")
+
+	// A move would leave the log behind.
+	configuration, err := os.ReadFile(filepath.Join(h.dir, "lab.rq.hcl"))
+	must(t, err)
+	h.declaresSuccessor()
+	h.refuses([]string{"mounted alone"}, "plan", "-cut-over")
+	h.configure(string(configuration))
 
 	// The log of a stopped container is not copied. The printed remedy keeps its rows.
 	run("delete from notes where rowid > 400;", "400")

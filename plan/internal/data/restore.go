@@ -62,7 +62,7 @@ func (p *Planner) restoreVolumeStep(r Restore, d Restored) {
 		what += p.finishedWords(d)
 	}
 	if links := d.Held.Links(); len(links) > 0 && d.Place.Path != "" {
-		where += " (by a link to " + d.Held.RealPath() + ")"
+		where += " (by a link to " + d.linkTarget() + ")"
 	}
 	moved, origin := "", document.Origin{Application: d.Held.Application, TakenAt: b.FirstRead()}
 	if d.Held.Node != d.Place.Node {
@@ -141,4 +141,15 @@ func Who(r *cluster.PendingRestore) string {
 // Flags repeats a flag for each of its values.
 func Flags(name string, values []string) string {
 	return " -" + name + "=" + strings.Join(values, ",")
+}
+
+// linkTarget names the directory that a path behind links stands for. A restore leaves a link that is there as it is.
+func (d Restored) linkTarget() string {
+	if d.Node != nil && d.Node.Host.Storage != nil {
+		now := d.Node.Host.Storage.Path(d.Place.Path)
+		if isRepointed := now != nil && !slices.Contains([]string{"", d.Place.Path, d.Held.RealPath()}, now.Real); isRepointed {
+			return now.Real + "; at the backup it led to " + d.Held.RealPath()
+		}
+	}
+	return d.Held.RealPath()
 }
