@@ -102,9 +102,11 @@ func TestTheSameRestoreIsGoneOnWith(t *testing.T) {
 	}
 	s.AutoApprove = true
 	opts := ApplyOptions{Request: Request{Restore: backup, Only: []string{"volume.pgdata"}}, Approve: []string{"RQ135"}}
-	_, err = s.stillGood(t.Context(), opts, runs[0])
-	if strings.Contains(said.String(), "is given up, since you ask for one") {
+	if goes, err := s.stillGood(t.Context(), opts, runs[0]); !goes || err != nil {
 		t.Errorf("apply -restore=%s -only=volume.pgdata gives up that very restore (%v):\n%s", backup, err, &said)
+	}
+	if isOpen, err := runs[0].IsOpen(); !isOpen || err != nil {
+		t.Errorf("the run's journal is closed (%v)", err)
 	}
 }
 

@@ -94,7 +94,7 @@ func (s *shop) applies(status int, flags ...string) result {
 	must(s.t, err)
 	var p recoveryPlan
 	must(s.t, json.Unmarshal(document, &p))
-	r := s.run("apply", "-digest", p.Digest, file)
+	r := s.run("apply", fmt.Sprintf("-verbose=%t", slices.Contains(flags, "-verbose")), "-digest", p.Digest, file)
 	if r.status != status {
 		tasks, _ := s.lab.Run(s.ctx, s.manager, "timeout 10 docker service ps --no-trunc $(timeout 10 docker service ls -q)")
 		s.t.Logf("The tasks:\n%s", tasks)

@@ -66,7 +66,9 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.refuses([]string{"can't be pulled"}, "apply", "-restore=latest", "-only=application.site,application.app1", "-skip-backup", "-auto-approve", rollbackApproval)
 	s.on("m1", "docker exec app1 true && docker exec "+site+" grep 2 /data/version")
 	s.on("r1", "docker start registry")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.site"), "site:latest@sha256:", "before anything is stopped")
+	back := s.applies(0, "-verbose", "-restore=latest", "-only=application.site")
+	s.prints(back, "site:latest@sha256:")
+	s.bringsImageFirst(back, `pulls \S*site\S*@sha256:\S+`)
 	s.serves("1")
 	s.applies(0, "-restore=latest", "-only=service.proxy")
 	s.ranOnly("proxy", "1")
@@ -88,7 +90,7 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	s.releases("3")
 	s.does("backup", "run", "state")
 	s.releases("4")
-	s.prints(s.applies(0, "-restore=latest", "-only=application.site", "-skip-backup"), "before anything is stopped")
+	s.bringsImageFirst(s.applies(0, "-verbose", "-restore=latest", "-only=application.site", "-skip-backup"), `loads image\.\S*site\S*`)
 	s.on("m1", "docker service ls | grep site:requeen-")
 	s.serves("3")
 	s.replacesHost(false)
@@ -103,6 +105,14 @@ func TestRollbackOfAMovedTag(t *testing.T) {
 	digest := regexp.MustCompile(`Digest: (\S+)`).FindStringSubmatch(planned.stdout)
 	s.script("r1", "push site 6")
 	s.refuses([]string{"its task on m1 has the image"}, "apply", "-digest", digest[1], "late.plan")
+}
+
+// bringsImageFirst checks that a verbose run notes an action on an image, and stops the application only afterwards.
+func (s movedTag) bringsImageFirst(r result, action string) {
+	s.t.Helper()
+	if !regexp.MustCompile(action + ` before anything is stopped(?s:.*)\] quiesce `).MatchString(r.stdout) {
+		s.t.Errorf("the run lacks %s before its stop:\n%s", action, r.both())
+	}
 }
 
 func (s movedTag) script(node, text string) {
