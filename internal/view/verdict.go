@@ -17,8 +17,8 @@ import (
 
 func stateWords(s verdict.State) string { return strings.ReplaceAll(string(s), "-", " ") }
 
-// Verdict ends a run: how many applications stand how, and each flaw with its remedy.
-func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw) {
+// Verdict ends a run: how many applications stand how, and each flaw with its remedy. dir is the value of -chdir.
+func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw, dir string) {
 	var counts []string
 	for _, state := range verdict.States {
 		if n := len(lists.Filter(applications, func(a verdict.Application) bool { return a.State == state })); n > 0 {
@@ -32,7 +32,7 @@ func (s Screen) Verdict(applications []verdict.Application, flaws []verdict.Flaw
 	wide.Width = cmp.Or(s.Width, math.MaxInt) // commands stand alone in a journal too
 	for _, f := range flaws {
 		s.hanging("  ", plain(f.Text()+"."))
-		wide.paragraph("    ", plain(f.Remedy()))
+		wide.paragraph("    ", plain(strings.ReplaceAll(f.Remedy(), ": requeen ", ": "+Typed(dir, ""))))
 	}
 }
 
