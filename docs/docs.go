@@ -24,7 +24,6 @@ var Guides = []Guide{
 	{"move", "Move to another server", move},
 	{"import", "Restore a backup that was made without requeen", imported},
 	{"restore-by-hand", "Restore a backup where requeen can't run", restoreByHand},
-	{"data-by-hand", "Restore data and images where requeen can't run", dataByHand},
 	{"protect-bucket", "Keep an intruder from deleting the backups", protectBucket},
 	{"codes", "What each RQ code means, and what to do", codes},
 	{"language", "The configuration language: blocks, attributes and functions", language},
@@ -32,6 +31,9 @@ var Guides = []Guide{
 
 // GuideOf finds a guide by its name.
 func GuideOf(name string) (Guide, bool) {
+	if name == "data-by-hand" { // a released name, which people may have in their notes
+		name = "restore-by-hand"
+	}
 	for _, g := range Guides {
 		if g.Name == name {
 			return g, true
@@ -63,8 +65,6 @@ var (
 	imported string
 	//go:embed how-to/restore-by-hand.md
 	restoreByHand string
-	//go:embed how-to/data-by-hand.md
-	dataByHand string
 	//go:embed how-to/protect-bucket.md
 	protectBucket string
 	//go:embed reference/codes.md

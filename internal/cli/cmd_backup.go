@@ -6,8 +6,9 @@ func newBackupCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "Make, list, check, compare, copy and delete backups",
-		Long: `Works on the backups in the repositories of the configuration. Most of these commands
-contact no host; only run, prune, drill, dump, verify -level=plan and diff with live do.
+		Long: `Works on the backups in the repositories of the configuration. Hosts are contacted by run,
+prune, drill, dump, verify -level=plan and diff with live. If a repository can't hold a
+lock, copy, import and remove take the swarm's.
 
 Name a backup by its ID, by the ID's last six digits, as latest, or by a time: 12h, 3d and
 "2026-03-10 14:00" mean the newest good backup before then. yesterday and 2026-03-10 mean

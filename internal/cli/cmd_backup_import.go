@@ -11,7 +11,7 @@ func newBackupImportCommand(a *app) *cobra.Command {
 		Use:   "import FILE|DIR|-",
 		Short: "Import a backup that was not made by requeen",
 		Long: `Stores an old copy of a manager's swarm directory (/var/lib/docker/swarm) as a backup
-that requeen can restore. No host is contacted, and the file is only read.
+that requeen can restore. The file is only read.
 
 FILE is a tar archive, plain or compressed with gzip, zstd, xz or bzip2. It may contain
 other files too. DIR is a directory with the copy. - reads an archive from standard

@@ -83,7 +83,6 @@ first
 .BR requeen\-move (1),
 .BR requeen\-import (1),
 .BR requeen\-restore\-by\-hand (1),
-.BR requeen\-data\-by\-hand (1),
 .BR requeen\-protect\-bucket (1),
 .BR requeen\-codes (1),
 .BR requeen\-language (1)

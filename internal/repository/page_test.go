@@ -26,7 +26,6 @@ import (
 const (
 	formatPage  = "../../docs/reference/backup-format.md"
 	restorePage = "../../docs/how-to/restore-by-hand.md"
-	dataPage    = "../../docs/how-to/data-by-hand.md"
 )
 
 func readPage(t *testing.T, file string) pages.Page {
@@ -41,7 +40,7 @@ func readPage(t *testing.T, file string) pages.Page {
 // pageBlock gives one of the pages' blocks by the first word of its mark.
 func pageBlock(t *testing.T, name string) string {
 	t.Helper()
-	for _, b := range slices.Concat(readPage(t, restorePage).Blocks, readPage(t, dataPage).Blocks, readPage(t, formatPage).Blocks) {
+	for _, b := range slices.Concat(readPage(t, restorePage).Blocks, readPage(t, formatPage).Blocks) {
 		if strings.HasPrefix(b.Mark, name+":") {
 			return b.Text
 		}

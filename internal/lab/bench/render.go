@@ -22,7 +22,7 @@ const method = "\n## Method\n\n" +
 	"The steps leave their output and their `RQ_LOG` in `bin/bench-logs`. [results.json](../../internal/lab/bench/results.json) has every value.\n\n" +
 	"**`make bench` fails:** three managers recover from full archives in 56 s, which is 0.54 times a script in one round, on two cores of a\n" +
 	"2 GHz Xeon without instructions for SHA-256. The bound is 0.35, and the table takes no row that breaks its bound. Processor time limits this\n" +
-	"recovery, since all three hosts share those cores: requeen and ssh take a fifth each, zstd a seventh, Docker and tar a sixth together.\n"
+	"recovery, since all three hosts share those cores.\n"
 
 // about has the heading of each section, and says how it is measured.
 var about = map[string]struct{ title, method string }{
