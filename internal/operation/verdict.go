@@ -141,7 +141,11 @@ func (s *Session) showVerdict(ctx context.Context, p *plan.Plan, result apply.Re
 	case !v.Cluster.Usable(): // the backups alone know no undeclared node
 		s.Printf("\nThe swarm could not be observed after the backup, so it is not known whether all applications are protected. To check: requeen status\n")
 	default:
-		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(slices.Concat(v.Flaws, v.NewChanges()), func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }), s.Chdir)
+		dir := s.Chdir
+		if s.scheduledOn != "" { // a schedule's copy of the configuration has no identity, so it can't restore
+			dir = ""
+		}
+		s.Screen(s.Out).Verdict(v.Applications, lists.Filter(slices.Concat(v.Flaws, v.NewChanges()), func(f verdict.Flaw) bool { return slices.Contains(blocks, f.Block) }), dir)
 	}
 }
 
