@@ -8,10 +8,9 @@ import (
 	"github.com/requeen/requeen/internal/lab"
 )
 
-// notBackScript starts a container that ends well again and again, two brokers that file their data under their hostnames, a container with limits, a stack, and a
-// service that crashes seven seconds after its start once /run/late/crash exists.
+// notBackScript starts two brokers that file their data under their hostnames, a container with limits, a stack, a
+// service that crashes seven seconds after its start once /run/late/crash exists, and a container that ends well again and again.
 const notBackScript = `set -e
-	docker run -d --restart always --stop-signal KILL --name cycler localhost/box:1 sleep 6
 	broker='mkdir -p /var/lib/rabbitmq/mnesia/rabbit@$(hostname); echo 1 >/var/lib/rabbitmq/mnesia/rabbit@$(hostname)/queue; exec sleep 86400'
 	serve() { name=$1; shift; docker service create -d --no-resolve-image --stop-signal KILL --restart-delay 1s --name $name "$@"; }
 	run() { name=$1; shift; docker run -d --stop-signal KILL --name $name "$@"; }
@@ -21,7 +20,8 @@ const notBackScript = `set -e
 	run tool --restart always --cpus 0.5 --memory 64m -v tool:/data localhost/box:1 sh -c 'echo 1 >/data/file; exec sleep 86400'
 	for name in web worker; do serve shop_$name --label com.docker.stack.namespace=shop localhost/box:1 sleep 86400; done
 	serve late --mount type=bind,src=/run/late,dst=/late localhost/box:1 sh -c '[ -e /late/crash ] || exec sleep 86400; sleep 7; exit 1'
-	until [ $(docker ps -q | wc -l) = 6 ] && [ -d /var/lib/docker/volumes/mq/_data/mnesia ]; do sleep 0.2; done`
+	until [ $(docker ps -q | wc -l) = 6 ] && [ -d /var/lib/docker/volumes/mq/_data/mnesia ]; do sleep 0.2; done
+	run cycler --restart always localhost/box:1 sleep 11`
 
 // TestWhatIsNotBackFailsTheRun has runs whose steps all succeed, and which leave an application wrong.
 func TestWhatIsNotBackFailsTheRun(t *testing.T) {
