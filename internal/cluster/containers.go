@@ -78,8 +78,8 @@ func (c *Cluster) ContainerPresence(held state.BackupContainer) state.Presence {
 	return state.Present
 }
 
-// HasLogInContainer reports whether a source of a block's newest backup is a SQLite file whose latest writes were in a container.
+// HasLogInContainer reports whether a source of a block's newest backup has a SQLite file whose latest writes were in a container.
 func (c *Cluster) HasLogInContainer(block, source string) bool {
 	b := c.newestBackupOf(block)
-	return b != nil && b.Holds(source) && b.Source(source).LogApplied
+	return b != nil && b.Holds(source) && b.Source(source).HasLoneSQLite()
 }

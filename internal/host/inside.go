@@ -17,7 +17,7 @@ func (h *Host) Inside(ctx context.Context, machineID string, mounts []state.Live
 	mounts = lists.Filter(mounts, func(m state.LiveMount) bool { return !strings.ContainsAny(m.Target+m.Path, "\x00\n\r") })
 	var input strings.Builder
 	for _, m := range mounts {
-		fmt.Fprintf(&input, "%d\n%s\n%s\n", m.Process, m.Target, m.Path)
+		fmt.Fprintf(&input, "%d\n%s\n%s\n%d\n", m.Process, m.Target, m.Path, m.StartedAt.Unix())
 	}
 	out, err := h.Output(ctx, ssh.Command{Script: scripts.Inside, Args: []string{machineID}, Stdin: strings.NewReader(input.String()), Root: true})
 	if err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/effects"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/operation"
 	"github.com/requeen/requeen/internal/repository/layout"
 	"github.com/requeen/requeen/internal/state"
@@ -33,8 +32,16 @@ func (c *cutOver) CatchUp(ctx context.Context) (*state.Move, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := c.backUp(ctx, document.StageBackup, m, nil); err != nil {
+	b, err := c.backUp(ctx, document.StageBackup, m, nil)
+	if err != nil {
 		return nil, err
+	}
+	for _, d := range b.Data { // the last backup follows the stop, and can't see such writes
+		if hasWritesElsewhere := d.HasLoneSQLite() || len(d.MissedWrites) > 0; hasWritesElsewhere && slices.Contains(m.StoredSources(), d.ID()) {
+			return nil, diag.Diagnostic{Severity: diag.Error, Code: diag.SourcesFailed, Summary: "A container has writes to " + d.ID() + " that would not move",
+				Detail: "It has a SQLite file mounted alone, or a path that was replaced since its start. Nothing was stopped.",
+				Remedy: "Mount the SQLite file's directory instead. To see what to do about a replaced path: requeen apply -backup"}
+		}
 	}
 	trial, err := c.copyAndCheck(ctx, m)
 	if err != nil {
@@ -104,9 +111,6 @@ func (c *cutOver) StopOld(ctx context.Context, m *state.Move) (string, error) {
 			return "", fmt.Errorf("the last backup lacks %s", id)
 		} else if d.Changed || d.Busy {
 			return "", fmt.Errorf("something still writes to %s, though its applications are stopped", id)
-		} else if db := lists.Pointer(d.Databases, func(db *state.Database) bool { return db.Method == state.ByFileAlone }); db != nil {
-			has, remedy := db.Flaw(id)
-			return "", fmt.Errorf("the last backup has %s. %s", has, remedy)
 		}
 	}
 	if c.stoppedAt.IsZero() {

@@ -102,7 +102,7 @@ func (s *Session) pinWherever(ctx context.Context, b *state.Backup) (err error) 
 	return err
 }
 
-// replacedAndLacking returns the sources that a plan replaces, and that could not be read for a backup.
+// replacedAndLacking returns the sources that a plan replaces, and that could not be read whole for a backup.
 func replacedAndLacking(p *plan.Plan, b *state.Backup) (ids []string) {
 	for _, step := range p.Steps {
 		if step.Kind != plan.RestoreVolume || step.DataRestore.Gone {
@@ -112,7 +112,7 @@ func replacedAndLacking(p *plan.Plan, b *state.Backup) (ids []string) {
 		if in := step.DataRestore.Inside; in != nil {
 			id = in.OuterID()
 		}
-		if d := b.Source(id); d != nil && d.Missing {
+		if d := b.Source(id); d != nil && (d.Missing || len(d.MissedWrites) > 0) {
 			ids = lists.AppendNew(ids, id)
 		}
 	}

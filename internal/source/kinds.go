@@ -124,7 +124,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 		if !seen.IsFile {
 			it.stores = storesOf(found, list, it.req.Source.Exclude)
 		} else if len(list) == 1 && list[0].mounted.Root != "" { // the helper applies its log to the copy
-			it.lone, it.out.Data.LogApplied, list = list[0], true, nil
+			it.lone, it.out.Data.HasLogInContainer, list = list[0], true, nil
 		}
 		if err == nil && slices.ContainsFunc(list, foundDatabase.IsByTool) {
 			list, err = b.withBusyStores(ctx, it.req, it.place, list, it.stores, seen.At)
@@ -140,7 +140,7 @@ func (filesKind) add(ctx context.Context, b *batch, it *item) error {
 	return b.byMethods(ctx, b.node, &it.out, findAnew, func(list []foundDatabase, isIdle bool) error {
 		it.databases = list
 		if !slices.ContainsFunc(list, foundDatabase.IsByTool) {
-			it.hasDatabase = it.out.Data.LogApplied || slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
+			it.hasDatabase = it.out.Data.HasLogInContainer || slices.ContainsFunc(list, func(db foundDatabase) bool { return db.Method == state.ByPause || db.IsFlawed() })
 			it.mayHaveDatabase = isIdle || len(it.stores.dirs) > 0
 			return nil
 		}

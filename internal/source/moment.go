@@ -215,8 +215,8 @@ func (it *item) markFlawed(cause error) {
 			d.Databases[i].Method = state.ByReading
 		}
 	}
-	if d.LogApplied {
-		d.LogApplied, d.Databases = false, append(d.Databases, it.lone.Database)
+	if d.HasLogInContainer {
+		d.Databases = append(d.Databases, state.Database{Kind: state.SQLite, Name: it.lone.Name, Method: state.ByReading})
 	}
 	it.out.Fallbacks = append(it.out.Fallbacks, d.ID()+" is not of one moment: "+why)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"time"
 
@@ -133,8 +134,8 @@ type BackupData struct {
 
 	// Databases are those that ran on it.
 	Databases []Database `json:"databases,omitempty"`
-	// LogApplied reports that it is a SQLite file that is mounted alone, with the writes of the log in its container.
-	LogApplied bool `json:"log_applied,omitempty"`
+	// HasLogInContainer reports that it is a SQLite file that is mounted alone, and that its container's log was read with it.
+	HasLogInContainer bool `json:"log_in_container,omitempty"`
 	// Contents are the tables of those databases, or of a dump, as far as they could be counted.
 	Contents []Contents `json:"contents,omitempty"`
 	// Earlier is the ID of the earlier backup from which a restore takes it. No file has it.
@@ -160,6 +161,11 @@ func (d BackupData) ID() string { return d.Kind + "." + d.Name }
 
 // Subject returns the volume's name for the engine, or the path, of a found source.
 func (d BackupData) Subject() string { return cmp.Or(d.Anonymous, SourceSubject(d.Name)) }
+
+// HasLoneSQLite reports whether a SQLite file in it is mounted alone, so that its latest writes were in a container.
+func (d BackupData) HasLoneSQLite() bool {
+	return d.HasLogInContainer || slices.ContainsFunc(d.Databases, func(db Database) bool { return db.Method == ByFileAlone })
+}
 
 // SizeOnDisk returns the room that its files take where their holes are restored.
 func (d BackupData) SizeOnDisk() int64 { return cmp.Or(d.Allocated, d.Bytes) }

@@ -22,7 +22,7 @@ type LiveMount struct {
 	// HostOwner is the owner's user ID on the host. UserOffset is what the host adds to the container's user IDs.
 	HostOwner, UserOffset int64
 	// Seen is what the container has there. It is nil where that can't be observed. Of an outdated mount, only files
-	// count that were written since the host's place last changed.
+	// count that were written after the container's start, and after the host's place was made.
 	Seen *MountedPlace
 	// ChangedAt is when the place's entries or owner last changed, and StartedAt when the container started.
 	ChangedAt, StartedAt time.Time
