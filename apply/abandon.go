@@ -33,10 +33,7 @@ func Abandon(ctx context.Context, ports Ports, req Request) error {
 
 func (r *runner) abandon(ctx context.Context) error {
 	defer r.releaseLocks(ctx)
-	if err := r.begin(); err != nil {
-		return err
-	}
-	if err := r.look(ctx); err != nil {
+	if err := inOrder(ctx, r.begin, r.look); err != nil {
 		return err
 	}
 	if r.swarmLost() {
@@ -60,7 +57,7 @@ func (r *runner) abandon(ctx context.Context) error {
 	} else if unlocked != nil {
 		r.emit(Event{Type: Note, Text: "goes on without a lock that can't be had", Error: unlocked.Error()})
 	}
-	r.locks.onlyClusterCounts = r.locks.cluster != nil
+	r.countOnlyCluster()
 	if half := r.halfGivenUp(ctx); half != "" {
 		return &NotGivenUpError{Reason: words.Capital(half)}
 	}
@@ -73,7 +70,7 @@ func (r *runner) abandon(ctx context.Context) error {
 		}
 	}
 	if r.try.givesUp {
-		if err := r.undo(ctx, unlocked == nil || r.locks.cluster != nil); err != nil {
+		if err := r.undo(ctx, unlocked == nil || r.holdsCluster()); err != nil {
 			return err
 		}
 	}
@@ -90,7 +87,7 @@ func (r *runner) secretsAnew(ctx context.Context) error {
 		return nil
 	}
 	for _, s := range r.plan.Steps {
-		k, _ := kindOfStep(s)
+		k := r.kinds.find(s)
 		if k.owed == "" || r.journal.Done(s.ID) {
 			continue
 		}
@@ -152,31 +149,61 @@ func prepare(ports Ports, req Request) (*runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = refuse(req.Plan)
-	if err == nil {
-		err = carriesOut(ports, req.Plan)
-	}
+	r := newRunner(ports, req)
 	var sequences *progress.Sequences
-	if err == nil {
+	if err = r.refuse(); err == nil {
 		sequences, err = progress.Group(req.Plan)
 	}
 	if err != nil {
 		return nil, &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't run this plan",
 			Detail: fmt.Sprintf("%v. Nothing was changed.", err), Remedy: "Make a new plan with this version: requeen plan"}}
 	}
-	r := &runner{Ports: ports, req: req, plan: req.Plan, seen: &state.State{}}
-	r.locks = lockSet{missed: map[string]error{}, unlockable: map[string]bool{}, deferred: map[string]bool{}}
-	r.ahead.fenced, r.services.homes = map[int]fenced{}, map[string]state.Home{}
-	r.journal, err = journal.Open(req.JournalRoot, r.plan.Cluster, req.Digest, req.PlanBytes,
-		func(stop int) []int { return append(sequences.StepsFrom(stop), restoreStepIDs(r.plan, stop)...) })
+	return r, r.openJournal(sequences, func(stop int) []int { return append(sequences.StepsFrom(stop), restoreStepIDs(r.plan, stop)...) })
+}
+
+// openApproved is prepare for a plan that the request approves.
+func openApproved(ports Ports, req Request) (*runner, error) {
+	if req.Plan != nil && !req.Approval.AtWork {
+		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
+			return nil, err
+		}
+	}
+	r, err := prepare(ports, req)
 	if err != nil {
-		return nil, journalFailed(err)
+		return nil, err
+	}
+	if _, replaces := r.Replacing(); req.Approval.AtWork && !replaces {
+		if err = Check(req.Plan, req.Digest, Approval{}); err != nil {
+			r.journal.Close()
+		}
+	}
+	return r, err
+}
+
+// openJournal opens the plan's journal. forget returns the steps that begin again with one.
+func (r *runner) openJournal(sequences *progress.Sequences, forget func(first int) []int) (err error) {
+	if r.journal, err = journal.Open(r.req.JournalRoot, r.plan.Cluster, r.req.Digest, r.req.PlanBytes, forget); err != nil {
+		return journalFailed(err)
 	}
 	r.Tracker = progress.Track(r.plan, sequences, r.journal)
-	r.journal.Fault = req.fault
+	r.journal.Fault = r.req.fault
 	r.try.ranBefore = !r.journal.FinishedAt.IsZero()
 	r.result.Journal = r.journal.Dir
-	return r, nil
+	return nil
+}
+
+func newRunner(ports Ports, req Request) *runner {
+	r := &runner{Ports: ports, req: req, plan: req.Plan, seen: &state.State{}, kinds: kindTable{}}
+	r.locks = lockSet{missed: map[string]error{}, unlockable: map[string]bool{}, deferred: map[string]bool{}, checkHolds: r.stillStopped}
+	r.services.homes = map[string]state.Home{}
+	r.onFailure = &failurePolicy{runner: r, runStep: r.runStep}
+	r.stageFailed = r.onFailure.afterStaging
+	r.addBackupKinds(r.kinds)
+	r.addRecoveryKinds(r.kinds)
+	r.addShapeKinds(r.kinds)
+	r.addRestoreKinds(r.kinds)
+	r.addScheduleKinds(r.kinds)
+	return r
 }
 
 // How long giving up may take on one host, whose engine may have to be started, and how
@@ -246,20 +273,8 @@ func (r *runner) undo(ctx context.Context, locked bool) error {
 	if text := r.bringApplicationsBack(ctx, locked); text != "" {
 		r.emit(Event{Type: Note, Text: text})
 	}
-	for _, s := range r.plan.Steps {
-		if r.LetsRun(s) {
-			t := r.task(s)
-			if err := releaseServices(ctx, t); err != nil {
-				return err
-			}
-			if _, err := waitReleased(ctx, t); err != nil {
-				return err
-			}
-			t.note(s, "the services that waited for their data run again, on what is there")
-		}
-	}
-	if r.plan.Recovery == nil {
-		return nil
+	if err := r.undoStops(ctx); err != nil || r.plan.Recovery == nil {
+		return err
 	}
 	r.tellUnseen()
 	left := LeftOnHosts{Cluster: r.plan.Cluster, Recovery: r.plan.Recovery.ID, Hosts: r.seen.Hosts, Token: r.highestLock()}
@@ -367,4 +382,21 @@ func (l LeftOnHosts) held() (names []string) {
 		}
 	}
 	return names
+}
+
+// undoStops starts the services that the restores of a run have stopped, when it is given up.
+func (r *runner) undoStops(ctx context.Context) error {
+	for _, s := range r.plan.Steps {
+		if r.LetsRun(s) {
+			t := r.task(s)
+			if err := releaseServices(ctx, t); err != nil {
+				return err
+			}
+			if _, err := waitReleased(ctx, t); err != nil {
+				return err
+			}
+			t.note(s, "the services that waited for their data run again, on what is there")
+		}
+	}
+	return nil
 }

@@ -10,21 +10,18 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// The steps that give a schedule its logins and take them away. Their effects may be repeated and
-// check their own outcome, so they need neither a probe nor a wait.
-var (
-	authorizeKind = kind{guard: guardAccess, act: func(ctx context.Context, t *task) error {
-		remedy := fixAndContinue
-		if a := t.step.Schedule.Access; a.On != t.step.Node {
-			remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
-				"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
-		}
-		return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
-	}}
-	revokeKind = kind{guard: guardAccess, act: func(ctx context.Context, t *task) error {
-		return t.changeAccess(ctx, "revoked", fixAndContinue, ports.Authorizer.Revoke)
-	}}
-)
+func authorize(ctx context.Context, t *task) error {
+	remedy := fixAndContinue
+	if a := t.step.Schedule.Access; a.On != t.step.Node {
+		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
+			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
+	}
+	return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
+}
+
+func revoke(ctx context.Context, t *task) error {
+	return t.changeAccess(ctx, "revoked", fixAndContinue, ports.Authorizer.Revoke)
+}
 
 const fixAndContinue = "Fix what the message names, then continue: requeen apply"
 

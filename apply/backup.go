@@ -17,26 +17,60 @@ import (
 // errMet is a guard's word for a backup that somebody else has made just now.
 var errMet = errors.New("the goal is met")
 
-// stopKind hands the manager over to the detached run on its host, which stops
-// the engine, copies, starts and unlocks by itself. The step ends when the
-// engine is down, or further.
-var stopKind = kind{
-	probe: probeStored,
-	guard: guardStop,
-	act:   beginBackup,
-	wait:  waitStopped,
+func (r *runner) addBackupKinds(table kindTable) {
+	addKinds(table, plan.ForBackup, map[plan.Kind]kind{
+		// The manager is handed over to the detached run on its host, which stops the engine, copies, starts and
+		// unlocks by itself. The step ends when the engine is down, or further.
+		plan.Stop: {probe: ifContinued(probeStored), guard: guardLaunch, act: beginBackup, wait: waitStopped},
+		// These wait for that run, and for the leader to see the manager again. Where the run has ended without
+		// that, they start or unlock the engine themselves.
+		plan.Archive: {probe: ifContinued(probeStored), wait: waitCopied, finishes: true},
+		plan.Start:   {probe: ifContinued(probeBack), wait: waitStarted, finishes: true},
+		plan.Unlock:  {probe: ifContinued(probeBack), wait: waitUnlocked, finishes: true},
+		plan.Verify:  {probe: probeStored, act: storeCopy, wait: removeStoredCopy},
+		plan.CleanUp: {probe: ifContinued(probeCleanedUp), guard: guardCleanUp, wait: cleanUp},
+	})
+	addKinds(table, forLiveBackup, map[plan.Kind]kind{
+		// The host's run copies the swarm directory while the engine runs on.
+		plan.Archive: {probe: ifContinued(probeStored), guard: guardLaunch, act: beginBackup, wait: waitCopied},
+	})
+	addKinds(table, plan.ForBackup, map[plan.Kind]kind{ // data
+		plan.Quiesce:     {payload: readingPayload, guard: guardData, act: quiesce},
+		plan.ArchiveData: {payload: readingPayload, guard: guardData, act: archiveData, wait: dataSeen},
+		plan.Resume:      {payload: readingPayload, guard: guardData, act: resumeData, finishes: true},
+	})
+	addKinds(table, plan.ForKeeping, map[plan.Kind]kind{
+		// A copy rests on no host and on nothing of the swarm.
+		plan.CopyBackup: {payload: r.keepingPayload, guard: guardCopy, act: copyBackup, wait: copiedText},
+		// What is there is judged again right before, so that nothing goes which is needed since. Each backup is asked
+		// for, also one that is gone, since an interrupted try may have left a part of it.
+		plan.PruneBackups: {payload: r.keepingPayload, guard: guardPrune, act: prune, wait: prunedText},
+	})
 }
 
-// archiveLiveKind has the host's run copy the swarm directory while the engine runs on.
-var archiveLiveKind = kind{
-	probe: probeStored,
-	guard: guardStop,
-	act:   beginBackup,
-	wait:  waitCopied,
+type probe = func(context.Context, *task) (done bool, seen string, err error)
+
+// ifContinued probes only the steps of a backup that an earlier run or try has begun.
+func ifContinued(p probe) probe {
+	return func(ctx context.Context, t *task) (bool, string, error) {
+		if t.step.Run == "" && !t.result.Resumed {
+			return false, "", nil
+		}
+		return p(ctx, t)
+	}
 }
 
 func probeStored(_ context.Context, t *task) (bool, string, error) {
 	return t.sequence.Gone, "the backup is stored already", nil
+}
+
+// guardLaunch is guardStop, which may take long. After an interrupt no backup begins.
+func guardLaunch(ctx context.Context, t *task) error {
+	err := guardStop(ctx, t)
+	if err == nil && t.step.BeginsBackup() && t.stopAsked() {
+		return ErrInterrupted
+	}
+	return err
 }
 
 // guardStop looks whether the manager may be stopped now, or copied while it runs.
@@ -125,7 +159,7 @@ func (t *task) pollRun(ctx context.Context, what string, hasReached func(state.H
 		case found:
 			return hasReached(st)
 		case t.dead(state.HostRun{}):
-			return false, final{vanished(t)}
+			return false, final(vanished(t))
 		}
 		return false, nil
 	})
@@ -146,10 +180,6 @@ func waitStopped(ctx context.Context, t *task) (string, error) {
 	})
 	return t.routine.Mark(t.step.Node + "'s engine was stopped by its own unit"), err
 }
-
-// archiveKind waits for the copy that the host's run makes while the engine is
-// down. It has no effect of its own.
-var archiveKind = kind{probe: probeStored, wait: waitCopied}
 
 func waitCopied(ctx context.Context, t *task) (string, error) {
 	err := t.pollRun(ctx, t.step.Node+"'s swarm directory is copied", func(st state.HostRun) (bool, error) {
@@ -221,8 +251,8 @@ func (t *task) unitEnded(when string) error {
 // again is the final error of a run that can only be started over.
 func (t *task) again(summary, detail, remedy string) error {
 	e := stepError(t.step, "", summary, detail, remedy, nil)
-	e.again = true
-	return final{e}
+	traitsOf(e).again = true
+	return final(e)
 }
 
 // vanished is the error of a run that the host had and does not know any more.

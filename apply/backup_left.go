@@ -20,6 +20,7 @@ import (
 // the start and unlock steps would do; without it only looks.
 func (r *runner) back(ctx context.Context, q *progress.Sequence, effects bool) (bool, string) {
 	seen := ""
+	waits := map[plan.Kind]func(context.Context, *task) (string, error){plan.Start: waitStarted, plan.Unlock: waitUnlocked}
 	for _, k := range []plan.Kind{plan.Start, plan.Unlock} {
 		s, ok := q.Step(k)
 		if !ok || r.journal.Done(s.ID) {
@@ -28,11 +29,11 @@ func (r *runner) back(ctx context.Context, q *progress.Sequence, effects bool) (
 		t := r.task(s)
 		t.watching = !effects
 		t.note(s, "waits for %s to be back", s.Node)
-		text, err := kinds[k].wait(ctx, t)
+		text, err := waits[k](ctx, t)
 		if err != nil {
 			parts := []string{fmt.Sprintf("%s was not seen to be back: %v", s.Node, err)}
 			var told *RunError
-			if by := t.itself(); by != "" && (!errors.As(err, &told) || !told.saysRescue) {
+			if by := t.itself(); by != "" && (!errors.As(err, &told) || !traitsOf(told).saysRescue) {
 				parts = append(parts, words.Capital(by)+".")
 			}
 			return false, strings.Join(append(parts, "requeen plan shows how it is; if it stays away, "+r.byHand(q)+"."), " ")
@@ -152,16 +153,14 @@ func (t *task) startOver(ctx context.Context, why string) error {
 	return nil
 }
 
-// cleanUpKind removes what an earlier run left on a host.
-var cleanUpKind = kind{
-	probe: func(ctx context.Context, t *task) (bool, string, error) {
-		_, found, err := t.knownRun(ctx)
-		return err == nil && !found, "nothing of the run is on the host any more", err
-	},
-	guard: guardCleanUp,
-	wait: func(ctx context.Context, t *task) (string, error) {
-		return "what the run left is removed from " + t.step.Node, t.removeRun(ctx)
-	},
+// cleanUp removes what an earlier run left on a host.
+func cleanUp(ctx context.Context, t *task) (string, error) {
+	return "what the run left is removed from " + t.step.Node, t.removeRun(ctx)
+}
+
+func probeCleanedUp(ctx context.Context, t *task) (bool, string, error) {
+	_, found, err := t.knownRun(ctx)
+	return err == nil && !found, "nothing of the run is on the host any more", err
 }
 
 // guardCleanUp refuses while the run is what brings the engine back.
@@ -211,4 +210,40 @@ func (r *runner) sweepUnmade(ctx context.Context) {
 		}
 		cancel()
 	}
+}
+
+// readyBackups gives each backup that is still to come its ID, and its host what it needs. continueWithOthers decides
+// whether a host that can't be made ready ends the run.
+func (r *runner) readyBackups(ctx context.Context, continueWithOthers func(context.Context, plan.Step, error) error) error {
+	for _, q := range r.Backups {
+		if q.Met || q.OnHost || q.Gone || r.journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
+			continue
+		}
+		if len(r.changes) > 0 && !r.Begun(q) {
+			continue // it is not begun either
+		}
+		if q.ID == "" {
+			q.ID = r.req.NewID(r.Clock.Now().UTC())
+		}
+		q.ShareID()
+		if err := r.readAnew(q); err != nil {
+			return err
+		}
+		run := r.portRun(q.First())
+		run.Later = r.plan.Recovery != nil
+		if err := r.Hosts.Ready(ctx, run); err != nil {
+			if run.Later && r.Restores() && ctx.Err() == nil {
+				q.Unready = true
+				r.note(q.First(), "%s can't be made ready for its backup now, and the swarm comes first: %v", run.Node, err)
+				continue
+			}
+			err = notReady(q.First(), err)
+			_ = r.task(q.First()).record(journal.Record{Type: journal.Failed, Text: err.Error()}) // see Refusing
+			if err = continueWithOthers(ctx, q.First(), err); err != nil {
+				return err
+			}
+		}
+	}
+	r.sweepUnmade(ctx)
+	return nil
 }

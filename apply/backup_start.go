@@ -17,14 +17,6 @@ const nudgeAfter = 20 * time.Second
 // is restarted.
 const restartAfter = time.Minute
 
-// startKind waits until the host's run has started the engine and the leader
-// sees the manager again. Where the unit has ended without that, it starts the
-// engine itself.
-var startKind = kind{
-	probe: probeBack,
-	wait:  waitStarted,
-}
-
 // probeBack tells that a run is past its start, or gone, and the manager back.
 func probeBack(ctx context.Context, t *task) (done bool, seen string, err error) {
 	st, found, err := t.knownRun(ctx)
@@ -146,7 +138,7 @@ func (t *task) startEngine(ctx context.Context) error {
 // fromHere does what the host's own unit was to do, and tells why with the node's name.
 func (t *task) fromHere(ctx context.Context, why string, do func(context.Context, Run) error) error {
 	if err := t.mayAct(); err != nil {
-		return final{err}
+		return final(err)
 	}
 	t.note(t.step, why, t.step.Node)
 	call, cancel := t.within(ctx)
@@ -156,14 +148,6 @@ func (t *task) fromHere(ctx context.Context, why string, do func(context.Context
 
 // errNoQuorum is why an unlock waits: without a quorum it would hang the engine.
 var errNoQuorum = errors.New("too few other managers are up for a quorum, and an unlock without one hangs the engine")
-
-// unlockKind waits until the host's run has unlocked the engine and the leader
-// sees the manager again. Where the unit has ended without that, it unlocks the
-// engine itself.
-var unlockKind = kind{
-	probe: probeBack,
-	wait:  waitUnlocked,
-}
 
 func waitUnlocked(ctx context.Context, t *task) (string, error) {
 	seen := ""

@@ -18,16 +18,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// verifyKind makes the copy a backup, then removes it from the host.
-var verifyKind = kind{
-	probe: probeStored,
-	act:   storeCopy,
-	wait: func(ctx context.Context, t *task) (string, error) {
-		if err := t.removeRun(ctx); err != nil {
-			return "", err
-		}
-		return "the backup " + t.sequence.ID + " is in " + t.step.Repository + ", and its copy is removed from " + t.step.Node, nil
-	},
+func removeStoredCopy(ctx context.Context, t *task) (string, error) {
+	return "the backup " + t.sequence.ID + " is in " + t.step.Repository + ", and its copy is removed from " + t.step.Node, t.removeRun(ctx)
 }
 
 // storeCopy stores the backup unless its manifest is there.
@@ -125,9 +117,7 @@ func (t *task) wholeCopy(ctx context.Context) (state.HostRun, error) {
 		return st, vanished(t)
 	}
 	if !copied(st) {
-		var f final
-		errors.As(t.notIntact(), &f)
-		return st, f.error
+		return st, errors.Unwrap(t.notIntact()) // no wait removes the mark of a final error here
 	}
 	return st, t.pollHost(ctx, t.bound)
 }
@@ -275,14 +265,14 @@ func (t *task) storeFailed(ctx context.Context, err error) error {
 		e := stepError(t.step, diag.BackupUnreadable, "The copy of "+t.step.Node+"'s swarm directory does not verify",
 			fmt.Sprintf("%v. requeen can't restore this copy, so nothing was stored, and the copy was removed from the host.", bad.Err),
 			"To make a new copy: requeen apply. If that one can't be read either, run requeen abandon; the next plan then copies another manager, unless there is none or swarm { from } names "+t.step.Node+".", err)
-		e.again = true
+		traitsOf(e).again = true
 		return e
 	}
 	if isA[*OccupiedError](err) {
 		e := stepError(t.step, diag.BackupsRetained, "The backup can't be stored under the ID "+t.sequence.ID,
 			"A try that was cut left objects there, and the storage of "+t.step.Repository+" keeps them. The copy is removed from the host.",
 			"Run requeen apply again: it takes a new copy, which gets an ID of its own.", err)
-		e.again = true
+		traitsOf(e).again = true
 		return e
 	}
 	return stepError(t.step, codeOf(err, diag.RepositoryUnusable), "The backup could not be stored in "+t.step.Repository,
@@ -301,7 +291,7 @@ func (t *task) copyStays() string {
 func (t *task) removeRun(ctx context.Context) error {
 	return t.poll(ctx, t.step.Node+" is tidied up", func(ctx context.Context) (bool, error) {
 		if err := t.mayAct(); err != nil {
-			return false, final{err}
+			return false, final(err)
 		}
 		call, cancel := t.within(ctx)
 		defer cancel()

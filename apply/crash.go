@@ -45,7 +45,7 @@ func (t *task) crash(ctx context.Context) *RunError {
 		return nil
 	}
 	e := stepError(t.step, "", "Docker does not come up on "+words.List(names), strings.Join(details, " "), strings.Join(slices.Compact(remedies), " "), nil)
-	e.Diag.Node, e.crashed = names[0], true
+	e.Diag.Node, traitsOf(e).crashed = names[0], true
 	if t.step.BringsBack() {
 		e.Diag.Remedy += t.leaveDown()
 	}

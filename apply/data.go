@@ -17,12 +17,6 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// quiesceKind runs what comes before and takes the services' tasks away.
-var quiesceKind = kind{guard: guardData, act: quiesce}
-
-// resumeKind gives the services their scale back and runs what comes after.
-var resumeKind = kind{guard: guardData, act: resumeData}
-
 // guardData refuses where the swarm or a host is another than the plan's.
 func guardData(ctx context.Context, t *task) error {
 	return t.guarded(ctx, func() []plan.Change {
@@ -36,7 +30,7 @@ func guardData(ctx context.Context, t *task) error {
 
 // readingPayload refuses a step on the data of a backup that does not say of which.
 func readingPayload(s plan.Step) error {
-	if s.Kind.OnData() && (s.Data == nil || s.Kind == plan.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0)) {
+	if s.Data == nil || s.Kind == plan.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0) {
 		return fmt.Errorf("step %d (%s) does not say of what it is", s.ID, s.Kind)
 	}
 	return nil
@@ -55,8 +49,8 @@ func quiesce(ctx context.Context, t *task) error {
 }
 
 // ends tells whether an error is one of the whole run, and says nothing of the data.
-func (t *task) ends(ctx context.Context, err error) bool {
-	lacksLock := t.mayAct() != nil || isA[*LockLostError](err) || isHeld(err)
+func (r *runner) ends(ctx context.Context, err error) bool {
+	lacksLock := r.mayAct() != nil || isA[*LockLostError](err) || isHeld(err)
 	return ctx.Err() != nil || lacksLock || errors.Is(err, ErrInterrupted)
 }
 

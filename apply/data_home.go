@@ -22,12 +22,12 @@ import (
 
 // serviceState is what a run knows of the services that it has scaled.
 type serviceState struct {
-	homes      map[string]state.Home // the nodes with their volumes, on which they are to start again
-	tied       []string              // they have their scale back, and nobody has waited for their tasks
-	scaledBack []string              // a dead run had left them without tasks
-	recovered  bool                  // those of a recovered swarm have their scale back
-	awaited    bool                  // a step has waited for all services
-	restoredBy *task                 // the resume step of a restore into a living swarm, which fails for a service away from its data
+	homes      map[string]state.Home   // the nodes with their volumes, on which they are to start again
+	tied       []string                // they have their scale back, and nobody has waited for their tasks
+	scaledBack []string                // a dead run had left them without tasks
+	recovered  bool                    // those of a recovered swarm have their scale back
+	awaited    bool                    // a step has waited for all services
+	complain   func(text string) error // of the resume step of a restore into a living swarm, which fails for a service away from its data
 	images     heldImages
 }
 
@@ -80,10 +80,10 @@ func (t *task) restoredHomes(restore string) map[string]state.Home {
 }
 
 // followers returns the services that start where a source was restored.
-func (t *task) followers(b restoredSource, home state.Home) (names []string) {
+func (r *runner) followers(b restoredSource, home state.Home) (names []string) {
 	workedThere := func(v *state.ServiceScale) bool { return v.Home != "" && (v.Home == b.from || v.Home == home) }
 	if b.volume != "" {
-		for _, v := range cluster.UsersOf(t.seen.Swarm, b.services, b.volume, home, b.from) {
+		for _, v := range cluster.UsersOf(r.seen.Swarm, b.services, b.volume, home, b.from) {
 			if !b.oneOfSeveral || workedThere(v) {
 				names = append(names, v.Name)
 			}
@@ -91,11 +91,11 @@ func (t *task) followers(b restoredSource, home state.Home) (names []string) {
 		return names
 	}
 	for _, name := range b.services { // one with volumes stays with them, as long as their node is there
-		v := t.seen.Swarm.Service(name)
+		v := r.seen.Swarm.Service(name)
 		if v == nil || !workedThere(v) {
 			continue
 		}
-		if was := t.homeNode(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
+		if was := r.homeNode(v.Home); len(v.OwnVolumes) == 0 || was == nil || !was.Ready() {
 			names = append(names, name)
 		}
 	}
@@ -150,13 +150,13 @@ func (t *task) restoredSources(restore string) (list []restoredSource) {
 
 // waitFor are the services that rest for a restore: those that it names, and others that a recovery has
 // found to use its data.
-func (t *task) waitFor(r *plan.DataRestore) []string {
-	names := slices.Clone(r.Services)
-	if t.seen.Swarm == nil {
+func (r *runner) waitFor(d *plan.DataRestore) []string {
+	names := slices.Clone(d.Services)
+	if r.seen.Swarm == nil {
 		return names
 	}
-	for _, s := range t.seen.Swarm.Services {
-		if waits, _ := state.ParsePendingRestore(s.Waits); waits.ID == r.ID && !slices.Contains(names, s.Name) {
+	for _, s := range r.seen.Swarm.Services {
+		if waits, _ := state.ParsePendingRestore(s.Waits); waits.ID == d.ID && !slices.Contains(names, s.Name) {
 			names = append(names, s.Name)
 		}
 	}
@@ -165,20 +165,20 @@ func (t *task) waitFor(r *plan.DataRestore) []string {
 
 // heldSource returns what a backup says of a source, which may be named as a host knows it. It is empty where
 // the backup is not seen.
-func (t *task) heldSource(backup, source string) state.BackupData {
-	for _, r := range t.seen.Repositories {
-		at := slices.IndexFunc(r.Backups, func(b state.Backup) bool { return b.ID == backup })
+func (r *runner) heldSource(backup, source string) state.BackupData {
+	for _, repo := range r.seen.Repositories {
+		at := slices.IndexFunc(repo.Backups, func(b state.Backup) bool { return b.ID == backup })
 		if at < 0 {
 			continue
 		}
-		for _, d := range r.Backups[at].Data {
+		for _, d := range repo.Backups[at].Data {
 			if state.SourceKey(d.ID()) == state.SourceKey(source) {
 				return d
 			}
 		}
-		for _, s := range t.plan.Steps {
+		for _, s := range r.plan.Steps {
 			if d := s.DataRestore; d != nil && d.Inside != nil && sourceOf(s) == source {
-				return t.heldSource(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
+				return r.heldSource(backup, d.Inside.OuterID()).Narrowed(d.Name, *d.Inside)
 			}
 		}
 	}
@@ -186,8 +186,8 @@ func (t *task) heldSource(backup, source string) state.BackupData {
 }
 
 // heldAs is heldSource as a source that is restored.
-func (t *task) heldAs(backup, source string) restoredSource {
-	d := t.heldSource(backup, source)
+func (r *runner) heldAs(backup, source string) restoredSource {
+	d := r.heldSource(backup, source)
 	if d.Found && d.Kind == state.DataVolume {
 		d.Volume = d.RestoredSubject()
 	}
@@ -195,8 +195,8 @@ func (t *task) heldAs(backup, source string) restoredSource {
 }
 
 // homeNode is the node of a home, nil where the swarm does not have it.
-func (t *task) homeNode(home state.Home) *state.SwarmNode {
-	return lists.Pointer(t.seen.Swarm.Nodes, home.Is)
+func (r *runner) homeNode(home state.Home) *state.SwarmNode {
+	return lists.Pointer(r.seen.Swarm.Nodes, home.Is)
 }
 
 // untie frees services whose tasks run again where their data are, and records which do not.
@@ -254,8 +254,8 @@ func (t *task) complain(text string) error {
 }
 
 // mention only says it.
-func (t *task) mention(text string) error {
-	t.runner.emit(Event{Type: Note, Text: text})
+func (r *runner) mention(text string) error {
+	r.emit(Event{Type: Note, Text: text})
 	return nil
 }
 
@@ -285,8 +285,8 @@ func (r *runner) untieLater(ctx context.Context) error {
 			t.comesUp(ctx, name, "it is tied to the node that has its data", late)
 		}
 	}
-	if resume := r.services.restoredBy; resume != nil {
-		return t.untie(ctx, r.services.tied, resume.complain)
+	if r.services.complain != nil {
+		return t.untie(ctx, r.services.tied, r.services.complain)
 	}
 	return t.untie(ctx, r.services.tied, t.mention)
 }

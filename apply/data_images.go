@@ -17,9 +17,8 @@ import (
 
 // heldImages is what a run knows of holders, by the names of services.
 type heldImages struct {
-	started []string      // by this run
-	scaled  []string      // this run has scaled them: holders may be there, also of an earlier run
-	loaded  []loadedImage // by this run
+	started []string // by this run
+	scaled  []string // this run has scaled them: holders may be there, also of an earlier run
 }
 
 // loadedImage is the ID that an image of a backup has got on a node.

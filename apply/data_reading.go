@@ -19,11 +19,6 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// archiveDataKind reads the sources and stores them.
-var archiveDataKind = kind{guard: guardData, act: archiveData, wait: func(_ context.Context, t *task) (string, error) {
-	return t.routine.Mark(dataSeen(t.journal.Data[t.step.ID])), nil
-}}
-
 // archiveData reads every source that the journal does not hold yet: those of one node
 // in batches, those of several side by side. The services are seen down before:
 // somebody may have scaled one up since.
@@ -271,12 +266,13 @@ func (t *task) disturbed(ctx context.Context, name string) (why string, err erro
 }
 
 // dataSeen is what a reading came to, in a sentence.
-func dataSeen(have map[string]StoredData) string {
+func dataSeen(_ context.Context, t *task) (string, error) {
+	have := t.journal.Data[t.step.ID]
 	stored, files, bytes := 0, int64(0), int64(0)
 	for _, d := range have {
 		if !d.Data.Missing {
 			stored, files, bytes = stored+1, files+d.Data.Files, bytes+d.Data.Bytes
 		}
 	}
-	return fmt.Sprintf("%d of %d read and stored: %d files, %d bytes", stored, len(have), files, bytes)
+	return t.routine.Mark(fmt.Sprintf("%d of %d read and stored: %d files, %d bytes", stored, len(have), files, bytes)), nil
 }

@@ -140,7 +140,7 @@ func (t *task) awaitRest(ctx context.Context, services []string) error {
 			switch {
 			case isA[*NoServiceError](err), isA[*NotAtRestError](err):
 				waits = []string{name}
-				return false, final{err}
+				return false, final(err)
 			case err != nil:
 				waits = services
 				return false, err
@@ -311,7 +311,7 @@ func (t *task) awaitTasks(ctx context.Context, name string) error {
 			less = seen
 		}
 		if isA[*NoServiceError](err) {
-			err = final{err}
+			err = final(err)
 		}
 		return done, err
 	})
@@ -357,7 +357,7 @@ func (t *task) boundWaits(limit time.Duration) (restore func()) {
 // gave the cluster's lock back needs no service at rest any more.
 func (r *runner) wakeLeft(ctx context.Context) {
 	for _, s := range r.plan.Steps {
-		if r.locks.cluster == nil || !s.GivesScaleBack() || s.Repository != "" || r.journal.Done(s.ID) {
+		if !r.holdsCluster() || !s.GivesScaleBack() || s.Repository != "" || r.journal.Done(s.ID) {
 			continue
 		}
 		t := r.task(s)
@@ -374,7 +374,7 @@ func (r *runner) wakeLeft(ctx context.Context) {
 // which passed for one at work when it was made. The next plan may be a day away.
 func (r *runner) wakeForgotten(ctx context.Context) {
 	older := func(repo state.Repository) bool { return repo.Lock != nil && !repo.Lock.Cluster } // a run that knows no other lock
-	if r.locks.cluster == nil || r.Data == nil || r.plan.Recovery != nil || slices.ContainsFunc(r.seen.Repositories, older) {
+	if !r.holdsCluster() || r.Data == nil || r.plan.Recovery != nil || slices.ContainsFunc(r.seen.Repositories, older) {
 		return
 	}
 	r.wakeAtRest(ctx)
@@ -425,7 +425,10 @@ const wokenPatience = 2 * time.Minute
 
 // awaitWoken waits for the tasks of the services that this run has given their scale back. Where they do
 // not come, the command that is next says what is missing.
-func (r *runner) awaitWoken(ctx context.Context) {
+func (r *runner) awaitWoken(ctx context.Context, next plan.Step) {
+	if next.Kind != plan.Check {
+		return
+	}
 	t := r.task(plan.Step{Kind: plan.Resume, Data: &plan.DataWork{Services: r.services.scaledBack}})
 	late := r.Clock.Now().Add(wokenPatience)
 	for _, name := range r.services.scaledBack {

@@ -26,7 +26,7 @@ func (t *task) failed(err error) error {
 		return err
 	}
 	var e *RunError
-	again := errors.As(err, &e) && e.again
+	again := errors.As(err, &e) && traitsOf(e).again
 	// A journal that can't be written is told by what it was written for.
 	_ = t.record(journal.Record{Type: journal.Failed, Again: again, Text: err.Error()})
 	d, _ := diagnosticOf(err)
@@ -34,43 +34,15 @@ func (t *task) failed(err error) error {
 	return err
 }
 
-// end is what every run ends with: the manager that it stopped is seen back,
-// the locks are given back, and the operator is told what to do next.
-func (r *runner) end(ctx context.Context, err error) (Result, error) {
-	switch {
-	case err == nil:
+// report ends a run that went well, and returns the result of any run.
+func (r *runner) report(ctx context.Context, err error) Result {
+	if err == nil {
 		r.releaseImages(ctx, true)
 		r.emit(Event{Type: RunDone, Digest: r.req.Digest, Text: r.doneText(), LeftOut: r.result.LeftOut})
-		return r.result, nil
-	case ctx.Err() != nil:
-		r.releaseLocks(ctx)
-		r.emit(Event{Type: RunFailed, Digest: r.req.Digest, Error: err.Error(),
-			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
-		return r.result, err
 	}
-	backs := ""
-	if !r.try.skipsCleanup {
-		effects := r.mayUndo(ctx, err)
-		backs = r.bringBack(ctx, err, effects)
-		backs = strings.TrimSpace(backs + " " + r.bringApplicationsBack(ctx, effects))
-		backs = strings.TrimSpace(backs + " " + r.endRestores(ctx, effects))
-		if effects {
-			r.wakeRecovered(ctx)
-		}
-	}
-	r.releaseImages(ctx, false)
-	stale := r.closeIfOver(ctx, err)
-	r.releaseLocks(ctx)
-	if errors.Is(err, ErrInterrupted) {
-		return r.result, r.endInterrupted(backs)
-	}
-	if codeOf(err, "") != diag.ApplicationsNotBack {
-		backs = strings.Join(append([]string{backs}, r.failures().Lines(r.plan)...), "\n")
-	}
-	err = withDetail(err, backs, stale)
-	d, _ := diagnosticOf(err)
-	r.emit(Event{Type: RunFailed, Digest: r.req.Digest, Error: err.Error(), Remedy: d.Remedy})
-	return r.result, err
+	r.result.LacksData = r.foundDataLacking() || len(r.failures()) > 0
+	r.result.IsRolledBack = r.plan.Rollback != nil && (err == nil || r.isHalfRolledBack())
+	return r.result
 }
 
 // bringBack waits for each manager that this plan has stopped, and removes what
@@ -86,7 +58,7 @@ func (r *runner) bringBack(ctx context.Context, err error, effects bool) string 
 		if !r.mayHaveStopped(q) {
 			continue
 		}
-		hasGivenUp := e != nil && (e.timedOut || e.crashed)
+		hasGivenUp := e != nil && (traitsOf(e).timedOut || traitsOf(e).crashed)
 		if hasGivenUp && r.ByStep[e.Step] == q && r.KindOf(e.Step).StartsEngine() {
 			texts = append(texts, q.First().Node+" was not seen to be back; if it stays away, "+r.byHand(q)+".")
 			continue
@@ -95,7 +67,7 @@ func (r *runner) bringBack(ctx context.Context, err error, effects bool) string 
 		if text != "" {
 			texts = append(texts, text)
 		}
-		if back && effects && e != nil && e.again && r.ByStep[e.Step] == q {
+		if back && effects && e != nil && traitsOf(e).again && r.ByStep[e.Step] == q {
 			r.removeCut(ctx, q)
 		}
 	}
@@ -123,7 +95,7 @@ func (r *runner) removeCut(ctx context.Context, q *progress.Sequence) {
 // What is brought back is on the cluster, whose own lock is enough for it: nothing stays
 // down because a repository went away, or because its lock was lost with it.
 func (r *runner) mayUndo(ctx context.Context, err error) bool {
-	r.locks.onlyClusterCounts = r.locks.cluster != nil
+	r.countOnlyCluster()
 	if !r.mayEnd(err) {
 		return r.keepsCluster(ctx, err)
 	}
@@ -134,7 +106,7 @@ func (r *runner) mayUndo(ctx context.Context, err error) bool {
 		} else if !r.mayEnd(err) {
 			return false
 		}
-		r.locks.onlyClusterCounts = r.locks.cluster != nil
+		r.countOnlyCluster()
 	}
 	return has() && !r.takenInSleep(ctx)
 }
@@ -159,74 +131,6 @@ func (r *runner) mayEnd(err error) bool {
 	return (!errors.As(err, &lost) || lost.Unseen) && !isHeld(err)
 }
 
-// runState is what a try that has failed leaves: a run to continue, or one that is over for a reason.
-type runState int
-
-const (
-	resumable             runState = iota // the next try continues from the journal
-	overNothingBegun                      // no step has had an effect
-	overStale                             // the plan is stale, and nothing is half done that a new one does not find
-	overOnlyRepositories                  // the next plan finds what is to be copied and removed
-	overUselessCopy                       // the copy of an earlier run can't become a backup
-	overRefused                           // the host did not take the backup, and would not the next time
-	overDamagedData                       // no other try fixes the archive that was to be restored
-	overOthersDone                        // everything is done that does not rest on what failed
-	overEngineCrashed                     // an engine that was only to come back has crashed
-	overNoLeader                          // engines were started, and no leader came of it
-	overNothingToContinue                 // the failed step has left nothing
-)
-
-// stateAfter returns the state in which an error leaves the run.
-func (r *runner) stateAfter(ctx context.Context, err error) runState {
-	var stale *StaleError
-	var run *RunError
-	isFailure := errors.As(err, &run)
-	switch {
-	case !r.journal.EverActed, isFailure && run.untouched:
-		return overNothingBegun
-	case errors.As(err, &stale) && (stale.Closed || !r.AnyOpen()):
-		return overStale
-	case !isFailure:
-		return resumable
-	case r.OnlyOnRepositories():
-		return overOnlyRepositories
-	case r.useless(run):
-		return overUselessCopy
-	case r.refusedFor(run):
-		return overRefused
-	case r.damagedData(run):
-		return overDamagedData
-	case r.result.Unmade != nil && !r.AnyOpen():
-		return overOthersDone
-	case run.crashed && r.plan.Steps[run.Step-1].BringsBack() && !r.AnyOpen():
-		return overEngineCrashed
-	case r.startedInVain(ctx):
-		return overNoLeader
-	case run.plansAnew:
-		return overNothingToContinue
-	}
-	return resumable
-}
-
-// closeIfOver closes the journal of a run that is over, and reports whether it did.
-func (r *runner) closeIfOver(ctx context.Context, err error) bool {
-	if r.stateAfter(ctx, err) == resumable || !r.journal.Unfinished {
-		return false
-	}
-	return r.record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
-}
-
-// startedInVain tells that engines were started, or were to be, and no leader came of it. To do
-// that again brings none: a new plan looks how they stand, and takes the next rung where it has to.
-func (r *runner) startedInVain(ctx context.Context) bool {
-	if r.plan.Recovery == nil || r.plan.Recovery.Rung != plan.RungStart || slices.ContainsFunc(r.plan.Steps, func(s plan.Step) bool {
-		return !s.OfRecovery() && r.journal.Intended(s.ID)
-	}) {
-		return false
-	}
-	return r.look(ctx) == nil && r.seen.Swarm == nil
-}
-
 // awayMeanwhile ends a run that was cut before its last steps, on a repository that is
 // away now.
 func (r *runner) awayMeanwhile() error {
@@ -238,56 +142,6 @@ func (r *runner) awayMeanwhile() error {
 		e.Changes = append(e.Changes, change(plan.RepositoryGone, "", "What is left to do is in repository %s, which can't be used now: %s", name, oneText(r.locks.missed[name])))
 	}
 	return e
-}
-
-func (r *runner) endInterrupted(backs string) error {
-	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
-	if restoresData(r.plan) { // requeen apply alone would find nothing to do
-		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
-	}
-	if r.journal.EverActed {
-		e.Done = "the current step has finished, and no manager is stopped"
-		e.Next = "to continue: requeen apply"
-	}
-	if r.plan.Recovery != nil && r.journal.EverActed {
-		if r.heldAny() {
-			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery until it is complete"
-		}
-		if _, replaces := r.Replacing(); !replaces {
-			e.Next += ". Nothing was replaced yet; to give it up: requeen abandon"
-		} else if r.plan.KeepsSwarm(slices.Sorted(maps.Keys(r.journal.Intents))) {
-			e.Next += ". To keep the old swarm instead, if it still has its quorum: requeen abandon"
-		}
-	}
-	if backs != "" {
-		e.Done = strings.TrimSuffix(backs, ".")
-	}
-	r.emit(Event{Type: Interrupted, Digest: r.req.Digest, Text: e.Done, Remedy: e.Next})
-	return e
-}
-
-// withDetail adds what is known of the managers' return to an error.
-func withDetail(err error, backs string, closed bool) error {
-	var e *RunError
-	var lost *LockLostError
-	var stale *StaleError
-	switch {
-	case errors.As(err, &e):
-		e.Diag.Detail = strings.TrimSpace(e.Diag.Detail + " " + backs)
-	case errors.As(err, &lost):
-		lost.Back = backs
-	case errors.As(err, &stale):
-		stale.Closed, stale.Back = stale.Closed || closed, backs
-	default:
-		d, ok := diagnosticOf(err)
-		if !ok {
-			d = diag.Diagnostic{Severity: diag.Error, Summary: "The run could not continue", Detail: err.Error() + ".",
-				Remedy: fixAndApply}
-		}
-		d.Detail = strings.TrimSpace(d.Detail + " " + backs)
-		return &RunError{Err: err, Diag: d}
-	}
-	return err
 }
 
 // leftOut is what a backup that was stored just now does not hold, by what was journalled
@@ -428,4 +282,55 @@ func (r *runner) complaints(ctx context.Context) error {
 		texts = append(texts, r.WhyBehind(name)+": a later plan lets it back.")
 	}
 	return r.failedAtEnd(diag.CommandAfterFailed, texts)
+}
+
+// goneForGood says how a recovery is had without a host.
+func goneForGood(name string) string {
+	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, and requeen apply now.plan leaves this run as it is.", name)
+}
+
+// unreached tells whether a host could not be looked at.
+func (r *runner) unreached(name string) bool {
+	h := r.seen.Host(name)
+	return h == nil || h.Looked != state.Present
+}
+
+// neverCame are the hosts that a recovery was to let back and went on without, where its plan is
+// applied once more after it has ended: all of its steps count as done then.
+func (r *runner) neverCame() (names []string) {
+	for _, s := range r.plan.Steps {
+		if s.Kind != plan.Join || !s.OfRecovery() || !r.plan.LetsBack(s) || !r.ByStep[s.ID].Met {
+			continue
+		}
+		if h := r.seen.Host(s.Node); h == nil || h.Looked != state.Present || !h.Engine.Active() {
+			names = append(names, s.Node)
+		}
+	}
+	return names
+}
+
+// notBack is the end of a run that has done all but let hosts back.
+func (r *runner) notBack() error {
+	names := r.Behind()
+	if len(names) == 0 {
+		names = r.neverCame()
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	row, _ := diag.Lookup(diag.ManagerGone)
+	who, why := strings.Join(names, ", "), make([]string, len(names))
+	for i, name := range names {
+		why[i] = words.Sentence(cmp.Or(r.WhyBehind(name), name+" is in no swarm, though this recovery was carried out"))
+	}
+	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(strings.Join(why, " ")), Diag: diag.Diagnostic{Severity: diag.Error, Code: row.ID, Node: names[0],
+		Summary: "The swarm answers, without " + who,
+		Detail:  strings.Join(why, " ") + " Every step that does not need it is done.",
+		Remedy:  fmt.Sprintf("Once that is fixed, requeen apply lets %s back. Where a host is gone for good, declare another node in its place.", who)}}
+}
+
+// begunNow tells whether the run was begun within the last hour. A clock that was days ahead then, and
+// is right now, lets nobody wait for days.
+func (r *runner) begunNow() bool {
+	return r.Clock.Now().Sub(r.journal.BeganAt).Abs() < dataPatience
 }

@@ -21,6 +21,14 @@ type RunError struct {
 	Step int // 0 before the first
 	Err  error
 
+	traits traits
+}
+
+// traitsOf returns the traits of an error. They are hidden, because importers see RunError.
+func traitsOf(e *RunError) *traits { return &e.traits }
+
+// traits decide what follows a failure.
+type traits struct {
 	again    bool // the sequence's run can only be started over
 	timedOut bool
 	crashed  bool // an engine has failed for a cause that lasts
@@ -161,7 +169,7 @@ func unwrapBoth(d diag.Diagnostic, err error) []error {
 func journalFailed(err error) error {
 	var failed *journal.Error
 	if errors.As(err, &failed) {
-		return &RunError{Err: failed.Err, Diag: failed.Diagnostic(), ofJournal: true}
+		return &RunError{Err: failed.Err, Diag: failed.Diagnostic(), traits: traits{ofJournal: true}}
 	}
 	return err
 }

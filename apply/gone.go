@@ -47,25 +47,6 @@ func (r *runner) foundAnew(step int, changes []plan.Change) bool {
 	return q.First().Schedules() || gone && !q.Own && slices.Contains(r.Backups, q)
 }
 
-// repositoryGone is the error of a run that can't have a repository's lock. One that was cut
-// ends with that, unless the repository may be back in a moment and nothing serves in its
-// place: what was read of the applications lies there, and is not read anew for a server that
-// was busy.
-func (r *runner) repositoryGone(name string, err error) error {
-	restores := r.restoresHalf()
-	isUnusable := name != "" && !isHeld(err) && !isInterrupt(err)
-	canPlanAnew := r.result.Resumed && (r.OnlyBacksUp() || restores)
-	if !isUnusable || !canPlanAnew {
-		return err
-	}
-	changed := r.seen.Repository(name) == nil || r.req.ConfigSHA256 != "" && r.req.ConfigSHA256 != r.plan.ConfigSHA256
-	if !changed && !r.copiedElsewhere(name) && r.begunNow() {
-		return err
-	}
-	r.try.skipsCleanup = r.try.skipsCleanup || restores
-	return needsRepository(name, err)
-}
-
 // needsRepository ends a run of which nothing is left but what a new plan finds by itself once the
 // repository is back.
 func needsRepository(name string, err error) *StaleError {
@@ -87,7 +68,7 @@ func (r *runner) swarmLost() bool {
 // leftToRecovery ends such a run: a new plan brings the swarm back, and a later one finds what
 // is left on hosts and in the swarm.
 func (r *runner) leftToRecovery() error {
-	r.try.skipsCleanup = true
+	r.onFailure.skipsCleanup = true
 	changes := []plan.Change{change(plan.SwarmGone, "", "No manager answers for the swarm any more, and to bring it back comes first")}
 	for _, text := range r.CommandsLeft() {
 		changes = append(changes, change(plan.SwarmGone, "", "%s", text))
@@ -125,7 +106,7 @@ func (r *runner) outOfSight() error {
 	if !r.result.Resumed || len(r.seen.Hosts) == 0 || slices.ContainsFunc(r.seen.Hosts, looked) || r.OnlyOnRepositories() {
 		return nil
 	}
-	r.try.skipsCleanup = true
+	r.onFailure.skipsCleanup = true
 	why := ""
 	if h := r.seen.Hosts[0]; h.Problem != nil {
 		why = " " + words.Sentence(h.Name+": "+h.Problem.Text)
@@ -154,7 +135,7 @@ func (r *runner) dataGone() error {
 	default:
 		return nil
 	}
-	r.try.skipsCleanup = true
+	r.onFailure.skipsCleanup = true
 	return &StaleError{Step: s.ID, Node: s.Node, Closed: true, Begun: true, Changes: []plan.Change{gone}}
 }
 
@@ -183,24 +164,10 @@ func (r *runner) restoresHalf() bool {
 	return replaces && left && s.RestoresData() && r.seen.Swarm != nil
 }
 
-// copiedElsewhere tells whether what goes into a repository goes into another one too, which
-// can be used.
-func (r *runner) copiedElsewhere(name string) bool {
-	for _, s := range r.plan.Steps {
-		if s.Copy == nil || s.Copy.From != name {
-			continue
-		}
-		if other := r.seen.Repository(s.Repository); other != nil && other.Looked == state.Present {
-			return true
-		}
-	}
-	return false
-}
-
 // useless tells that the copy of an earlier run, which this plan was to make a backup, can't
 // become one. The next plan takes a new copy.
 func (r *runner) useless(e *RunError) bool {
-	if e == nil || !e.again || r.KindOf(e.Step) != plan.Verify {
+	if e == nil || !traitsOf(e).again || r.KindOf(e.Step) != plan.Verify {
 		return false
 	}
 	return !r.ByStep[e.Step].Own
@@ -216,12 +183,3 @@ func (r *runner) refusedFor(e *RunError) bool {
 // oldCopyTime is for how long a swarm that is to be recovered waits until the copy of an earlier
 // run is stored.
 const oldCopyTime = 5 * time.Minute
-
-// swarmFirst goes on with a recovery where such a step fails, as it does for a repository that
-// is full: a later plan finds on the host what is left there.
-func (r *runner) swarmFirst(ctx context.Context, s plan.Step, failure error) error {
-	if !isA[*RunError](failure) || ctx.Err() != nil || r.mayAct() != nil {
-		return failure
-	}
-	return r.task(s).omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
-}

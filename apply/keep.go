@@ -13,14 +13,8 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// copyKind stores in a repository the backup that another one holds. It rests on no
-// host and on nothing of the swarm.
-var copyKind = kind{
-	guard: guardCopy,
-	act:   copyBackup,
-	wait: func(_ context.Context, t *task) (string, error) {
-		return fmt.Sprintf("the backup %s is in %s as in %s", t.copying, t.step.Repository, t.step.Copy.From), nil
-	},
+func copiedText(_ context.Context, t *task) (string, error) {
+	return fmt.Sprintf("the backup %s is in %s as in %s", t.copying, t.step.Repository, t.step.Copy.From), nil
 }
 
 // guardCopy finds which backup it is, and refuses where another run has the lock.
@@ -50,7 +44,7 @@ func copyBackup(ctx context.Context, t *task) error {
 	if lost := t.mayAct(); lost != nil {
 		return lost
 	}
-	return t.notCopied(err)
+	return notCopied(t.step, t.copying, err)
 }
 
 // whileLocked ends a call once a lock is lost.
@@ -77,41 +71,33 @@ func sentencesOf(err error) string {
 
 // notCopied says that a backup is kept where it is, and what brings it into the other
 // repositories.
-func (t *task) notCopied(err error) error {
-	id := cmp.Or(t.copying, "that this plan makes")
-	return stepError(t.step, codeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, t.step.Repository),
-		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", sentencesOf(err), t.step.Copy.From),
+func notCopied(s plan.Step, id string, err error) error {
+	id = cmp.Or(id, "that this plan makes")
+	return stepError(s, codeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
+		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", sentencesOf(err), s.Copy.From),
 		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
 }
 
 // missedLock is the error of a step on a repository that the run goes on without.
-func (t *task) missedLock() error {
-	err := t.locks.missed[t.step.Repository]
+func (r *runner) missedLock(s plan.Step) error {
+	err := r.locks.missed[s.Repository]
 	switch {
-	case err == nil || t.step.RestoresData(): // which only reads there
+	case err == nil || s.RestoresData(): // which only reads there
 		return nil
-	case !t.step.OnRepository(): // the backup after a recovery, which needed no repository
-		return needsRepository(t.step.Repository, err)
-	case t.step.Copy == nil:
+	case !s.OnRepository(): // the backup after a recovery, which needed no repository
+		return needsRepository(s.Repository, err)
+	case s.Copy == nil:
 		return err
 	}
-	t.copying = cmp.Or(t.copying, t.MadeFor(t.step))
-	return t.notCopied(err)
+	return notCopied(s, r.MadeFor(s), err)
 }
 
-// pruneKind removes backups that no rule keeps. What is there is judged again right
-// before, so that nothing goes which is needed since; each of them is asked for, also
-// one that is gone, since a try that was cut may have left a part of it.
-var pruneKind = kind{
-	guard: guardPrune,
-	act:   prune,
-	wait: func(_ context.Context, t *task) (string, error) {
-		kept := ""
-		if t.retained > 0 {
-			kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retained)
-		}
-		return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removed, len(t.step.Prune.Remove), kept, t.pruning.Newest), nil
-	},
+func prunedText(_ context.Context, t *task) (string, error) {
+	kept := ""
+	if t.retained > 0 {
+		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retained)
+	}
+	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removed, len(t.step.Prune.Remove), kept, t.pruning.Newest), nil
 }
 
 // guardPrune refuses where the swarm is another, or the backup that every other may go
@@ -196,20 +182,20 @@ func (t *task) removeBackup(ctx context.Context, id string) error {
 		sentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
 }
 
-// scheduleKind puts a schedule on its host. What is to be seen afterwards is that it is
-// there, whole and rehearsed, and that its timer runs.
-var scheduleKind = kind{
-	probe: isScheduled,
-	guard: guardSchedule,
-	act:   putSchedule,
-	wait: func(ctx context.Context, t *task) (string, error) {
-		return t.awaitSchedule(ctx, "the timer of "+t.step.Schedule.Backup+" runs on "+t.step.Node, isScheduled)
-	},
+func (r *runner) addScheduleKinds(table kindTable) {
+	addKinds(table, plan.ForSchedule, map[plan.Kind]kind{
+		plan.PutSchedule:  {payload: schedulePayload, probe: isScheduled, guard: guardSchedule, act: putSchedule, wait: waitScheduled},
+		plan.TakeSchedule: {payload: schedulePayload, probe: isUnscheduled, guard: guardSchedule, act: takeSchedule, wait: waitUnscheduled},
+		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
+		plan.Authorize: {payload: schedulePayload, guard: guardAccess, act: authorize},
+		plan.Revoke:    {payload: schedulePayload, guard: guardAccess, act: revoke},
+	})
 }
 
-// awaitSchedule looks until it is as the step was to make it.
-func (t *task) awaitSchedule(ctx context.Context, what string, look func(context.Context, *task) (bool, string, error)) (string, error) {
-	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return look(ctx, t) })
+// waitScheduled waits until the schedule is there, whole and rehearsed, and its timer runs.
+func waitScheduled(ctx context.Context, t *task) (string, error) {
+	what := "the timer of " + t.step.Schedule.Backup + " runs on " + t.step.Node
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
 }
 
 // scheduleThere is the step's schedule as its host has it; nil where it has none.
@@ -287,8 +273,8 @@ func (r *runner) readySchedules(ctx context.Context) error {
 }
 
 // keepingPayload refuses a step on a repository that does not say what it is about.
-func keepingPayload(s plan.Step, swarm string) error {
-	of := s.Repository != "" && s.Backup != "" && swarm != ""
+func (r *runner) keepingPayload(s plan.Step) error {
+	of := s.Repository != "" && s.Backup != "" && r.plan.SwarmID != ""
 	switch {
 	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
 		return fmt.Errorf("step %d (%s) does not say which backups of which swarm it removes", s.ID, s.Kind)
@@ -306,17 +292,15 @@ func schedulePayload(s plan.Step) error {
 	return nil
 }
 
-// unscheduleKind takes a schedule away from its host. A run of it that is under way has
+// takeSchedule takes a schedule away from its host. A run of it that is under way has
 // no lock, since this one has it, and ends before its files go.
-var unscheduleKind = kind{
-	probe: isUnscheduled,
-	guard: guardSchedule,
-	act: func(ctx context.Context, t *task) error {
-		return t.schedules(ctx, "The schedule of "+t.step.Schedule.Backup+" could not be taken from "+t.step.Node, Scheduler.TakeSchedule)
-	},
-	wait: func(ctx context.Context, t *task) (string, error) {
-		return t.awaitSchedule(ctx, "the schedule of "+t.step.Schedule.Backup+" is gone from "+t.step.Node, isUnscheduled)
-	},
+func takeSchedule(ctx context.Context, t *task) error {
+	return t.schedules(ctx, "The schedule of "+t.step.Schedule.Backup+" could not be taken from "+t.step.Node, Scheduler.TakeSchedule)
+}
+
+func waitUnscheduled(ctx context.Context, t *task) (string, error) {
+	what := "the schedule of " + t.step.Schedule.Backup + " is gone from " + t.step.Node
+	return t.pollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
 }
 
 func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {

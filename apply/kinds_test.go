@@ -8,6 +8,7 @@ import (
 
 // Every kind of step can be run for each of its purposes.
 func TestEveryKindIsRun(t *testing.T) {
+	table := newRunner(Ports{}, Request{}).kinds
 	for _, kind := range plan.Kinds() {
 		for _, purpose := range kind.Purposes() {
 			s := plan.Step{Kind: kind}
@@ -27,11 +28,11 @@ func TestEveryKindIsRun(t *testing.T) {
 			if have := s.Purpose(); have != purpose {
 				t.Errorf("%s is for %s, want %s", kind, have, purpose)
 			}
-			k, ok := kindOfStep(s)
-			if !ok || k.act == nil && k.wait == nil {
+			k := table.find(s)
+			if k.run == nil {
 				t.Errorf("nothing runs %s for %s", kind, purpose)
 			}
-			if purpose == plan.ForShape && (k.needs.said == nil || k.needs.said(s)) {
+			if purpose == plan.ForShape && (k.payload == nil || k.payload(s) == nil) {
 				t.Errorf("a %s that does not say what it is to do is not refused", kind)
 			}
 		}

@@ -34,9 +34,23 @@ type lockSet struct {
 	unlockable map[string]bool  // its storage can't hold a lock
 	deferred   map[string]bool  // others may have its lock until the steps there
 
-	stepRepository    string        // that the current step is on, "" for a step on a node
-	onlyClusterCounts bool          // the run is at its end, and only brings things back
-	sleptBefore       time.Duration // how long the machine had slept at the last check, see awake
+	stepRepository    string                      // that the current step is on, "" for a step on a node
+	onlyClusterCounts bool                        // the run is at its end, and only brings things back
+	sleptBefore       time.Duration               // how long the machine had slept at the last check, see awake
+	checkHolds        func(context.Context) error // whether a recovery still holds the managers that it has stopped
+}
+
+// holdsCluster reports whether the cluster's lock is held.
+func (r *runner) holdsCluster() bool { return r.locks.cluster != nil }
+
+// countOnlyCluster lets the cluster's lock suffice from now on, if it is held.
+func (r *runner) countOnlyCluster() { r.locks.onlyClusterCounts = r.holdsCluster() }
+
+// countFor lets those locks count that a step needs.
+func (r *runner) countFor(s plan.Step) {
+	if r.locks.stepRepository = ""; s.OnRepository() {
+		r.locks.stepRepository = s.Repository
+	}
 }
 
 // coversCluster reports whether the cluster's lock is held, or is taken once a manager answers.

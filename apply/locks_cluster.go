@@ -173,9 +173,8 @@ func (r *runner) lockDeferred(ctx context.Context, s plan.Step) error {
 	}
 	var held *HeldError
 	for late, told := r.Clock.Now().Add(s.Timeout()), false; ; told = true {
-		err := r.takeLock(ctx, s.Repository, r.highestLock()-1)
+		err := r.takeDeferred(ctx, s.Repository)
 		if !errors.As(err, &held) {
-			r.locks.deferred[s.Repository] = err != nil
 			return err
 		}
 		if s.Kind != plan.CopyBackup {
@@ -196,10 +195,15 @@ func (r *runner) lockDeferred(ctx context.Context, s plan.Step) error {
 	}
 	// That a run holds a lock is not to be seen in the error: who waits for that would make the
 	// backup once more.
-	t := r.task(s)
-	t.copying = cmp.Or(s.Copy.ID, r.MadeFor(s))
-	return t.notCopied(errors.New("another run is at work there: " + held.Lock.Owner))
+	return notCopied(s, cmp.Or(s.Copy.ID, r.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
 }
 
 // lockRetry is how soon a lock is asked for again that another run has.
 const lockRetry = 10 * time.Second
+
+// takeDeferred asks once for a repository's lock that was left to other runs until now.
+func (r *runner) takeDeferred(ctx context.Context, name string) error {
+	err := r.takeLock(ctx, name, r.highestLock()-1)
+	r.locks.deferred[name] = err != nil
+	return err
+}

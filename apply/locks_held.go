@@ -140,16 +140,16 @@ const orderLasts = 30 * time.Second
 
 // confirmation answers a host that is ready to stop its engine, from now on (safety rule 20). Mostly it
 // costs no look.
-func (t *task) confirmation() func(context.Context) error {
-	sent := t.Clock.Now()
+func (r *runner) confirmation() func(context.Context) error {
+	sent := r.Clock.Now()
 	return func(ctx context.Context) error {
-		if err := t.awake(ctx); err != nil {
+		if err := r.awake(ctx); err != nil {
 			return err
 		}
-		if since(sent, t.Clock.Now()) > orderLasts && !t.leaderless() { // a slow host
-			return t.stillHolds(ctx)
+		if since(sent, r.Clock.Now()) > orderLasts && !r.leaderless() { // a slow host
+			return r.stillHolds(ctx)
 		}
-		return t.mayAct()
+		return r.mayAct()
 	}
 }
 
@@ -219,7 +219,7 @@ func (r *runner) awake(ctx context.Context) error {
 		return err
 	}
 	if r.stopsSwarm() {
-		if err := r.stillStopped(ctx); err != nil {
+		if err := r.locks.checkHolds(ctx); err != nil {
 			return err
 		}
 	}

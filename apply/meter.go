@@ -37,11 +37,8 @@ func newMeter() *meter { return &meter{sizes: map[part]int64{}, waiting: map[par
 
 func (m *meter) expect(p part, size int64) { m.sizes[p], m.waiting[p] = size, true }
 
-// drop takes what a step has not transferred out of the total. The meter may be nil.
+// drop takes what a step has not transferred out of the total.
 func (m *meter) drop(step int) {
-	if m == nil {
-		return
-	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.waiting, func(p part, _ bool) bool { return p.step == step })

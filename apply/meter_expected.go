@@ -8,16 +8,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// meters are those of a run, each nil until its first transfer. Their sizes come from the plan and from the last
-// observation, so no host is asked for them.
-type meters struct{ reading, restoring *meter }
+// meters are those of a run, each nil until its first transfer.
+type meters struct {
+	reading, restoring *meter
+	all                []*meter
+}
+
+// addMeter returns a meter from which each step is dropped when it ends. Its sizes come from the plan and from the
+// last observation, so no host is asked for them.
+func (r *runner) addMeter() *meter {
+	m := newMeter()
+	r.meters.all = append(r.meters.all, m)
+	return m
+}
 
 // readingMeter returns the meter of all that the run has still to back up.
 func (r *runner) readingMeter() *meter {
 	if r.meters.reading != nil {
 		return r.meters.reading
 	}
-	m := newMeter()
+	m := r.addMeter()
 	m.estimated = true
 	for _, s := range r.plan.Steps {
 		if s.Kind != plan.ArchiveData || !r.isToCome(s) {
@@ -36,16 +46,16 @@ func (r *runner) restoringMeter() *meter {
 	if r.meters.restoring != nil {
 		return r.meters.restoring
 	}
-	m := newMeter()
+	m := r.addMeter()
 	for _, s := range r.plan.Steps {
 		if transfers := s.RestoresSource() || s.Kind == plan.RestoreFiles; !transfers || !r.isToCome(s) {
 			continue
 		}
 		for _, node := range append([]string{s.Node}, s.With...) {
-			m.expect(part{s.ID, sourceOf(s), node}, s.DataRestore.Bytes)
+			m.expect(restoredPart(s, node), s.DataRestore.Bytes)
 		}
 		// Of files that restic has stored, only what is read from the repository can be counted.
-		if s.Kind == plan.RestoreFiles || r.task(s).heldSource(s.DataRestore.Backup, sourceOf(s)).Estimated {
+		if s.Kind == plan.RestoreFiles || r.heldSource(s.DataRestore.Backup, sourceOf(s)).Estimated {
 			m.estimated, m.compressed = true, true
 		}
 	}
@@ -57,9 +67,13 @@ func (r *runner) isToCome(s plan.Step) bool {
 	return !r.journal.Done(s.ID) && !r.ByStep[s.ID].Met && !r.LeftBehind(s)
 }
 
-func readPart(s plan.Step, source plan.DataSource) part { return part{s.ID, source.ID(), source.Node} }
+func readPart(s plan.Step, source plan.DataSource) part {
+	return part{step: s.ID, source: source.ID(), node: source.Node}
+}
 
-func restoredPart(s plan.Step) part { return part{s.ID, sourceOf(s), s.Node} }
+func restoredPart(s plan.Step, node string) part {
+	return part{step: s.ID, source: sourceOf(s), node: node}
+}
 
 // transferName names the sources of one transfer.
 func transferName(parts []part) string {

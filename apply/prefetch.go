@@ -14,10 +14,10 @@ import (
 )
 
 // sendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
-func (r *runner) sendHelpers(ctx context.Context) (stop func()) {
+func (r *runner) sendHelpers(ctx context.Context) {
 	prefetcher, can := r.Applications.(ports.Prefetcher)
 	if !can || r.plan.Recovery == nil || len(r.changes) > 0 {
-		return func() {}
+		return
 	}
 	waves := restoring.Waves(lists.Filter(r.plan.Steps, func(s plan.Step) bool {
 		return s.Kind == plan.RestoreVolume && !r.journal.Done(s.ID) && !r.unreached(s.Node)
@@ -27,10 +27,18 @@ func (r *runner) sendHelpers(ctx context.Context) (stop func()) {
 	sending.Go(func() {
 		parallel.Each(slices.Sorted(maps.Keys(waves)), loadsAtOnce, func(node string) { _ = prefetcher.SendHelper(ctx, node) })
 	})
-	return func() {
+	r.ahead.stopSending = func() {
 		cancel()
 		sending.Wait()
 	}
+}
+
+// stopTransfers ends what was sent or unpacked ahead of its steps.
+func (r *runner) stopTransfers() {
+	if r.ahead.stopSending != nil {
+		r.ahead.stopSending()
+	}
+	r.stopUnpacking()
 }
 
 // sharesProbes reports whether the step brings a recovery's applications back. Such a step changes no engine, and its
@@ -66,7 +74,7 @@ func (t *task) prefetchImages(ctx context.Context) {
 		isSkipped := t.journal.Done(s.ID) || t.ByStep[s.ID].Met || t.LeftBehind(s)
 		for _, node := range append([]string{s.Node}, s.With...) {
 			if !isSkipped && !t.unreached(node) && len(t.otherMachineOf(node)) == 0 {
-				parts[node], loads[node] = append(parts[node], part{s.ID, sourceOf(s), node}), append(loads[node], t.task(s).imageLoad(node))
+				parts[node], loads[node] = append(parts[node], restoredPart(s, node)), append(loads[node], t.task(s).imageLoad(node))
 			}
 		}
 	}

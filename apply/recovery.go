@@ -15,29 +15,31 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// recoveryKinds are how the steps of recoveries are run. Their effects can be
+// addRecoveryKinds adds the steps of recoveries to the table. Their effects can be
 // repeated, so that only what would take long or speak to a swarm has a probe.
-var recoveryKinds = map[plan.Kind]kind{
-	plan.Retain:     {act: retainVolumes},
-	plan.Hold:       {guard: guardForce, act: holdEngine},
-	plan.Fence:      {probe: probeJoinedSince, guard: guardFence, act: fenceManager},
-	plan.Save:       {act: saveSurvivor},
-	plan.Prepare:    {act: prepareDirectory},
-	plan.Restore:    {act: swapDirectory},
-	plan.Start:      {act: letStart, wait: waitLeader},
-	plan.Unlock:     {act: unlockTogether, wait: waitLeader},
-	plan.Init:       {probe: probeLeads, guard: guardForce, act: forceCluster, wait: waitForced},
-	plan.UpdateNode: {act: takeOver},
-	plan.RemoveNode: {act: removeEntry},
-	plan.Await:      {wait: waitWorkers},
+func (r *runner) addRecoveryKinds(table kindTable) {
+	addKinds(table, plan.ForRecovery, map[plan.Kind]kind{
+		plan.Retain:     {act: retainVolumes},
+		plan.Hold:       {guard: guardForce, act: holdEngine},
+		plan.Fence:      {probe: probeJoinedSince, guard: guardFence, act: fenceManager},
+		plan.Save:       {act: saveSurvivor},
+		plan.Prepare:    {act: prepareDirectory},
+		plan.Restore:    {act: swapDirectory},
+		plan.Start:      {act: letStart, wait: waitLeader, finishes: true},
+		plan.Unlock:     {act: unlockTogether, wait: waitLeader, finishes: true},
+		plan.Init:       {probe: probeLeads, guard: guardForce, act: forceCluster, wait: waitForced},
+		plan.UpdateNode: {act: takeOver},
+		plan.RemoveNode: {act: removeEntry},
+		plan.Await:      {wait: waitWorkers},
 
-	plan.RotateJoinTokens: {act: rotateJoinTokens,
-		owed: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
-	plan.RotateUnlockKey: {act: rotateUnlockKey, wait: waitResealed,
-		owed: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
-	plan.Check:         {act: runCheck},
-	plan.AwaitServices: {wait: awaitAll},
-	plan.Join:          {probe: probeJoined, guard: guardClocks, act: joinSwarm, wait: waitJoined},
+		plan.RotateJoinTokens: {act: rotateJoinTokens,
+			owed: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
+		plan.RotateUnlockKey: {act: rotateUnlockKey, wait: waitResealed,
+			owed: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
+		plan.Check:         {act: runCheck},
+		plan.AwaitServices: {payload: applicationsPayload, wait: awaitAll},
+		plan.Join:          {probe: probeJoined, guard: guardClocks, act: joinSwarm, wait: waitJoined},
+	})
 }
 
 // operation is what a port is told of the step, or of another node's part in it.
@@ -70,11 +72,11 @@ func (t *task) operation(node string) Operation {
 }
 
 // machineOf is the machine of a node's host, as it was seen or else planned for.
-func (t *task) machineOf(node string) string {
-	if h := t.seen.Host(node); h != nil && h.MachineID != "" {
+func (r *runner) machineOf(node string) string {
+	if h := r.seen.Host(node); h != nil && h.MachineID != "" {
 		return h.MachineID
 	}
-	return lists.Find(t.plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
+	return lists.Find(r.plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
 }
 
 // operations are those of a step on several nodes.
@@ -267,7 +269,7 @@ func prepareDirectory(ctx context.Context, t *task) error {
 	err = t.acted(ctx, "Preparing the swarm directory", err)
 	var run *RunError
 	if errors.As(err, &run) && !reached.Load() && !t.heldAny() {
-		run.untouched = true
+		traitsOf(run).untouched = true
 	}
 	return err
 }

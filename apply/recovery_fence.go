@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -48,10 +47,8 @@ func (t *task) fences() ([]*task, error) {
 			continue
 		}
 		next := t.task(s)
-		if !t.journal.Intended(s.ID) {
-			if err := next.record(journal.Record{Type: journal.Intent}); err != nil {
-				return nil, err
-			}
+		if err := next.recordIntent(false); err != nil {
+			return nil, err
 		}
 		all = append(all, next)
 	}
@@ -89,6 +86,9 @@ func (t *task) fenceAll(ctx context.Context, all []*task) {
 		if p != nil {
 			panic(p)
 		}
+	}
+	if t.ahead.fenced == nil {
+		t.ahead.fenced = map[int]fenced{}
 	}
 	for i, one := range all {
 		t.ahead.fenced[one.step.ID] = came[i]

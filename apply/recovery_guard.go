@@ -120,11 +120,11 @@ func (t *task) listeners() []Operation {
 }
 
 // answerRemedy says how to go on beside managers that answer. A new plan helps only if it can observe them.
-func (t *task) answerRemedy(heard []Hearing) string {
+func (r *runner) answerRemedy(heard []Hearing) string {
 	var undeclared []string
 	for _, h := range heard {
 		undeclared = lists.AppendNew(undeclared, lists.Filter(h.Answers, func(address string) bool {
-			return !slices.ContainsFunc(t.plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == address && u.Node != "" })
+			return !slices.ContainsFunc(r.plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == address && u.Node != "" })
 		})...)
 	}
 	if len(undeclared) == 0 {
@@ -134,7 +134,7 @@ func (t *task) answerRemedy(heard []Hearing) string {
 }
 
 // whoAnswers says which managers answer, and to whom; "" where none does.
-func (t *task) whoAnswers(heard []Hearing) string {
+func (r *runner) whoAnswers(heard []Hearing) string {
 	by := map[string][]string{}
 	var addresses []string
 	for _, h := range heard {
@@ -148,8 +148,8 @@ func (t *task) whoAnswers(heard []Hearing) string {
 	var parts []string
 	for _, a := range addresses {
 		name := "The manager at " + a
-		if i := slices.IndexFunc(t.plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == a && u.Node != "" }); i >= 0 {
-			name = t.plan.Recovery.Unfenced[i].Node + " (" + a + ")"
+		if i := slices.IndexFunc(r.plan.Recovery.Unfenced, func(u plan.Unfenced) bool { return u.Address == a && u.Node != "" }); i >= 0 {
+			name = r.plan.Recovery.Unfenced[i].Node + " (" + a + ")"
 		}
 		parts = append(parts, fmt.Sprintf("%s answers %s at the managers' port", name, words.Few(by[a], 3)))
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/plan"
@@ -28,7 +29,7 @@ func probeJoined(ctx context.Context, t *task) (bool, string, error) {
 // (safety rules 2, 25).
 func guardClocks(_ context.Context, t *task) error {
 	h, m := t.seen.Host(t.step.Node), t.seen.Host(t.joinOperation().Source)
-	if h == nil || m == nil || h.Looked != state.Present || m.Looked != state.Present || !far(h.ClockSkew-m.ClockSkew) {
+	if h == nil || m == nil || h.Looked != state.Present || m.Looked != state.Present || (h.ClockSkew-m.ClockSkew).Abs() <= cluster.MaxSkew {
 		return nil
 	}
 	return stepError(t.step, diag.ClockSkew, "The clocks of "+h.Name+" and the manager "+m.Name+" are too far apart",
@@ -154,8 +155,8 @@ func runsManager(h state.Host) bool {
 
 // mayBeAhead tells whether the log of a manager that is down reaches further than that of each one
 // which runs, as where those had been off for long. A quorum that answers has every write.
-func (t *task) mayBeAhead(down state.Host) bool {
-	return t.seen.Swarm == nil && !slices.ContainsFunc(t.seen.Hosts, func(h state.Host) bool {
+func (r *runner) mayBeAhead(down state.Host) bool {
+	return r.seen.Swarm == nil && !slices.ContainsFunc(r.seen.Hosts, func(h state.Host) bool {
 		have, log := h.SwarmDir.Raft, down.SwarmDir.Raft
 		return runsManager(h) && have != nil && log != nil && (have.Term > log.Term || have.Term == log.Term && have.Index >= log.Index)
 	})

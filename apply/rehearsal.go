@@ -34,6 +34,6 @@ func putSchedule(ctx context.Context, t *task) error {
 	// The findings are the cause, so that each is shown with its own remedy.
 	failure := stepError(t.step, diag.ScheduleUnrehearsed, "The schedule is installed on "+t.step.Node+", but its rehearsal failed",
 		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string { return words.Sentence(d.Summary) }), " "), "", findings)
-	failure.plansAnew = true
+	traitsOf(failure).plansAnew = true
 	return failure
 }

@@ -12,21 +12,26 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// dataRestoreKinds are how the steps of a restore of the applications' data are run.
-// All of them can be begun anew: the services carry what they wait for, and the host
-// keeps what was restored.
-var dataRestoreKinds = map[plan.Kind]kind{
-	plan.Quiesce:           {guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
-	plan.RestoreVolume:     {guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored},
-	plan.RestoreFiles:      {guard: guardRestoreFiles, act: restoreFiles, wait: waitFiles},
-	plan.CopyAhead:         {guard: guardDataRestore, act: copyAhead},
-	plan.LoadImage:         {guard: guardLoad, act: loadImage},
-	plan.Adapt:             {guard: guardDataRestore, act: adaptServices},
-	plan.MakeMounts:        {guard: guardDataRestore, act: makeMounts},
-	plan.StopContainers:    {guard: guardDataRestore, act: stopContainers},
-	plan.RestoreContainers: {guard: guardDataRestore, act: restoreContainers},
-	plan.AwaitServices:     {wait: awaitAll},
-	plan.Resume:            {guard: guardDataRestore, act: releaseServices, wait: waitReleased},
+// addRestoreKinds adds the steps that bring data and objects back to the table. All of them can be begun anew: the
+// services carry what they wait for, and the host keeps what was restored.
+func (r *runner) addRestoreKinds(table kindTable) {
+	addKinds(table, plan.ForData, map[plan.Kind]kind{
+		plan.Quiesce:           {payload: dataPayload, guard: guardDataRestore, act: withholdServices, wait: waitWithheld},
+		plan.RestoreVolume:     {payload: dataPayload, guard: guardRestoreVolume, act: restoreVolume, wait: waitRestored, announces: true},
+		plan.RestoreFiles:      {payload: dataPayload, guard: guardRestoreFiles, act: restoreFiles, wait: waitFiles, announces: true},
+		plan.LoadImage:         {payload: dataPayload, guard: guardLoad, act: loadImage},
+		plan.Adapt:             {payload: dataPayload, guard: guardDataRestore, act: adaptServices},
+		plan.MakeMounts:        {payload: dataPayload, guard: guardDataRestore, act: makeMounts},
+		plan.StopContainers:    {payload: dataPayload, guard: guardDataRestore, act: stopContainers},
+		plan.RestoreContainers: {payload: dataPayload, guard: guardDataRestore, act: restoreContainers},
+		plan.AwaitServices:     {payload: dataPayload, wait: awaitAll},
+		plan.Resume:            {payload: dataPayload, guard: guardDataRestore, act: releaseServices, wait: waitReleased, finishes: true},
+	})
+	addKinds(table, plan.ForObjects, map[plan.Kind]kind{
+		plan.CreateObjects: {payload: objectsPayload, guard: guardObjects, act: bringBack, wait: broughtBack},
+		plan.UpdateService: {payload: objectsPayload, guard: guardObjects, act: bringBack, wait: broughtBack},
+		plan.AwaitServices: {payload: objectsPayload, wait: awaitAll},
+	})
 }
 
 // dataRestore is what the port is told of the step.
@@ -109,8 +114,8 @@ func runAgain(st *state.State, id string) []string {
 }
 
 // opens tells whether an epoch is the one that this plan's own recovery opens.
-func (t *task) opens(epoch string) bool {
-	return t.plan.Recovery != nil && epoch != "" && t.plan.Recovery.ID == epoch
+func (r *runner) opens(epoch string) bool {
+	return r.plan.Recovery != nil && epoch != "" && r.plan.Recovery.ID == epoch
 }
 
 // dataTell has an effect through those managers that may take it.
@@ -131,10 +136,9 @@ func restoresData(p *plan.Plan) bool {
 // dataPayload refuses a step that does not say what it is to do.
 func dataPayload(s plan.Step) error {
 	r := s.DataRestore
-	_, isKnown := dataRestoreKinds[s.Kind]
 	hasPlace := r.Volume+r.Path != "" || r.Dump.HasCommands()
 	lacksSource := (s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles) && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
-	if !isKnown || slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
+	if slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
 		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
 	}
 	return applicationsPayload(s)

@@ -50,7 +50,7 @@ func awaitAll(ctx context.Context, t *task) (string, error) {
 // awaitRunning observes until all run, no more waiting helps, or the step's time is over.
 func (t *task) awaitRunning(ctx context.Context) (list []*restore.Watch, _ error) {
 	watches, mostRunning := map[string]*restore.Watch{}, 0
-	t.result.awaited = &awaited{t, watches}
+	t.recheckBy(func(ctx context.Context) error { return t.recheck(ctx, watches) })
 	for shown := ""; ; {
 		began := t.Clock.Now()
 		if err := t.observeSwarm(ctx); err != nil {

@@ -2,7 +2,6 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -84,13 +83,8 @@ func adaptServices(ctx context.Context, t *task) error {
 		if keepsSpec && slices.Equal(state.WithSuccessors(a.Constraints, successions), a.Constraints) {
 			continue
 		}
-		var changes []string
-		err := t.tellService(ctx, "Changing the service "+a.Name, a.Name, func(ctx context.Context, s Shape) (err error) {
-			change.Shape = s
-			changes, err = t.Applications.AdaptService(ctx, change)
-			return err
-		})
-		if gone := (*NoServiceError)(nil); err != nil && !errors.As(err, &gone) {
+		changes, err := t.adaptService(ctx, "Changing", a.Name, change)
+		if err != nil {
 			return err
 		}
 		if len(changes) > 0 {

@@ -38,11 +38,11 @@ func makeMounts(ctx context.Context, t *task) error {
 
 // cameWithAnother reports whether an earlier step has restored a source that holds the step's, as the directory
 // in which a link's target lies.
-func (t *task) cameWithAnother(s plan.Step, held state.BackupData) bool {
-	return slices.ContainsFunc(t.plan.Steps[:s.ID-1], func(o plan.Step) bool {
-		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !t.journal.Outcomes[o.ID].Kept
+func (r *runner) cameWithAnother(s plan.Step, held state.BackupData) bool {
+	return slices.ContainsFunc(r.plan.Steps[:s.ID-1], func(o plan.Step) bool {
+		isRestored := o.Kind == plan.RestoreVolume && o.Node == s.Node && !r.journal.Outcomes[o.ID].Kept
 		hasOwnDisk := held.Layout != nil && held.Layout.Mount != ""
-		return isRestored && !hasOwnDisk && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
+		return isRestored && !hasOwnDisk && held.LiesIn(r.heldSource(o.DataRestore.Backup, sourceOf(o)))
 	})
 }
 

@@ -9,13 +9,6 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// objectKinds are how the steps that bring objects back are run.
-var objectKinds = map[plan.Kind]kind{
-	plan.CreateObjects: {guard: guardObjects, act: bringBack, wait: broughtBack},
-	plan.UpdateService: {guard: guardObjects, act: bringBack, wait: broughtBack},
-	plan.AwaitServices: {wait: awaitAll},
-}
-
 func guardObjects(ctx context.Context, t *task) error {
 	return t.guarded(ctx, func() []plan.Change { return nil })
 }

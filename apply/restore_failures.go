@@ -28,33 +28,22 @@ func (r *runner) failures() restore.Failures { return r.journal.GivenUp }
 // isGivenUp reports whether the run continues without a step, because an application has failed.
 func (r *runner) isGivenUp(s plan.Step) bool { return r.failures().Omits(r.plan, s) }
 
-// stageFailed continues without the application of a step that can't be staged. parts name the failed containers or
-// services of a step that has several, as -only does. It returns the error with which the run ends, if it has to.
-func (r *runner) stageFailed(ctx context.Context, s plan.Step, failure error, parts ...string) error {
-	if r.plan.Recovery != nil && r.plan.Move == nil {
-		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
-	}
-	if len(parts) == 0 {
-		parts = restore.Parts(s)
-	}
-	return r.giveUpApplication(ctx, s, failure, parts)
+// isForApplication reports whether only some applications depend on a step.
+func (r *runner) isForApplication(s plan.Step) bool {
+	isNewerSpec := s.BringsObjects() && r.plan.Recovery != nil
+	return s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0 || isNewerSpec
 }
 
-// restoreFailed continues without the application of a step that has failed. A node that is away takes all its
-// applications with it, so that it is waited for only once.
-func (r *runner) restoreFailed(ctx context.Context, s plan.Step, failure error) error {
-	isForApplication := s.RestoresSource() || s.Kind == plan.MakeMounts || len(s.Containers) > 0
-	isNewerSpec := s.BringsObjects() && r.plan.Recovery != nil
-	if !isForApplication && !isNewerSpec || !isA[*RunError](failure) || r.look(ctx) != nil {
-		return failure
-	}
+// partsLostWith returns the parts that fail with a step. A node that is away takes all its applications with it, so
+// that it is waited for only once.
+func (r *runner) partsLostWith(s plan.Step) []string {
 	parts := restore.Parts(s)
 	for _, o := range r.plan.Steps {
-		if !isNewerSpec && o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
+		if s.RestoresData() && o.Node == s.Node && r.needsAbsentNode(o) && o.DataRestore.ID == s.DataRestore.ID {
 			parts = append(parts, restore.Parts(o)...)
 		}
 	}
-	return r.giveUpApplication(ctx, s, failure, lists.Filter(parts, func(part string) bool { return !r.failures().Has(part) }))
+	return lists.Filter(parts, func(part string) bool { return !r.failures().Has(part) })
 }
 
 func (r *runner) needsAbsentNode(s plan.Step) bool {
@@ -76,9 +65,6 @@ func (r *runner) imagesFor(node string) (sources []string) {
 // giveUpApplication takes the failed parts out of the run, with all that depends on them. It returns the failure where
 // that would help no other application.
 func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure error, failed []string) error {
-	if len(failed) == 0 || r.concernsAll(ctx, s, failure) {
-		return failure
-	}
 	dependents := r.dependents(ctx)
 	d, _ := diagnosticOf(failure)
 	g := journal.GivenUp{Parts: dependents.Affected(failed...), Remedy: d.Remedy,
@@ -104,16 +90,6 @@ func (r *runner) giveUpApplication(ctx context.Context, s plan.Step, failure err
 	}
 	r.note(s, "continues without %s", cmp.Or(words.Some(restore.Names(g.Parts, restore.ApplicationPrefix)), words.Some(failed)))
 	return r.omitGivenUp()
-}
-
-// concernsAll reports whether a failure is the whole run's. A move has all applications on one side.
-func (r *runner) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
-	mustEnd := r.task(s).ends(ctx, failure) || r.stopAsked() || slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, codeOf(failure, ""))
-	var run *RunError
-	isOfJournal := errors.As(failure, &run) && run.ofJournal
-	cannotContinue := r.seen.Swarm == nil || r.plan.Move != nil || isOfJournal
-	_, canStartSome := r.Recoverer.(ports.EarlyStarter)
-	return mustEnd || cannotContinue || !canStartSome
 }
 
 // dependents relates the parts of the plan. Where a host can't be asked for its links, paths compare as text.
@@ -189,7 +165,9 @@ func (r *runner) applicationsNotBack() error {
 	if tally := r.serviceTally(); tally != "" {
 		d.Summary += ". Of the others, " + tally
 	}
-	return &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(d.Summary), Diag: d, plansAnew: true}
+	err := &RunError{Step: len(r.plan.Steps) + 1, Err: errors.New(d.Summary), Diag: d}
+	traitsOf(err).plansAnew = true
+	return err
 }
 
 // applicationOf returns the parts that a failure of a step takes out of the run.

@@ -30,7 +30,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	if !can {
 		return errors.New("nothing here can put single files back")
 	}
-	transfer := t.restoringMeter().transfer("files of "+sourceOf(t.step), restoredPart(t.step))
+	transfer := t.restoringMeter().transfer("files of "+sourceOf(t.step), restoredPart(t.step, t.step.Node))
 	defer transfer.end()
 	r, report := t.step.DataRestore, transfer.counting(t.tellRestore(transfer.name, transfer.meter))
 	t.files, err = unlessStill(ctx, t.step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
@@ -42,7 +42,7 @@ func restoreFiles(ctx context.Context, t *task) (err error) {
 	cause, _ := diagnosticOf(err)
 	err = t.acted(ctx, "Putting files back into "+sourceOf(t.step), err)
 	if failure := new(RunError); errors.As(err, &failure) {
-		failure.plansAnew = true
+		traitsOf(failure).plansAnew = true
 		if cause.Remedy == "" {
 			failure.Diag.Remedy = "Fix what the message names, then repeat the command."
 		}

@@ -99,7 +99,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
 	image := t.heldSource(t.step.DataRestore.Backup, sourceOf(t.step)).Image
 	for i, l := range loaded {
 		if image != nil && l.ID != "" {
-			t.services.images.loaded = append(t.services.images.loaded, loadedImage{loads[i].Node, image.Reference, l.ID})
+			t.ahead.loadedImages = append(t.ahead.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
 		}
 		if l.Aside != "" {
 			t.note(t.step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
@@ -111,7 +111,7 @@ func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
 func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad, progress func(StoreProgress)) ([]ports.ImageLoaded, error) {
 	m := t.restoringMeter()
 	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
-		image := part{t.step.ID, sourceOf(t.step), l.Node}
+		image := restoredPart(t.step, l.Node)
 		transfer := m.transfer(image.source, image)
 		defer transfer.end()
 		if loaded, is := t.ahead.loaded[image]; is {

@@ -150,7 +150,7 @@ func (t *task) isWrongImage(image plan.ServiceImage, id, node string, storage *s
 	if isIt(image.Pin) || slices.ContainsFunc(image.IDs, func(known string) bool { return known == id || isIt(image.Reference+"@"+known) }) {
 		return false
 	}
-	if loaded := t.services.images.loaded; slices.ContainsFunc(loaded, func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }) {
+	if loaded := t.ahead.loadedImages; slices.ContainsFunc(loaded, func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }) {
 		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
 	}
 	isOtherStore := image.Store != "" && (image.Store == state.StoreContainerd) != t.host(node).Engine.ContainerdImages

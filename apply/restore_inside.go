@@ -46,8 +46,8 @@ func (t *task) faultsInside(ctx context.Context) (texts []string) {
 }
 
 // hasRestored reports whether a step has put data in their place.
-func (t *task) hasRestored(s plan.Step) bool {
-	outcome, isDone := t.journal.Outcomes[s.ID]
+func (r *runner) hasRestored(s plan.Step) bool {
+	outcome, isDone := r.journal.Outcomes[s.ID]
 	isPassedOver := outcome.Kept || outcome.LeftOut
 	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
 }

@@ -12,19 +12,19 @@ import (
 	"github.com/requeen/requeen/internal/words"
 )
 
-// awaited is what a run's wait for the services has observed.
-type awaited struct {
-	by      *task
-	watches map[string]*restore.Watch
-}
-
 // CheckStillRunning observes the services and containers again for which the run has waited. It waits only for those
 // that have ended since, and fails if they do not stay up. It changes nothing, and needs no lock.
 func (r Result) CheckStillRunning(ctx context.Context) error {
-	if r.awaited == nil {
+	if r.recheck == nil {
 		return nil
 	}
-	t, watches := r.awaited.by, r.awaited.watches
+	return r.recheck(ctx)
+}
+
+// recheckBy sets the function behind Result.CheckStillRunning.
+func (r *runner) recheckBy(recheck func(context.Context) error) { r.result.recheck = recheck }
+
+func (t *task) recheck(ctx context.Context, watches map[string]*restore.Watch) error {
 	deadline := t.Clock.Now().Add(t.step.Timeout())
 	for {
 		if err := t.observeSwarm(ctx); err != nil {

@@ -69,7 +69,7 @@ func (t *task) stageData(ctx context.Context) error {
 				return struct{}{}, err
 			}
 		}
-		transfer := t.restoringMeter().transfer(source, restoredPart(t.step))
+		transfer := t.restoringMeter().transfer(source, restoredPart(t.step, t.step.Node))
 		defer transfer.end()
 		return struct{}{}, stager.StageData(call, t.dataRestore(), transfer.counting(report))
 	})

@@ -16,7 +16,7 @@ import (
 )
 
 func releaseServices(ctx context.Context, t *task) error {
-	t.ahead.whileStopped = nil
+	t.reuseObservation(nil)
 	t.forgetLeft(ctx)
 	if err := t.startStopped(ctx); err != nil {
 		return err
@@ -151,7 +151,7 @@ func waitReleased(ctx context.Context, t *task) (seen string, err error) {
 	}
 	t.services.tied = append(t.services.tied, t.releasedServices()...)
 	if t.plan.Recovery == nil {
-		t.services.restoredBy = t
+		t.services.complain = t.complain
 	}
 	if names := restore.Unawaited(t.plan, t.step); len(names) > 0 {
 		defer t.boundWaits(t.req.ServiceTimeout)()

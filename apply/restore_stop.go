@@ -14,28 +14,28 @@ import (
 )
 
 // withheld is what a prepared swarm directory must not run before its data are back.
-func (t *task) withheld() Withheld {
-	record := restore.Record(t.plan, t.plan.Recovery.ID)
+func (r *runner) withheld() Withheld {
+	record := restore.Record(r.plan, r.plan.Recovery.ID)
 	w := Withheld{Label: record.Waits(), Record: record}
-	for _, s := range t.plan.Steps {
-		r := s.DataRestore
-		if r == nil || !s.RestoresSource() {
+	for _, s := range r.plan.Steps {
+		d := s.DataRestore
+		if d == nil || !s.RestoresSource() {
 			continue
 		}
-		if r.Volume != "" {
-			w.Volumes = append(w.Volumes, r.Volume)
+		if d.Volume != "" {
+			w.Volumes = append(w.Volumes, d.Volume)
 		}
-		if r.Path != "" {
-			w.Paths, w.On = append(w.Paths, r.Path), append(w.On, t.host(s.Node))
+		if d.Path != "" {
+			w.Paths, w.On = append(w.Paths, d.Path), append(w.On, r.host(s.Node))
 		}
-		w.Services = append(w.Services, r.Services...)
+		w.Services = append(w.Services, d.Services...)
 	}
-	for _, image := range t.plan.Images {
+	for _, image := range r.plan.Images {
 		if image.Pin != "" && len(record.Sources) > 0 { // without sources no step releases a service
 			w.Services = append(w.Services, image.Service)
 		}
 	}
-	for _, tie := range t.plan.Recovery.Ties {
+	for _, tie := range r.plan.Recovery.Ties {
 		if w.Tied == nil {
 			w.Tied = map[string]state.Home{}
 		}
@@ -85,7 +85,7 @@ func (t *task) observeForGuard(ctx context.Context) error {
 	}
 	err := t.observeSwarm(ctx)
 	if t.ahead.whileStopped != nil && err == nil {
-		t.ahead.whileStopped, t.ahead.whileStoppedAt = t.seen, t.Clock.Now()
+		t.reuseObservation(t.seen)
 	}
 	return err
 }
@@ -109,7 +109,7 @@ func waitWithheld(ctx context.Context, t *task) (string, error) {
 	if err := t.look(ctx); err != nil {
 		return "", err
 	}
-	t.ahead.whileStopped, t.ahead.whileStoppedAt = t.seen, t.Clock.Now()
+	t.reuseObservation(t.seen)
 	return t.dataPoll(ctx, "no task of "+strings.Join(t.step.DataRestore.Services, ", ")+" is left", t.Recoverer.Withheld)
 }
 
@@ -137,4 +137,9 @@ func (t *task) stopAgain(ctx context.Context, users []string) error {
 		return t.Containers.StopContainers(ctx, t.shape(), names)
 	}
 	return nil
+}
+
+// reuseObservation lets an observation serve the next guards while applications are down. nil ends that.
+func (r *runner) reuseObservation(st *state.State) {
+	r.ahead.whileStopped, r.ahead.whileStoppedAt = st, r.Clock.Now()
 }

@@ -32,7 +32,7 @@ func restoreVolume(ctx context.Context, t *task) (err error) {
 				tell(p)
 			}
 		}
-		transfer := t.restoringMeter().transfer(what, restoredPart(t.step))
+		transfer := t.restoringMeter().transfer(what, restoredPart(t.step, t.step.Node))
 		defer transfer.end()
 		if t.step.DataRestore.Dump != nil {
 			return t.feedDump(call, transfer.counting(reporter(what)))
@@ -111,6 +111,7 @@ func (t *task) tellRestore(what string, m *meter) func(StoreProgress) {
 func waitRestored(_ context.Context, t *task) (string, error) {
 	r, d := t.restored, t.step.DataRestore
 	aside := asideWords(r, d.Dump != nil)
+	t.kept = r.Kept
 	if t.plan.Rollback != nil { // the last lines have the undo, and status has the paths
 		t.routine.Mark(strings.TrimPrefix(aside, "; "))
 	}

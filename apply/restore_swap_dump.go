@@ -60,11 +60,11 @@ func (t *task) awaitServer(ctx context.Context, service string) (node string, er
 			return false, err
 		}
 		if again := t.letRunAgain(); len(again) > 0 {
-			return false, final{t.stale(again)}
+			return false, final(t.stale(again))
 		}
 		a := t.seen.Swarm.Application(service)
 		if a == nil {
-			return false, final{fmt.Errorf("the swarm has no service %s", service)}
+			return false, final(fmt.Errorf("the swarm has no service %s", service))
 		}
 		for _, h := range t.seen.Hosts {
 			if a.OnlyNode() != "" && h.IsNode(a.OnlyNode()) {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/restoring"
 	"github.com/requeen/requeen/internal/lists"
@@ -82,20 +81,20 @@ func (t *task) canUnpackAhead(s plan.Step) bool {
 
 // mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
 // A place behind links is known only once its step has made them.
-func (t *task) mayBeNested(s plan.Step) bool {
-	return len(t.heldSource(s.DataRestore.Backup, sourceOf(s)).Links()) > 0 || t.mayLieInAnother(s)
+func (r *runner) mayBeNested(s plan.Step) bool {
+	return len(r.heldSource(s.DataRestore.Backup, sourceOf(s)).Links()) > 0 || r.mayLieInAnother(s)
 }
 
-func (t *task) mayLieInAnother(s plan.Step) bool {
-	held := t.heldSource(s.DataRestore.Backup, sourceOf(s))
-	return slices.ContainsFunc(t.plan.Steps, func(o plan.Step) bool {
+func (r *runner) mayLieInAnother(s plan.Step) bool {
+	held := r.heldSource(s.DataRestore.Backup, sourceOf(s))
+	return slices.ContainsFunc(r.plan.Steps, func(o plan.Step) bool {
 		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
 		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
 			return false
 		}
-		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(t.heldSource(o.DataRestore.Backup, sourceOf(o)))
+		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.heldSource(o.DataRestore.Backup, sourceOf(o)))
 		// A volume with options may lie anywhere. In living data that are replaced, its stage is at worst set aside.
-		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && t.plan.Recovery == nil
+		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.plan.Recovery == nil
 		mayFill := held.Mounted && !replacesBoth
 		return mayFill || state.Within(s.DataRestore.Path, o.DataRestore.Path) || targetLiesIn
 	})
@@ -104,8 +103,8 @@ func (t *task) mayLieInAnother(s plan.Step) bool {
 // unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
 func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
 	defer close(w.done)
+	parts := lists.Map(w.steps, func(s plan.Step) part { return restoredPart(s, s.Node) })
 	if together, can := to.(ports.TogetherRestorer); can && ctx.Err() == nil {
-		parts := lists.Map(w.steps, restoredPart)
 		transfer := u.meter.transfer(transferName(parts), parts...)
 		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, transfer.counting(u.counter()))
 		transfer.end(lists.Filter(parts, func(p part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
@@ -114,7 +113,7 @@ func (u *unpacking) unpack(ctx context.Context, to Recoverer, w *wave) {
 		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
 			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
 			d.Incomplete = nil // only its step may write the journal
-			transfer := u.meter.transfer(sourceOf(w.steps[i]), restoredPart(w.steps[i]))
+			transfer := u.meter.transfer(sourceOf(w.steps[i]), parts[i])
 			_, _ = to.RestoreData(ctx, d, transfer.counting(u.counter()))
 			transfer.end()
 		}
@@ -160,10 +159,8 @@ func (t *task) fillWave(ctx context.Context, report func(StoreProgress)) error {
 		return nil
 	}
 	for _, other := range tasks {
-		if !t.journal.Intended(other.step.ID) {
-			if err := other.record(journal.Record{Type: journal.Intent, Announces: true}); err != nil {
-				return err
-			}
+		if err := other.recordIntent(true); err != nil {
+			return err
 		}
 	}
 	if err := t.mayAct(); err != nil {

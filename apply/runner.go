@@ -29,20 +29,21 @@ type runner struct {
 	answered *state.Swarm  // as a manager reported it last
 	changes  []plan.Change // the plan is stale; only what is begun is finished
 
-	try      try
-	locks    lockSet
-	services serviceState
-	setbacks setbacks
-	ahead    workAhead
-	meters   meters
+	try         try
+	locks       lockSet
+	services    serviceState
+	kinds       kindTable
+	onFailure   *failurePolicy
+	stageFailed func(ctx context.Context, s plan.Step, failure error, parts ...string) error
+	ahead       workAhead
+	meters      meters
 }
 
 // try is what sets this try of a run apart from others.
 type try struct {
-	ranBefore    bool // the plan came to its end before
-	givesUp      bool // what the run has done is undone
-	interrupted  bool // the operator has asked to stop
-	skipsCleanup bool // it ends without bringing anything back: that is for a later plan
+	ranBefore   bool // the plan came to its end before
+	givesUp     bool // what the run has done is undone
+	interrupted bool // the operator has asked to stop
 }
 
 // workAhead is what a step of a recovery has begun for later steps.
@@ -52,8 +53,10 @@ type workAhead struct {
 	filled    map[int]DataRestored // by step: data that are in their place
 
 	loaded         map[part]ports.ImageLoaded // by prefetchImages
-	lastPrefetched int                        // the last step whose image prefetchImages has tried
-	loadsObserved  time.Time                  // when the guard of an image's step observed last
+	loadedImages   []loadedImage
+	stopSending    func()
+	lastPrefetched int       // the last step whose image prefetchImages has tried
+	loadsObserved  time.Time // when the guard of an image's step observed last
 
 	isProbed bool // the hosts were probed after the last step that may have changed an engine
 
@@ -62,111 +65,124 @@ type workAhead struct {
 	whileStoppedAt time.Time
 }
 
-// Start runs a plan, or goes on with it where its journal shows that an earlier
-// try was cut. The error of a run that was asked to stop is ErrInterrupted.
+// Start runs a plan, or continues it where its journal shows that an earlier try was interrupted. The error of a run
+// that was asked to stop is ErrInterrupted.
 func Start(ctx context.Context, ports Ports, req Request) (Result, error) {
-	if req.Plan != nil && !req.Approval.AtWork {
-		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
-			return Result{}, err
-		}
-	}
-	r, err := prepare(ports, req)
+	r, err := openApproved(ports, req)
 	if err != nil {
 		return Result{}, err
 	}
 	defer r.journal.Close()
-	if _, replaces := r.Replacing(); req.Approval.AtWork && !replaces {
-		if err := Check(req.Plan, req.Digest, Approval{}); err != nil {
-			return Result{}, err
-		}
+	if err = r.run(ctx); err != nil {
+		err = r.onFailure.afterRun(ctx, err) // starts again what the run has stopped, where that is safe
 	}
-	result, err := r.end(ctx, r.inTheWay(r.run(ctx)))
-	result.LacksData = r.foundDataLacking() || len(r.failures()) > 0
-	result.IsRolledBack = r.plan.Rollback != nil && (err == nil || r.isHalfRolledBack())
-	return result, err
+	return r.report(ctx, err), err
 }
 
-// run is the way of a run: look, compare, lock, settle what was cut, make
-// ready, then step after step.
+// run is the course of a run. The first phase that fails ends it.
 func (r *runner) run(ctx context.Context) error {
-	defer r.stopUnpacking()
-	if err := r.begin(); err != nil {
-		return err
+	defer r.stopTransfers()
+	return inOrder(ctx, r.check, r.lock, r.ready, r.runSteps, r.finish)
+}
+
+func inOrder(ctx context.Context, phases ...func(context.Context) error) error {
+	for _, phase := range phases {
+		if err := phase(ctx); err != nil {
+			return err
+		}
 	}
-	if err := r.observeFirst(ctx); err != nil {
+	return nil
+}
+
+// check journals the try, observes the world, and refuses a plan that no longer fits it.
+func (r *runner) check(ctx context.Context) error {
+	if err := inOrder(ctx, r.begin, r.observeFirst); err != nil {
 		return err
 	}
 	if r.swarmLost() {
 		return r.leftToRecovery()
 	}
-	r.skipMet()
 	if err := r.compare(); err != nil {
 		return err
 	}
-	if err := r.copyCut(); err != nil {
-		return err
-	}
-	if err := r.lockless(); err != nil {
-		return err
-	}
+	return cmp.Or(r.copyCut(), r.lockless())
+}
+
+// lock takes the locks of the cluster and of the repositories.
+func (r *runner) lock(ctx context.Context) error {
 	if repository, err := r.takeLocks(ctx); err != nil {
-		r.wakeLeft(ctx)
-		return r.repositoryGone(repository, err)
+		return r.onFailure.afterLocking(ctx, repository, err)
 	}
 	r.wakeForgotten(ctx)
-	if err := r.awayMeanwhile(); err != nil {
+	return r.awayMeanwhile()
+}
+
+// ready lets the rooms do what can fail before anything is stopped: find keys, send helpers, stage images and data.
+func (r *runner) ready(ctx context.Context) error {
+	err := inOrder(ctx, r.settle, r.leaveOut, r.readyRestic, r.readyRecovery, r.readyShape,
+		r.stageImages, r.readyContainers, r.readyData, r.readyComeBack, r.readySchedules)
+	if err != nil {
 		return err
 	}
-	if err := r.settle(ctx); err != nil {
-		return err
-	}
-	if err := r.ready(ctx); err != nil {
-		return err
-	}
-	defer r.sendHelpers(ctx)()
+	return r.readyBackups(ctx, r.onFailure.continueWithOthers)
+}
+
+// runSteps runs the plan's steps in their order. One that fails ends the run, unless onFailure finds that the rest
+// does not depend on it. So a restore step that fails takes only its application out of the run. That application
+// starts again if its data are as they were, and else stays stopped. The others are restored, and finish then fails.
+func (r *runner) runSteps(ctx context.Context) error {
+	r.sendHelpers(ctx)
 	for _, s := range r.plan.Steps {
-		if r.setbacks.first != nil && !r.setbacks.allows(s) {
+		if r.onFailure.drops(s) {
 			continue
 		}
-		if r.recovered() {
-			r.wakeRecovered(ctx) // before the cluster's lock is given back, and before a command judges the swarm
-		}
-		r.lockAnew(ctx, s)
-		r.letOthers(ctx, s)
-		if err := r.lockDeferred(ctx, s); err != nil {
+		if err := r.adjustLocks(ctx, s); err != nil {
 			return err
 		}
-		if r.isLate(s) {
+		if r.onFailure.postpones(s) {
 			continue
 		}
-		followsRecovery := r.plan.Recovery != nil && !s.OfRecovery() && !s.RestoresData() && !s.BringsObjects()
-		if followsRecovery || (s.OfRecovery() && s.Kind == plan.AwaitServices) { // the applications have their data
-			if err := r.tryLate(ctx); err != nil {
-				return err
-			}
-		}
-		if err := r.stopForMove(ctx, s); err != nil {
+		if err := r.beforeStep(ctx, s); err != nil {
 			return err
 		}
-		if s.Kind == plan.Check {
-			r.awaitWoken(ctx)
-		}
-		if err := r.stepOrWithout(ctx, s); err != nil {
-			if err = r.othersFirst(ctx, s, err); err != nil {
-				return err
-			}
+		if err := r.onFailure.afterStep(ctx, s, r.runStep(ctx, s)); err != nil {
+			return err
 		}
 	}
-	if err := r.tryLate(ctx); err != nil {
+	return r.onFailure.retryPostponedHosts(ctx)
+}
+
+// runStep passes over a step that has nothing to do, and runs any other by its row in the table of kinds.
+func (r *runner) runStep(ctx context.Context, s plan.Step) error {
+	if r.journal.Done(s.ID) {
+		return nil
+	}
+	t, k := r.beginStep(r.failures().Narrow(s)), r.kinds.find(s)
+	if t.sequence.Met {
+		return t.skip(t.sequence.MetBy())
+	}
+	if r.SkipsData(t.sequence, s) {
+		return t.skip(t.sequence.Of.MetBy())
+	}
+	if why := r.onFailure.whyOmitted(s); why != "" {
+		return t.omit(why)
+	}
+	if err := r.mayBegin(ctx, t, k); err != nil {
 		return err
 	}
+	return k.run(ctx, t) // probe, guard, journalled intent, effect, wait, journalled outcome
+}
+
+// finish fails a run that has continued after a failure. Any other is journalled as finished, and fails only for
+// what its steps have complained of, such as a service that does not run.
+func (r *runner) finish(ctx context.Context) error {
 	unsynced := r.syncDisks(ctx)
 	if errors.Is(unsynced, ports.ErrDisk) || unsynced != nil && ctx.Err() != nil { // a silent host holds up no other
 		return unsynced
 	}
-	if r.setbacks.first != nil {
-		r.result.Unmade = r.setbacks.unmade
-		return r.setbacks.first
+	if r.onFailure.first != nil {
+		r.result.Unmade = r.onFailure.unmade
+		return r.onFailure.first
 	}
 	r.wakeRecovered(ctx)
 	if err := r.untieLater(ctx); err != nil {
@@ -189,8 +205,49 @@ func (r *runner) run(ctx context.Context) error {
 	return r.complaints(ctx)
 }
 
+// adjustLocks gives back the locks that no remaining step needs, and takes those of the next step.
+func (r *runner) adjustLocks(ctx context.Context, next plan.Step) error {
+	if r.recovered() {
+		r.wakeRecovered(ctx) // before the cluster's lock is given back, and before a command judges the swarm
+	}
+	r.lockAnew(ctx, next)
+	r.letOthers(ctx, next)
+	return r.lockDeferred(ctx, next)
+}
+
+// beforeStep does what is due between two steps.
+func (r *runner) beforeStep(ctx context.Context, next plan.Step) error {
+	if err := r.onFailure.retryBefore(ctx, next); err != nil {
+		return err
+	}
+	if err := r.stopForMove(ctx, next); err != nil {
+		return err
+	}
+	r.awaitWoken(ctx, next)
+	return nil
+}
+
+// mayBegin returns why a step may not begin, or nil. What a backup has stopped is brought back also after an
+// interrupt, and also when the plan has gone stale.
+func (r *runner) mayBegin(ctx context.Context, t *task, k row) error {
+	if err := r.awake(ctx); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.mayAct(), r.missedLock(t.step)); err != nil {
+		return err
+	}
+	begun := r.Begun(t.sequence) && (!t.sequence.OnData || k.finishes)
+	if len(r.changes) > 0 && !begun {
+		return &StaleError{Step: t.step.ID, Changes: r.changes, Begun: true}
+	}
+	if bringsBack := begun && k.finishes; r.stopAsked() && !bringsBack {
+		return ErrInterrupted
+	}
+	return r.claimCluster(ctx)
+}
+
 // begin journals the try.
-func (r *runner) begin() error {
+func (r *runner) begin(context.Context) error {
 	rec := journal.Record{Type: journal.Begin, Cluster: r.plan.Cluster, PlanDigest: r.req.Digest,
 		Owner: r.req.Owner, ToolVersion: r.req.ToolVersion, Format: journal.Format}
 	if r.journal.Unfinished {
@@ -210,50 +267,6 @@ func (r *runner) begin() error {
 		}
 	}
 	r.emit(event)
-	return nil
-}
-
-// ready lets every run that is still to come find what it needs before the
-// first effect: the unlock key, the helper on the host.
-func (r *runner) ready(ctx context.Context) error {
-	if err := r.leaveOut(); err != nil {
-		return err
-	}
-	for _, ready := range []func(context.Context) error{r.readyRestic, r.readyRecovery, r.readyShape, r.stageImages, r.readyContainers, r.readyData, r.readyComeBack, r.readySchedules} {
-		if err := ready(ctx); err != nil {
-			return err
-		}
-	}
-	for _, q := range r.Backups {
-		if q.Met || q.OnHost || q.Gone || r.journal.Done(q.Steps[len(q.Steps)-1].ID) || q.First().Kind == plan.CleanUp {
-			continue
-		}
-		if len(r.changes) > 0 && !r.Begun(q) {
-			continue // it is not begun either
-		}
-		if q.ID == "" {
-			q.ID = r.req.NewID(r.Clock.Now().UTC())
-		}
-		q.ShareID()
-		if err := r.readAnew(q); err != nil {
-			return err
-		}
-		run := r.portRun(q.First())
-		run.Later = r.plan.Recovery != nil
-		if err := r.Hosts.Ready(ctx, run); err != nil {
-			if run.Later && r.Restores() && ctx.Err() == nil {
-				q.Unready = true
-				r.note(q.First(), "%s can't be made ready for its backup now, and the swarm comes first: %v", run.Node, err)
-				continue
-			}
-			err = notReady(q.First(), err)
-			_ = r.task(q.First()).record(journal.Record{Type: journal.Failed, Text: err.Error()}) // see Refusing
-			if err = r.othersFirst(ctx, q.First(), err); err != nil {
-				return err
-			}
-		}
-	}
-	r.sweepUnmade(ctx)
 	return nil
 }
 
@@ -411,7 +424,7 @@ type Result struct {
 	// IsRolledBack reports that a rollback has changed something, so that there is something to undo.
 	IsRolledBack bool
 
-	awaited *awaited // see CheckStillRunning
+	recheck func(context.Context) error // see CheckStillRunning
 }
 
 var (

@@ -12,28 +12,58 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// shapeKinds are how the steps that change a cluster's shape are run. All of them
+// addShapeKinds adds the steps that change a cluster's shape to the table. All of them
 // can be begun anew, and the probe of each sees its effect, so that a run that was
 // cut anywhere is gone on with by what is there.
-var shapeKinds = map[plan.Kind]kind{
-	plan.Join:          joinNodeKind.addingManager().needing(saysRole),
-	plan.Promote:       shaping{"Promoting the node", "%s is a reachable manager", guardPromote, Shaper.SetRole, Shaper.HasRole}.kind().addingManager().needing(saysEntry),
-	plan.Demote:        demoteKind.needing(saysEntry),
-	plan.Leave:         leaveKind.needing(saysLeaving),
-	plan.RemoveNode:    removeNodeKind.needing(saysEntry),
-	plan.UpdateNode:    updateNodeKind.needing(saysChange),
-	plan.UpdateSwarm:   updateSwarmKind.needing(saysSetting),
-	plan.Rebalance:     rebalanceKind.needing(saysService),
-	plan.TieService:    tieKind.needing(saysTie),
-	plan.AwaitServices: awaitPlacedKind.needing(saysWait),
-	plan.Start:         startAgainKind.needing(saysComing),
-	plan.Unlock:        unlockAgainKind.needing(saysComing),
+func (r *runner) addShapeKinds(table kindTable) {
+	addKinds(table, plan.ForShape, map[plan.Kind]kind{
+		plan.Join:          shapeKind(saysRole, addingManager(joinNodeKind)),
+		plan.Promote:       shapeKind(saysEntry, addingManager(promoteKind)),
+		plan.Demote:        shapeKind(saysEntry, demoteKind),
+		plan.Leave:         shapeKind(saysLeaving, leaveKind),
+		plan.RemoveNode:    shapeKind(saysEntry, removeNodeKind),
+		plan.UpdateNode:    shapeKind(saysChange, updateNodeKind),
+		plan.UpdateSwarm:   shapeKind(saysSetting, updateSwarmKind),
+		plan.Rebalance:     shapeKind(saysService, rebalanceKind),
+		plan.TieService:    shapeKind(saysTie, kind{guard: guardPlacement, act: tieService}),
+		plan.AwaitServices: shapeKind(saysWait, kind{wait: awaitPlaced}),
+		plan.Start:         shapeKind(saysComing, kind{probe: probeComeBack, guard: guardComeBack, act: startAgain, wait: waitComeBack}),
+		plan.Unlock:        shapeKind(saysComing, kind{probe: probeComeBack, guard: guardComeBack, wait: waitComeBack}),
+	})
+	addKinds(table, plan.ForData, map[plan.Kind]kind{
+		plan.CopyAhead: {payload: dataPayload, guard: guardDataRestore, act: copyAhead},
+	})
+}
+
+// shapeKind completes a kind with its payload, and with what the probes of all kinds have in common: a plan that was
+// carried out is not carried out again.
+func shapeKind(needs payload, k kind) kind {
+	probe := k.probe
+	k.payload = needs.check
+	k.probe = func(ctx context.Context, t *task) (bool, string, error) {
+		if probe != nil {
+			// What can't be probed is found out by doing it.
+			if done, seen, err := probe(ctx, t); err == nil && done || err != nil && ctx.Err() != nil {
+				return done, seen, err
+			}
+		}
+		switch {
+		case !t.afresh():
+			return false, "", nil
+		case t.overtaken():
+			return true, "it was carried out, and a later step of this plan has undone it", nil
+		}
+		return false, "", t.stale([]plan.Change{t.carriedOut()})
+	}
+	return k
 }
 
 var (
-	joinNodeKind = shaping{"Joining the swarm", "%s is in the swarm", guardJoin, Shaper.JoinNode, Shaper.NodeReady}.kind()
-	demoteKind   = shaping{"Demoting the manager", "%s is no manager any more", guardDemote, Shaper.SetRole, Shaper.HasRole}.kind()
-	leaveKind    = shaping{"Leaving the swarm", "%s has left the swarm", guardLeave, Shaper.LeaveSwarm, Shaper.HasLeft}.kind()
+	joinNodeKind   = shaping{"Joining the swarm", "%s is in the swarm", guardJoin, Shaper.JoinNode, Shaper.NodeReady}.kind()
+	promoteKind    = shaping{"Promoting the node", "%s is a reachable manager", guardPromote, Shaper.SetRole, Shaper.HasRole}.kind()
+	removeNodeKind = shaping{"Removing the entry", "the entry of %s is gone", guardRemove, Shaper.RemoveNode, Shaper.IsRemoved}.kind()
+	demoteKind     = shaping{"Demoting the manager", "%s is no manager any more", guardDemote, Shaper.SetRole, Shaper.HasRole}.kind()
+	leaveKind      = shaping{"Leaving the swarm", "%s has left the swarm", guardLeave, Shaper.LeaveSwarm, Shaper.HasLeft}.kind()
 )
 
 // shaping is a change that is told once and then waited for.
@@ -64,17 +94,6 @@ func (t *task) awaitChange(ctx context.Context, what string, has func(Shaper, co
 	})
 }
 
-var removeNodeKind = func() kind {
-	k := shaping{"Removing the entry", "the entry of %s is gone", guardRemove, Shaper.RemoveNode, Shaper.IsRemoved}.kind()
-	k.guard = func(ctx context.Context, t *task) error {
-		if err := t.awaitWorker(ctx); err != nil {
-			return err
-		}
-		return guardRemove(ctx, t)
-	}
-	return k
-}()
-
 // asWorker is how long an engine that runs has, from its demotion on, to get the certificate of a
 // worker. It takes 6 s, and nobody but that engine tells (docs/background/engine-versions.md).
 const asWorker = 30 * time.Second
@@ -83,7 +102,7 @@ const asWorker = 30 * time.Second
 // Removed before that, it joins the raft again as a member that no list has: the swarm then needs a
 // larger quorum, and loses it with nobody knowing why.
 func (t *task) awaitWorker(ctx context.Context) error {
-	at := slices.IndexFunc(t.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Demote && t.runner.task(s).entry() == t.entry() })
+	at := slices.IndexFunc(t.plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Demote && t.task(s).entry() == t.entry() })
 	if n := t.listed(t.entry()); at < 0 || n != nil && n.Down() { // unlisted while the others elect a leader
 		return nil
 	}
@@ -238,8 +257,8 @@ func (t *task) lookElsewhere(ctx context.Context, err error) {
 func (t *task) gaveUp(err error) error {
 	var stopped *UpdateStoppedError
 	if errors.As(err, &stopped) {
-		return final{stepError(t.step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
-			"Look at its tasks (docker service ps "+stopped.Service+"), fix what they say, then docker service update --force "+stopped.Service+" and run requeen apply again.", err)}
+		return final(stepError(t.step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
+			"Look at its tasks (docker service ps "+stopped.Service+"), fix what they say, then docker service update --force "+stopped.Service+" and run requeen apply again.", err))
 	}
 	var left *NotJoinedError
 	if !errors.As(err, &left) {
@@ -252,8 +271,8 @@ func (t *task) gaveUp(err error) error {
 	if t.Clock.Now().Sub(t.deadSince) < deadAfter {
 		return nil
 	}
-	return final{stepError(t.step, "", t.step.Node+" did not get into the swarm", words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
-		"Fix what the engine says (journalctl -u "+t.host(t.step.Node).Service.Typed()+" on "+t.step.Node+" says more), then run requeen apply again: it joins it anew.", err)}
+	return final(stepError(t.step, "", t.step.Node+" did not get into the swarm", words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
+		"Fix what the engine says (journalctl -u "+t.host(t.step.Node).Service.Typed()+" on "+t.step.Node+" says more), then run requeen apply again: it joins it anew.", err))
 }
 
 // electionPatience is how long a swarm may be without a leader until that counts as
@@ -291,7 +310,7 @@ func (r *runner) awaitLeader(ctx context.Context) error {
 // out, nothing is there to be seen.
 func (t *task) overtaken() bool {
 	return slices.ContainsFunc(t.plan.Steps, func(s plan.Step) bool {
-		switch entry := t.runner.task(s).entry(); {
+		switch entry := t.task(s).entry(); {
 		case s.ID <= t.step.ID || !s.Shapes():
 			return false
 		case s.Kind == plan.UpdateNode && t.step.Kind == plan.UpdateNode:
@@ -322,9 +341,8 @@ var (
 	}}
 )
 
-// shapePayload refuses a step that does not say what it is to do.
-func shapePayload(s plan.Step) error {
-	needs := shapeKinds[s.Kind].needs
+// check refuses a step that does not say what it is to do.
+func (needs payload) check(s plan.Step) error {
 	switch {
 	case !needs.said(s):
 		return fmt.Errorf("step %d (%s %s) does not say %s", s.ID, s.Kind, s.Node, needs.what)

@@ -9,22 +9,9 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// startAgainKind starts the engine of a node that the swarm lists, and waits until the
-// swarm has it as ready; one that is sealed until it waits for the key.
-var startAgainKind = kind{
-	probe: probeComeBack,
-	guard: guardComeBack,
-	act: func(ctx context.Context, t *task) error {
-		return t.acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.Hosts.StartEngine(ctx, t.comingBack()) })
-	},
-	wait: waitComeBack,
-}
-
-// unlockAgainKind unlocks a manager of a swarm that answers.
-var unlockAgainKind = kind{
-	probe: probeComeBack,
-	guard: guardComeBack,
-	wait:  waitComeBack,
+// startAgain starts the engine of a node that the swarm lists.
+func startAgain(ctx context.Context, t *task) error {
+	return t.acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.Hosts.StartEngine(ctx, t.comingBack()) })
 }
 
 func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
@@ -120,7 +107,7 @@ func (t *task) unlockAgain(ctx context.Context) error {
 		return errNoQuorum
 	}
 	if err := t.mayAct(); err != nil {
-		return final{err}
+		return final(err)
 	}
 	call, cancel := t.within(ctx)
 	defer cancel()

@@ -229,6 +229,9 @@ func guardLeave(ctx context.Context, t *task) error {
 // A manager by its role alone, which counts for no quorum, is removed as it is: an
 // engine demotes nobody who has no vote.
 func guardRemove(ctx context.Context, t *task) error {
+	if err := t.awaitWorker(ctx); err != nil {
+		return err
+	}
 	return t.guarded(ctx, func() []plan.Change {
 		n := t.listed(t.entry())
 		if n == nil {
@@ -306,7 +309,7 @@ func (t *task) onNode() bool {
 }
 
 // listed is the swarm's entry of a node as it was last seen, nil where it has none.
-func (t *task) listed(nodeID string) *state.SwarmNode { return listed(t.seen, nodeID) }
+func (r *runner) listed(nodeID string) *state.SwarmNode { return listed(r.seen, nodeID) }
 
 func listed(st *state.State, nodeID string) *state.SwarmNode {
 	if st.Swarm == nil || nodeID == "" {

@@ -16,7 +16,7 @@ import (
 
 // addingManager is a kind whose steps may make a manager: its port is checked before, and the node is put back
 // where the step fails.
-func (k kind) addingManager() kind {
+func addingManager(k kind) kind {
 	guard, act, wait := k.guard, k.act, k.wait
 	k.guard = func(ctx context.Context, t *task) error {
 		if err := guard(ctx, t); err != nil || !t.addsManager() {
@@ -66,7 +66,7 @@ func (t *task) guardPort(ctx context.Context) error {
 	switch err := t.checkPort(ctx); {
 	case errors.As(err, &closed):
 		e := stepError(t.step, diag.PortClosed, closed.Error(), "The managers must reach each other at that port. "+t.name()+" was not changed.", openPort(closed), err)
-		e.plansAnew = true
+		traitsOf(e).plansAnew = true
 		return e
 	case err != nil && ctx.Err() == nil:
 		t.note(t.step, "%v", err)
@@ -105,7 +105,7 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 		return err
 	}
 	if t.seen.Stall != nil {
-		e.Diag.Code, e.plansAnew = diag.Stalled, true
+		e.Diag.Code, traitsOf(e).plansAnew = diag.Stalled, true
 		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(or(t.seen.SwarmProblem, "the swarm commits no writes")), t.name())
 		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
 		return err
@@ -122,11 +122,11 @@ func (t *task) orPutBack(ctx context.Context, err error) error {
 	left, failed := t.putBack(ctx, *n)
 	if failed != nil {
 		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.name(), words.Clause(oneText(failed)))
-		e.Diag.Remedy, e.plansAnew = "To see what it needs: requeen plan", true
+		e.Diag.Remedy, traitsOf(e).plansAnew = "To see what it needs: requeen plan", true
 		return err
 	}
 	e.Diag.Detail += " " + left
-	e.Diag.Remedy, e.plansAnew = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.name(), h.Service.Typed()), true
+	e.Diag.Remedy, traitsOf(e).plansAnew = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.name(), h.Service.Typed()), true
 	var closed *ports.PortClosedError
 	if errors.As(t.checkPort(ctx), &closed) {
 		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPort(closed)
@@ -181,7 +181,7 @@ func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
 	}
 	for _, s := range steps {
 		s.ID, s.Node, s.TimeoutSeconds = t.step.ID, t.step.Node, t.step.TimeoutSeconds
-		if err := t.runner.task(s).unjournalled(ctx); err != nil {
+		if err := t.task(s).unjournalled(ctx); err != nil {
 			return "", err
 		}
 	}

@@ -12,34 +12,32 @@ import (
 	"github.com/requeen/requeen/plan"
 )
 
-// tieKind keeps a service on the node with its data while nodes change.
-var tieKind = kind{
-	guard: guardPlacement,
-	act: func(ctx context.Context, t *task) error {
-		return t.adaptService(ctx, "Changing the constraints of", t.step.Tie.Service, ports.Adaptation{Tie: &t.step.Tie.Home})
-	},
+// tieService keeps a service on the node with its data while nodes change.
+func tieService(ctx context.Context, t *task) error {
+	_, err := t.adaptService(ctx, "Changing the constraints of", t.step.Tie.Service, ports.Adaptation{Tie: &t.step.Tie.Home})
+	return err
 }
 
-// awaitPlacedKind waits for the services that the changes of nodes have started, and unties those that run.
-var awaitPlacedKind = kind{wait: func(ctx context.Context, t *task) (string, error) {
+// awaitPlaced waits for the services that the changes of nodes have started, and unties those that run.
+func awaitPlaced(ctx context.Context, t *task) (string, error) {
 	tally, err := awaitAll(ctx, t)
 	if err != nil {
 		return "", err
 	}
 	return tally, t.untie(ctx, t.step.Await.Services, t.mention)
-}}
+}
 
-// adaptService changes one service. One that is gone needs no change.
-func (t *task) adaptService(ctx context.Context, doing, name string, change ports.Adaptation) error {
-	err := t.tellService(ctx, doing+" the service "+name, name, func(ctx context.Context, s Shape) error {
+// adaptService changes one service, and returns what it has now. One that is gone needs no change.
+func (t *task) adaptService(ctx context.Context, doing, name string, change ports.Adaptation) (changes []string, err error) {
+	err = t.tellService(ctx, doing+" the service "+name, name, func(ctx context.Context, s Shape) (err error) {
 		change.Shape = s
-		_, err := t.Applications.AdaptService(ctx, change)
+		changes, err = t.Applications.AdaptService(ctx, change)
 		return err
 	})
 	if isA[*NoServiceError](err) {
-		return nil
+		return changes, nil
 	}
-	return err
+	return changes, err
 }
 
 // beginsPlacement reports whether the step is the first that changes where tasks run, and has not begun.
@@ -83,7 +81,7 @@ func (t *task) restartStuck(ctx context.Context, list []*restore.Watch) {
 		if t.Applications == nil || !w.NeedsRestart(t.Clock.Now()) {
 			continue
 		}
-		if err := t.adaptService(ctx, "Replacing the tasks of", w.Name, ports.Adaptation{Restart: true}); err != nil {
+		if _, err := t.adaptService(ctx, "Replacing the tasks of", w.Name, ports.Adaptation{Restart: true}); err != nil {
 			t.note(t.step, "the pending tasks of %s can't be replaced: %s", w.Name, oneText(err))
 		}
 	}

@@ -40,6 +40,7 @@ func (r *runner) skipMet() {
 // finished all the same: a manager must not stay stopped because the leader
 // changed meanwhile.
 func (r *runner) compare() error {
+	r.skipMet()
 	if changes := slices.Concat(r.otherCommands(), r.otherShape(), r.otherData(), r.goneRecovery()); len(changes) > 0 {
 		return &StaleError{Changes: changes, Begun: true}
 	}
@@ -112,7 +113,6 @@ func Outdated(ctx context.Context, ports Ports, req Request) ([]plan.Change, err
 	if err := r.observeFirst(ctx); err != nil {
 		return nil, err
 	}
-	r.skipMet()
 	err = r.compare()
 	var stale *StaleError
 	if errors.As(err, &stale) {
@@ -363,7 +363,7 @@ func (t *task) bound(ctx context.Context) error {
 		return err
 	}
 	if list := t.moved(); len(list) > 0 {
-		return final{t.stale(list)}
+		return final(t.stale(list))
 	}
 	return nil
 }

@@ -18,6 +18,8 @@ import (
 // kind is how the steps of one kind are run. A nil function is one that the
 // kind has no need of.
 type kind struct {
+	// payload refuses a step that does not say what it is to do, before any step runs.
+	payload func(plan.Step) error
 	// probe tells whether the step's effect is there already and what shows it.
 	probe func(context.Context, *task) (done bool, seen string, err error)
 	// guard checks the precondition on a fresh look, immediately before act.
@@ -27,93 +29,120 @@ type kind struct {
 	// wait waits for the outcome and tells what was seen.
 	wait func(context.Context, *task) (seen string, err error)
 
-	// needs is what a step on the shape has to say.
-	needs payload
+	// finishes reports that the step brings back what its sequence has stopped, so it runs after an interrupt, too.
+	finishes bool
+	// announces reports that act journals when it begins to replace something. Until then the run can be given up.
+	announces bool
 	// owed tells what people have to do where a recovery is given up and the step fails. A kind
 	// with it runs even then.
 	owed string
 }
 
-func (k kind) needing(p payload) kind {
-	k.needs = p
-	return k
+// kindTable has a row for each kind of step and each of its purposes. The rooms fill it.
+type kindTable map[kindKey]row
+
+type kindKey struct {
+	purpose plan.Purpose
+	kind    plan.Kind
 }
 
-var kinds map[plan.Kind]kind
+// row is a kind as the runner sees it.
+type row struct {
+	payload  func(plan.Step) error
+	run      func(context.Context, *task) error
+	finishes bool
+	owed     string
+}
 
-func init() {
-	kinds = map[plan.Kind]kind{
-		plan.Stop:    stopKind,
-		plan.Archive: archiveKind,
-		plan.Start:   startKind,
-		plan.Unlock:  unlockKind,
-		plan.Verify:  verifyKind,
-		plan.CleanUp: cleanUpKind,
+// forLiveBackup is the purpose under which the table has the copy of a running manager.
+const forLiveBackup plan.Purpose = "live backup"
 
-		plan.PruneBackups: pruneKind,
-		plan.CopyBackup:   copyKind,
-		plan.PutSchedule:  scheduleKind,
-		plan.TakeSchedule: unscheduleKind,
-		plan.Authorize:    authorizeKind,
-		plan.Revoke:       revokeKind,
-
-		plan.Quiesce:     quiesceKind,
-		plan.ArchiveData: archiveDataKind,
-		plan.Resume:      resumeKind,
+// addKinds adds a room's kinds to the table. One with neither an effect nor a wait can't be run.
+func addKinds(table kindTable, purpose plan.Purpose, kinds map[plan.Kind]kind) {
+	for name, k := range kinds {
+		if k.act != nil || k.wait != nil {
+			run := func(ctx context.Context, t *task) error { return k.run(ctx, t) }
+			table[kindKey{purpose, name}] = row{k.payload, run, k.finishes, k.owed}
+		}
 	}
 }
 
-// kindOfStep is how a step is run.
-func kindOfStep(s plan.Step) (kind, bool) {
-	table := kinds
-	switch s.Purpose() {
-	case plan.ForRecovery:
-		table = recoveryKinds
-	case plan.ForShape:
-		table = shapeKinds
-	case plan.ForData:
-		table = dataRestoreKinds
-	case plan.ForObjects:
-		table = objectKinds
-	case plan.ForBackup, plan.ForKeeping, plan.ForSchedule, plan.ForMove:
+// find returns the row of a step, or one without functions.
+func (table kindTable) find(s plan.Step) row {
+	purpose := s.Purpose()
+	if purpose == plan.ForBackup && s.Kind == plan.Archive && s.Live {
+		purpose = forLiveBackup
 	}
-	if s.Kind == plan.Archive && s.Live {
-		return archiveLiveKind, true
-	}
-	k, ok := table[s.Kind]
-	return k, ok
+	return table[kindKey{purpose, s.Kind}]
 }
 
-// refuse is the error of a plan with a step that this version can't run, or that does not say what it is to do.
-func refuse(p *plan.Plan) error {
-	for _, s := range p.Steps {
-		ofRecovery := p.Recovery != nil && p.Recovery.ID == s.Recovery
-		if _, ok := kindOfStep(s); !ok || !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery) {
+// run carries a step out unless its probe finds it done, and journals how it has ended.
+func (k kind) run(ctx context.Context, t *task) error {
+	t.emit(Event{Type: StepStarted, Text: t.step.Reason})
+	if k.probe != nil {
+		done, seen, err := k.probe(ctx, t)
+		if err != nil {
+			return t.failed(err)
+		}
+		if done {
+			return t.skip(seen)
+		}
+	}
+	seen, err := k.carryOut(ctx, t)
+	if errors.Is(err, errMet) {
+		t.sequence.Met = true
+		return t.skip(t.sequence.MetBy())
+	}
+	if err == nil {
+		err = t.record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.kept})
+	}
+	if err != nil {
+		return t.failed(err)
+	}
+	t.emit(Event{Type: StepDone, Text: seen})
+	return nil
+}
+
+// carryOut is guard, intent, effect and wait.
+func (k kind) carryOut(ctx context.Context, t *task) (string, error) {
+	if k.guard != nil {
+		if err := k.guard(ctx, t); err != nil {
+			return "", err
+		}
+	}
+	if err := t.recordIntent(k.announces); err != nil {
+		return "", err
+	}
+	if k.act != nil {
+		if err := t.mayAct(); err != nil {
+			return "", err
+		}
+		t.leaveOld()
+		if err := k.act(ctx, t); err != nil {
+			return "", err
+		}
+	}
+	if k.wait == nil {
+		return "", nil
+	}
+	return k.wait(ctx, t)
+}
+
+// refuse returns the error of a plan with a step that this version can't run, or that does not say what it is to do.
+func (r *runner) refuse() error {
+	for _, s := range r.plan.Steps {
+		k := r.kinds.find(s)
+		ofRecovery := r.plan.Recovery != nil && r.plan.Recovery.ID == s.Recovery
+		if k.run == nil || !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery) {
 			return fmt.Errorf("step %d: this version of requeen can't run a step of kind %q", s.ID, s.Kind)
 		}
-		var err error
-		switch s.Purpose() {
-		case plan.ForBackup:
-			err = readingPayload(s)
-		case plan.ForData:
-			err = dataPayload(s)
-		case plan.ForShape:
-			err = shapePayload(s)
-		case plan.ForKeeping:
-			err = keepingPayload(s, p.SwarmID)
-		case plan.ForSchedule:
-			err = schedulePayload(s)
-		case plan.ForObjects:
-			err = objectsPayload(s)
-		case plan.ForRecovery:
-			err = applicationsPayload(s)
-		case plan.ForMove:
-		}
-		if err != nil {
-			return err
+		if k.payload != nil {
+			if err := k.payload(s); err != nil {
+				return err
+			}
 		}
 	}
-	return nil
+	return carriesOut(r.Ports, r.plan)
 }
 
 // task is one step being run.
@@ -139,6 +168,7 @@ type task struct {
 
 	unchanged *state.State // what the guard of a step that makes a manager saw
 
+	kept     bool                // the step has left the data that were in their place
 	restored DataRestored        // what came of a restore-volume step
 	files    ports.FilesRestored // what came of a restore-files step
 
@@ -155,75 +185,29 @@ func (r *runner) task(s plan.Step) *task {
 	return &task{runner: r, step: s, sequence: r.ByStep[s.ID], routine: new(ports.Routine), deadline: r.Clock.Now().Add(s.Timeout())}
 }
 
-// runStep runs one step, or tells that it is done already.
-func (r *runner) runStep(ctx context.Context, s plan.Step) error {
-	if r.journal.Done(s.ID) {
+// beginStep returns the task of the step whose turn it is.
+func (r *runner) beginStep(s plan.Step) *task {
+	t := r.task(s)
+	r.ahead.isProbed = r.ahead.isProbed && t.sharesProbes()
+	r.countFor(s)
+	return t
+}
+
+// recordIntent journals that the step's effect begins, once. Only a backup's launch is journalled for each try, with
+// the facts of its copy.
+func (t *task) recordIntent(announces bool) error {
+	switch {
+	case t.step.BeginsBackup() && !t.sequence.OnHost:
+		return t.record(journal.Record{Type: journal.Intent, Facts: &t.sequence.Facts})
+	case t.journal.Intended(t.step.ID):
 		return nil
 	}
-	t := r.task(r.failures().Narrow(s))
-	r.ahead.isProbed = r.ahead.isProbed && t.sharesProbes()
-	if r.locks.stepRepository = ""; s.OnRepository() {
-		r.locks.stepRepository = s.Repository
-	}
-	if t.sequence.Met {
-		return t.skip(t.sequence.MetBy())
-	}
-	if r.SkipsData(t.sequence, s) {
-		return t.skip(t.sequence.Of.MetBy())
-	}
-	if r.LeftBehind(s) {
-		return t.omit(t.withoutIt())
-	}
-	if s.Kind == plan.Save && r.locks.missed[s.Repository] != nil {
-		return t.omit("repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside")
-	}
-	if err := r.awake(ctx); err != nil {
-		return err
-	}
-	if err := r.mayBegin(t); err != nil {
-		return err
-	}
-	if err := r.claimCluster(ctx); err != nil {
-		return err
-	}
-	t.emit(Event{Type: StepStarted, Text: s.Reason})
-	k, _ := kindOfStep(s)
-	if k.probe != nil && (s.Run != "" || s.OfRecovery() || r.result.Resumed || s.Kind == plan.Verify || t.sequence.Purpose == plan.ForShape || s.Schedules()) {
-		done, seen, err := k.probe(ctx, t)
-		if t.sequence.Purpose == plan.ForShape && err != nil && ctx.Err() == nil {
-			done, err = false, nil // it is found out by doing it
-		}
-		if err != nil {
-			return t.failed(err)
-		}
-		if done {
-			return t.skip(seen)
-		}
-	}
-	if t.sequence.Purpose == plan.ForShape && r.afresh() {
-		if t.overtaken() {
-			return t.skip("it was carried out, and a later step of this plan has undone it")
-		}
-		return t.failed(t.stale([]plan.Change{r.carriedOut()}))
-	}
-	seen, err := t.carryOut(ctx, k)
-	if errors.Is(err, errMet) {
-		t.sequence.Met = true
-		return t.skip(t.sequence.MetBy())
-	}
-	if err != nil {
-		return t.failed(err)
-	}
-	if err := t.record(journal.Record{Type: journal.Outcome, Text: seen, Kept: t.restored.Kept}); err != nil {
-		return t.failed(err)
-	}
-	t.emit(Event{Type: StepDone, Text: seen})
-	return nil
+	return t.record(journal.Record{Type: journal.Intent, Announces: announces})
 }
 
 // leaveOut ends the steps that restore what is not wanted any more, and begins those again that are wanted after all. It is
 // journalled before anything else, so that a later try does not restore it either.
-func (r *runner) leaveOut() error {
+func (r *runner) leaveOut(context.Context) error {
 	for _, s := range r.plan.Steps {
 		if !s.RestoresSource() {
 			continue
@@ -252,61 +236,6 @@ func (t *task) leaveUndone(text string) error {
 	}
 	t.result.Skipped = append(t.result.Skipped, t.step.ID)
 	t.emit(Event{Type: StepSkipped, Text: text, Omitted: true})
-	return nil
-}
-
-// carryOut is guard, intent, effect and wait.
-func (t *task) carryOut(ctx context.Context, k kind) (string, error) {
-	if k.guard != nil {
-		if err := k.guard(ctx, t); err != nil {
-			return "", err
-		}
-	}
-	if t.step.BeginsBackup() && t.stopAsked() {
-		return "", ErrInterrupted
-	}
-	begins := t.step.BeginsBackup() && !t.sequence.OnHost
-	if begins || !t.journal.Intended(t.step.ID) {
-		rec := journal.Record{Type: journal.Intent, Announces: t.step.Kind == plan.RestoreVolume || t.step.Kind == plan.RestoreFiles}
-		if begins {
-			rec.Facts = &t.sequence.Facts
-		}
-		if err := t.record(rec); err != nil {
-			return "", err
-		}
-	}
-	if k.act != nil {
-		if err := t.mayAct(); err != nil {
-			return "", err
-		}
-		t.leaveOld()
-		if err := k.act(ctx, t); err != nil {
-			return "", err
-		}
-	}
-	if k.wait == nil {
-		return "", nil
-	}
-	return k.wait(ctx, t)
-}
-
-// mayBegin tells whether the step may be begun. What a backup has stopped is
-// brought back also after an interrupt, and also when the plan has gone stale.
-func (r *runner) mayBegin(t *task) error {
-	if err := r.mayAct(); err != nil {
-		return err
-	}
-	if err := t.missedLock(); err != nil {
-		return err
-	}
-	begun := r.Begun(t.sequence) && (!t.sequence.OnData || t.step.Kind == plan.Resume)
-	if len(r.changes) > 0 && !begun {
-		return &StaleError{Step: t.step.ID, Changes: r.changes, Begun: true}
-	}
-	bringsBack := begun && t.sequence.Purpose != plan.ForShape && (t.step.Kind == plan.Archive && !t.step.Live || t.step.Kind.StartsEngine() || t.step.Kind == plan.Resume)
-	if r.stopAsked() && !bringsBack {
-		return ErrInterrupted
-	}
 	return nil
 }
 
@@ -354,8 +283,9 @@ func (t *task) emit(e Event) {
 	}
 	if e.Type == StepDone || e.Type == StepSkipped || e.Type == StepFailed {
 		e.Routine = t.routine
-		t.meters.reading.drop(t.step.ID)
-		t.meters.restoring.drop(t.step.ID)
+		for _, m := range t.meters.all {
+			m.drop(t.step.ID)
+		}
 	}
 	t.runner.emit(e)
 }

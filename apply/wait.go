@@ -26,10 +26,12 @@ const (
 	deadAfter = 5 * time.Second
 )
 
-// final is an error that a wait does not sit out.
-type final struct{ error }
+// final marks an error as one that a wait does not sit out.
+func final(err error) error { return finalError{err} }
 
-func (f final) Unwrap() error { return f.error }
+type finalError struct{ error }
+
+func (f finalError) Unwrap() error { return f.error }
 
 // poll looks until done, a final error, or the end of the step's time. A host
 // that can't be reached is waited for: its own unit goes on meanwhile.
@@ -102,7 +104,7 @@ func (t *task) once(ctx context.Context, look func(context.Context) (bool, error
 	if ctx.Err() != nil {
 		return false, ctx.Err()
 	}
-	var f final
+	var f finalError
 	if errors.As(err, &f) {
 		return false, f.error
 	}
@@ -244,7 +246,7 @@ func (t *task) timedOut(what string) error {
 		remedy = "Run requeen apply again, or docker swarm unlock on " + t.step.Node + "."
 	}
 	e := stepError(t.step, code, "Gave up waiting until "+what, detail, remedy, t.lastErr)
-	e.timedOut, e.saysRescue = true, saysRescue
+	traitsOf(e).timedOut, traitsOf(e).saysRescue = true, saysRescue
 	return e
 }
 

@@ -1,0 +1,230 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// afterRun ends a run that has failed or was interrupted. It starts again what the run has stopped, closes the journal
+// if no try can continue it, gives the locks back, and returns the error with what to do next.
+func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
+	if err = f.inTheWay(err); ctx.Err() != nil {
+		f.releaseLocks(ctx)
+		f.emit(Event{Type: RunFailed, Digest: f.req.Digest, Error: err.Error(),
+			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
+		return err
+	}
+	backs := f.restartStopped(ctx, err)
+	f.releaseImages(ctx, false)
+	stale := f.closeIfOver(ctx, err)
+	f.releaseLocks(ctx)
+	if errors.Is(err, ErrInterrupted) {
+		return f.endInterrupted(backs)
+	}
+	if codeOf(err, "") != diag.ApplicationsNotBack {
+		backs = strings.Join(append([]string{backs}, f.failures().Lines(f.plan)...), "\n")
+	}
+	err = withDetail(err, backs, stale)
+	d, _ := diagnosticOf(err)
+	f.emit(Event{Type: RunFailed, Digest: f.req.Digest, Error: err.Error(), Remedy: d.Remedy})
+	return err
+}
+
+// restartStopped starts the managers and services that a backup has stopped, and the applications of a restore that
+// has not changed their data. It returns what runs and what does not, in sentences. Without its locks it only observes.
+func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
+	if f.skipsCleanup {
+		return ""
+	}
+	effects := f.mayUndo(ctx, err)
+	backs := f.bringBack(ctx, err, effects)
+	backs = strings.TrimSpace(backs + " " + f.bringApplicationsBack(ctx, effects))
+	backs = strings.TrimSpace(backs + " " + f.endRestores(ctx, effects))
+	if effects {
+		f.wakeRecovered(ctx)
+	}
+	return backs
+}
+
+// afterLocking returns the error of a run that can't have a repository's lock. One that was cut
+// ends with that, unless the repository may be back in a moment and nothing serves in its
+// place: what was read of the applications lies there, and is not read anew for a server that
+// was busy.
+func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error) error {
+	f.wakeLeft(ctx)
+	restores := f.restoresHalf()
+	isUnusable := name != "" && !isHeld(err) && !isInterrupt(err)
+	canPlanAnew := f.result.Resumed && (f.OnlyBacksUp() || restores)
+	if !isUnusable || !canPlanAnew {
+		return err
+	}
+	changed := f.seen.Repository(name) == nil || f.req.ConfigSHA256 != "" && f.req.ConfigSHA256 != f.plan.ConfigSHA256
+	if !changed && !f.copiedElsewhere(name) && f.begunNow() {
+		return err
+	}
+	f.skipsCleanup = f.skipsCleanup || restores
+	return needsRepository(name, err)
+}
+
+// copiedElsewhere tells whether what goes into a repository goes into another one too, which
+// can be used.
+func (f *failurePolicy) copiedElsewhere(name string) bool {
+	for _, s := range f.plan.Steps {
+		if s.Copy == nil || s.Copy.From != name {
+			continue
+		}
+		if other := f.seen.Repository(s.Repository); other != nil && other.Looked == state.Present {
+			return true
+		}
+	}
+	return false
+}
+
+// inTheWay ends a run that was cut and fails again, where all that is left of it a new plan finds by
+// itself: backups, and the cluster's shape. Those that are due do not wait for it for more than an
+// hour, and one that is asked for does not wait at all. A copy that is whole stays on its host.
+func (f *failurePolicy) inTheWay(err error) error {
+	var run *RunError
+	hasFailed := errors.As(err, &run) && !isHeld(err) && !errors.Is(err, ErrInterrupted)
+	mayBeDropped := f.result.Resumed && !f.skipsCleanup && !f.Restores()
+	if !hasFailed || !mayBeDropped {
+		return err
+	}
+	asked := f.req.Only != "" && !slices.ContainsFunc(f.plan.Steps, func(s plan.Step) bool { return s.Backup == f.req.Only })
+	if !asked && f.begunNow() {
+		return err
+	}
+	changes := []plan.Change{change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(whatHappened(err), "."))}
+	for _, s := range f.plan.Steps {
+		if s.Kind == plan.Check && !f.journal.Done(s.ID) {
+			changes = append(changes, change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
+		}
+	}
+	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
+}
+
+// runState is what a try that has failed leaves: a run to continue, or one that is over for a reason.
+type runState int
+
+const (
+	resumable             runState = iota // the next try continues from the journal
+	overNothingBegun                      // no step has had an effect
+	overStale                             // the plan is stale, and nothing is half done that a new one does not find
+	overOnlyRepositories                  // the next plan finds what is to be copied and removed
+	overUselessCopy                       // the copy of an earlier run can't become a backup
+	overRefused                           // the host did not take the backup, and would not the next time
+	overDamagedData                       // no other try fixes the archive that was to be restored
+	overOthersDone                        // everything is done that does not rest on what failed
+	overEngineCrashed                     // an engine that was only to come back has crashed
+	overNoLeader                          // engines were started, and no leader came of it
+	overNothingToContinue                 // the failed step has left nothing
+)
+
+// stateAfter returns the state in which an error leaves the run.
+func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
+	var stale *StaleError
+	var run *RunError
+	isFailure := errors.As(err, &run)
+	switch {
+	case !f.journal.EverActed, isFailure && traitsOf(run).untouched:
+		return overNothingBegun
+	case errors.As(err, &stale) && (stale.Closed || !f.AnyOpen()):
+		return overStale
+	case !isFailure:
+		return resumable
+	case f.OnlyOnRepositories():
+		return overOnlyRepositories
+	case f.useless(run):
+		return overUselessCopy
+	case f.refusedFor(run):
+		return overRefused
+	case f.damagedData(run):
+		return overDamagedData
+	case f.result.Unmade != nil && !f.AnyOpen():
+		return overOthersDone
+	case traitsOf(run).crashed && f.plan.Steps[run.Step-1].BringsBack() && !f.AnyOpen():
+		return overEngineCrashed
+	case f.startedInVain(ctx):
+		return overNoLeader
+	case traitsOf(run).plansAnew:
+		return overNothingToContinue
+	}
+	return resumable
+}
+
+// closeIfOver closes the journal of a run that is over, and reports whether it did.
+func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
+	if f.stateAfter(ctx, err) == resumable || !f.journal.Unfinished {
+		return false
+	}
+	return f.record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
+}
+
+// startedInVain tells that engines were started, or were to be, and no leader came of it. To do
+// that again brings none: a new plan looks how they stand, and takes the next rung where it has to.
+func (f *failurePolicy) startedInVain(ctx context.Context) bool {
+	if f.plan.Recovery == nil || f.plan.Recovery.Rung != plan.RungStart || slices.ContainsFunc(f.plan.Steps, func(s plan.Step) bool {
+		return !s.OfRecovery() && f.journal.Intended(s.ID)
+	}) {
+		return false
+	}
+	return f.look(ctx) == nil && f.seen.Swarm == nil
+}
+
+func (f *failurePolicy) endInterrupted(backs string) error {
+	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
+	if restoresData(f.plan) { // requeen apply alone would find nothing to do
+		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
+	}
+	if f.journal.EverActed {
+		e.Done = "the current step has finished, and no manager is stopped"
+		e.Next = "to continue: requeen apply"
+	}
+	if f.plan.Recovery != nil && f.journal.EverActed {
+		if f.heldAny() {
+			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery until it is complete"
+		}
+		if _, replaces := f.Replacing(); !replaces {
+			e.Next += ". Nothing was replaced yet; to give it up: requeen abandon"
+		} else if f.plan.KeepsSwarm(slices.Sorted(maps.Keys(f.journal.Intents))) {
+			e.Next += ". To keep the old swarm instead, if it still has its quorum: requeen abandon"
+		}
+	}
+	if backs != "" {
+		e.Done = strings.TrimSuffix(backs, ".")
+	}
+	f.emit(Event{Type: Interrupted, Digest: f.req.Digest, Text: e.Done, Remedy: e.Next})
+	return e
+}
+
+// withDetail adds what is known of the managers' return to an error.
+func withDetail(err error, backs string, closed bool) error {
+	var e *RunError
+	var lost *LockLostError
+	var stale *StaleError
+	switch {
+	case errors.As(err, &e):
+		e.Diag.Detail = strings.TrimSpace(e.Diag.Detail + " " + backs)
+	case errors.As(err, &lost):
+		lost.Back = backs
+	case errors.As(err, &stale):
+		stale.Closed, stale.Back = stale.Closed || closed, backs
+	default:
+		d, ok := diagnosticOf(err)
+		if !ok {
+			d = diag.Diagnostic{Severity: diag.Error, Summary: "The run could not continue", Detail: err.Error() + ".",
+				Remedy: fixAndApply}
+		}
+		d.Detail = strings.TrimSpace(d.Detail + " " + backs)
+		return &RunError{Err: err, Diag: d}
+	}
+	return err
+}
