@@ -5,13 +5,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/requeen/requeen/apply/internal/locks"
+	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
 )
 
 // WithFault lets a test cut or break journal writes.
 func WithFault(q Request, f func(stage, recordType string) error) Request {
-	q.fault = f
-	return q
+	return runstate.WithFault(q, f)
 }
 
 // SkipSync lets the tests' thousands of journals not wait for the disk.
@@ -19,7 +20,7 @@ func SkipSync() { journal.Sync = func(*os.File) error { return nil } }
 
 // AskLockFor bounds the asking for a lock in one test.
 func AskLockFor(t *testing.T, d time.Duration) {
-	was := lockTime
-	lockTime = d
-	t.Cleanup(func() { lockTime = was })
+	was := locks.AskTimeout
+	locks.AskTimeout = d
+	t.Cleanup(func() { locks.AskTimeout = was })
 }

@@ -28,11 +28,11 @@ func TestEveryKindIsRun(t *testing.T) {
 			if have := s.Purpose(); have != purpose {
 				t.Errorf("%s is for %s, want %s", kind, have, purpose)
 			}
-			k := table.find(s)
-			if k.run == nil {
+			k := table.Find(s)
+			if k.Run == nil {
 				t.Errorf("nothing runs %s for %s", kind, purpose)
 			}
-			if purpose == plan.ForShape && (k.payload == nil || k.payload(s) == nil) {
+			if purpose == plan.ForShape && (k.Payload == nil || k.Payload(s) == nil) {
 				t.Errorf("a %s that does not say what it is to do is not refused", kind)
 			}
 		}

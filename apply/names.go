@@ -1,8 +1,13 @@
 package apply
 
 import (
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
 )
 
 // These are the names by which importers, and this package, know what is kept in the packages below.
@@ -109,6 +114,32 @@ var (
 
 // JournalFormat is the version of the journal that this program writes.
 const JournalFormat = journal.Format
+
+type (
+	// Request is one run of one plan, Approval what the operator agreed to, and Result what the run did.
+	Request  = runstate.Request
+	Approval = runstate.Approval
+	Result   = runstate.Result
+
+	// The errors with which a run ends.
+	RunError         = runerr.RunError
+	StaleError       = runerr.StaleError
+	LockLostError    = runerr.LockLostError
+	InterruptedError = runerr.InterruptedError
+	NotBackError     = restore.NotBackError
+)
+
+// ErrInterrupted is what an interrupted run's error is.
+var ErrInterrupted = runerr.ErrInterrupted
+
+// DefaultPollEvery is how often a wait looks where Request says nothing.
+const DefaultPollEvery = runstate.DefaultPollEvery
+
+// NeedsApproval lists the codes of a plan that must be approved, and "step:N" for a destructive step without one.
+func NeedsApproval(p *plan.Plan) []string { return runstate.NeedsApproval(p) }
+
+// Through returns the managers by which a swarm is asked and told, the leader first.
+func Through(st *state.State) []Manager { return runstate.Through(st) }
 
 // BusyError says that another process on this machine runs the same plan.
 type BusyError = journal.BusyError

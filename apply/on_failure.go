@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/recovery"
 	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/apply/ports"
 	"github.com/requeen/requeen/apply/progress"
@@ -28,7 +30,7 @@ import (
 //
 // afterRun, in on_failure_end.go, has the end of a run that has failed.
 type failurePolicy struct {
-	*runner
+	*rooms
 	runStep func(context.Context, plan.Step) error
 
 	postponed []string // nodes that could not be let back, and are tried again after the others
@@ -59,8 +61,8 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 	}
 	var stale *StaleError
 	if errors.As(err, &stale) && !s.OfRecovery() {
-		for _, name := range f.Behind() { // which may be why
-			stale.Changes = append(stale.Changes, change(plan.HostGone, name, "%s", f.WhyBehind(name)))
+		for _, name := range f.Progress.Behind() { // which may be why
+			stale.Changes = append(stale.Changes, runerr.Change(plan.HostGone, name, "%s", f.Progress.WhyBehind(name)))
 		}
 	}
 	return err
@@ -69,24 +71,24 @@ func (f *failurePolicy) continueWithoutPart(ctx context.Context, s plan.Step, er
 // continueWithoutOldCopy continues a recovery if the copy of an earlier run can't be stored, as in a repository that
 // is full: a later plan finds on the host what is left there.
 func (f *failurePolicy) continueWithoutOldCopy(ctx context.Context, s plan.Step, failure error) error {
-	if !f.OldCopy(s) || !isA[*RunError](failure) || ctx.Err() != nil || f.mayAct() != nil {
+	if !f.Progress.OldCopy(s) || !runerr.IsA[*RunError](failure) || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	return f.task(s).omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
+	return f.NewTask(s).Omit("the swarm comes first: what the run " + s.Run + " left stays on " + s.Node + ", for a later plan")
 }
 
 // continueWithoutApplication continues without the application of a restore step that has failed.
 func (f *failurePolicy) continueWithoutApplication(ctx context.Context, s plan.Step, failure error) error {
-	if !f.isForApplication(s) || !isA[*RunError](failure) || f.look(ctx) != nil {
+	if !f.restores.IsForApplication(s) || !runerr.IsA[*RunError](failure) || f.Observe(ctx) != nil {
 		return failure
 	}
-	return f.giveUpParts(ctx, s, failure, f.partsLostWith(s))
+	return f.giveUpParts(ctx, s, failure, f.restores.PartsLostWith(s))
 }
 
 // afterStaging continues without the application of a step that can't be staged. parts name the failed containers or
 // services of a step that has several, as -only does. It returns the error with which the run ends, if it has to.
 func (f *failurePolicy) afterStaging(ctx context.Context, s plan.Step, failure error, parts ...string) error {
-	if f.plan.Recovery != nil && f.plan.Move == nil {
+	if f.Plan.Recovery != nil && f.Plan.Move == nil {
 		return ctx.Err() // only the recovered swarm knows the applications, so the step itself fails
 	}
 	if len(parts) == 0 {
@@ -99,16 +101,16 @@ func (f *failurePolicy) giveUpParts(ctx context.Context, s plan.Step, failure er
 	if len(parts) == 0 || f.concernsAll(ctx, s, failure) {
 		return failure
 	}
-	return f.giveUpApplication(ctx, s, failure, parts)
+	return f.restores.GiveUpApplication(ctx, s, failure, parts)
 }
 
 // concernsAll reports whether a failure is the whole run's. A move has all applications on one side.
 func (f *failurePolicy) concernsAll(ctx context.Context, s plan.Step, failure error) bool {
-	mustEnd := f.ends(ctx, failure) || f.stopAsked() || slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, codeOf(failure, ""))
+	mustEnd := f.Ends(ctx, failure) || f.StopAsked() || slices.Contains([]string{diag.RunTokenRefused, diag.StorageAway}, runerr.CodeOf(failure, ""))
 	var run *RunError
-	isOfJournal := errors.As(failure, &run) && traitsOf(run).ofJournal
-	cannotContinue := f.seen.Swarm == nil || f.plan.Move != nil || isOfJournal
-	_, canStartSome := f.Recoverer.(ports.EarlyStarter)
+	isOfJournal := errors.As(failure, &run) && runerr.TraitsOf(run).OfJournal
+	cannotContinue := f.Seen.Swarm == nil || f.Plan.Move != nil || isOfJournal
+	_, canStartSome := f.ports.Recoverer.(ports.EarlyStarter)
 	return mustEnd || cannotContinue || !canStartSome
 }
 
@@ -118,43 +120,43 @@ func (f *failurePolicy) concernsAll(ctx context.Context, s plan.Step, failure er
 // where a recovery can't go on without a dead host, that says what can.
 func (f *failurePolicy) continueWithoutHost(ctx context.Context, s plan.Step, failure error) error {
 	var run *RunError
-	if !s.OfRecovery() && !s.BringsBack() || !errors.As(failure, &run) || ctx.Err() != nil || f.mayAct() != nil {
+	if !s.OfRecovery() && !s.BringsBack() || !errors.As(failure, &run) || ctx.Err() != nil || f.Locks.MayAct() != nil {
 		return failure
 	}
-	if err := f.look(ctx); err != nil {
+	if err := f.Observe(ctx); err != nil {
 		return failure
 	}
-	dead := f.unreached(s.Node)
-	if !f.plan.LetsBack(s) {
+	dead := f.Unreached(s.Node)
+	if !f.Plan.LetsBack(s) {
 		if dead {
-			run.Diag.Remedy += goneForGood(s.Node)
+			run.Diag.Remedy += recovery.GoneForGood(s.Node)
 		}
 		return failure
 	}
-	if f.seen.Swarm == nil || !dead && (run.Step != s.ID || s.OfRecovery() && f.halfJoined(s.Node)) {
+	if f.Seen.Swarm == nil || !dead && (run.Step != s.ID || s.OfRecovery() && f.halfJoined(s.Node)) {
 		return failure // the next try leaves it to a new plan
 	}
-	t := f.task(s)
+	t := f.NewTask(s)
 	if !dead && !f.retried {
 		f.postponed = append(f.postponed, s.Node)
-		t.note(s, "the others come first; %s is tried again after them", s.Node)
+		t.Note(s, "the others come first; %s is tried again after them", s.Node)
 		return nil
 	}
 	why := s.Node + " can't be reached"
 	if !dead {
 		why = strings.TrimSuffix(run.Diag.Summary+": "+run.Diag.Detail, ".")
 	}
-	if err := t.record(journal.Record{Type: journal.Complain, Text: why}); err != nil {
+	if err := t.Record(journal.Record{Type: journal.Complain, Text: why}); err != nil {
 		return err
 	}
-	return t.omit(f.whyLeftBehind(s))
+	return t.Omit(f.whyLeftBehind(s))
 }
 
 // halfJoined tells whether a host counts for the quorum and does not help it: another one that
 // joins the same way could cost the swarm its leader.
 func (f *failurePolicy) halfJoined(name string) bool {
-	h := f.seen.Host(name)
-	return slices.ContainsFunc(f.seen.Swarm.Nodes, func(n state.SwarmNode) bool {
+	h := f.Seen.Host(name)
+	return slices.ContainsFunc(f.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
 		address, _, _ := net.SplitHostPort(n.ManagerAddr)
 		own := h.IsNode(n.ID) || address != "" && address == h.Address
 		return own && n.Votes() && !n.Reachable()
@@ -163,12 +165,12 @@ func (f *failurePolicy) halfJoined(name string) bool {
 
 // postpones reports whether a step is for a host that is tried again after the others.
 func (f *failurePolicy) postpones(s plan.Step) bool {
-	return slices.Contains(f.postponed, s.Node) && f.plan.LetsBack(s)
+	return slices.Contains(f.postponed, s.Node) && f.Plan.LetsBack(s)
 }
 
 // retryBefore retries the postponed hosts if the applications of a recovery have their data before the next step.
 func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
-	followsRecovery := f.plan.Recovery != nil && !next.OfRecovery() && !next.RestoresData() && !next.BringsObjects()
+	followsRecovery := f.Plan.Recovery != nil && !next.OfRecovery() && !next.RestoresData() && !next.BringsObjects()
 	if followsRecovery || next.OfRecovery() && next.Kind == plan.AwaitServices {
 		return f.retryPostponedHosts(ctx)
 	}
@@ -177,7 +179,7 @@ func (f *failurePolicy) retryBefore(ctx context.Context, next plan.Step) error {
 
 // retryPostponedHosts runs the steps of those hosts again, once.
 func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
-	steps := lists.Filter(f.plan.Steps, f.postpones)
+	steps := lists.Filter(f.Plan.Steps, f.postpones)
 	f.postponed, f.retried = nil, f.retried || len(steps) > 0
 	for _, s := range steps {
 		if err := f.continueWithoutPart(ctx, s, f.runStep(ctx, s)); err != nil {
@@ -190,16 +192,16 @@ func (f *failurePolicy) retryPostponedHosts(ctx context.Context) error {
 // whyOmitted returns why the run continues without a step that it has not tried, or "".
 func (f *failurePolicy) whyOmitted(s plan.Step) string {
 	switch {
-	case f.LeftBehind(s):
+	case f.Progress.LeftBehind(s):
 		return f.whyLeftBehind(s)
-	case s.Kind == plan.Save && f.locks.missed[s.Repository] != nil:
+	case s.Kind == plan.Save && f.Locks.Missed[s.Repository] != nil:
 		return "repository " + s.Repository + " can't be used: what " + s.Node + " holds stays on it alone, set aside"
 	}
 	return ""
 }
 
 func (f *failurePolicy) whyLeftBehind(s plan.Step) string {
-	return f.WhyBehind(s.Node) + ": the run goes on without it, and a later plan lets it back"
+	return f.Progress.WhyBehind(s.Node) + ": the run goes on without it, and a later plan lets it back"
 }
 
 // drops reports whether a step is not run, because a backup or a node has failed.
@@ -209,15 +211,15 @@ func (f *failurePolicy) drops(s plan.Step) bool { return f.first != nil && !f.al
 // before them, once one of them has failed. What a backup had stopped is back first; the error is
 // the run's in the end.
 func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, failure error) error {
-	if f.first != nil && isA[*StaleError](failure) {
+	if f.first != nil && runerr.IsA[*StaleError](failure) {
 		return f.first // which is why the rest does not fit any more
 	}
-	q := f.BackupOf(s)
+	q := f.Progress.BackupOf(s)
 	standsAlone := q != nil || s.BringsBack() || mayFailAlone(s, failure)
-	if !standsAlone || !isA[*RunError](failure) {
+	if !standsAlone || !runerr.IsA[*RunError](failure) {
 		return failure
 	}
-	canContinue := ctx.Err() == nil && !f.stopAsked() && f.stillHolds(ctx) == nil
+	canContinue := ctx.Err() == nil && !f.StopAsked() && f.Locks.StillHolds(ctx) == nil
 	if !canContinue || !f.othersLeft(s) {
 		return failure
 	}
@@ -225,26 +227,26 @@ func (f *failurePolicy) continueWithOthers(ctx context.Context, s plan.Step, fai
 		return failure
 	}
 	f.add(s, q != nil, failure)
-	f.note(s, "what can be done without that is done all the same")
+	f.Note(s, "what can be done without that is done all the same")
 	return nil
 }
 
 // runsAgainAfter brings back what a backup that failed has stopped, and tells whether all of it runs.
 func (f *failurePolicy) runsAgainAfter(ctx context.Context, q *progress.Sequence) bool {
-	if f.mayHaveStopped(q) {
-		if back, _ := f.back(ctx, q, true); !back {
+	if f.backups.MayHaveStopped(q) {
+		if back, _ := f.backups.Back(ctx, q, true); !back {
 			return false
 		}
 	}
-	f.bringApplicationsBack(ctx, true)
-	return !slices.ContainsFunc(q.Data, f.Open)
+	f.backups.RestartStoppedServices(ctx, true)
+	return !slices.ContainsFunc(q.Data, f.Progress.Open)
 }
 
 // mayFailAlone tells whether nothing else rests on a step that failed, as on a copy, on the removal of
 // what keep does not keep, and on a schedule. Where a repository loses what is to stay nothing more is
 // removed.
 func mayFailAlone(s plan.Step, failure error) bool {
-	return s.Schedules() || s.OnRepository() && codeOf(failure, "") != diag.RepositoryEmptied
+	return s.Schedules() || s.OnRepository() && runerr.CodeOf(failure, "") != diag.RepositoryEmptied
 }
 
 // add records the failure of a step.
@@ -264,8 +266,8 @@ func (f *failurePolicy) add(s plan.Step, makesBackup bool, failure error) {
 
 // othersLeft tells whether anything is still to be done that does not rest on a step.
 func (f *failurePolicy) othersLeft(s plan.Step) bool {
-	return slices.ContainsFunc(f.plan.Steps, func(o plan.Step) bool {
-		other := o.Backup != s.Backup && f.BackupOf(o) != nil
+	return slices.ContainsFunc(f.Plan.Steps, func(o plan.Step) bool {
+		other := o.Backup != s.Backup && f.Progress.BackupOf(o) != nil
 		switch {
 		case o.BringsBack():
 			other = o.Node != s.Node
@@ -274,7 +276,7 @@ func (f *failurePolicy) othersLeft(s plan.Step) bool {
 		case o.Schedules():
 			other = true
 		}
-		return other && o.ID != s.ID && f.allows(o) && f.Remains(o)
+		return other && o.ID != s.ID && f.allows(o) && f.Progress.Remains(o)
 	})
 }
 

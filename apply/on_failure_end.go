@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
@@ -17,24 +19,24 @@ import (
 // if no try can continue it, gives the locks back, and returns the error with what to do next.
 func (f *failurePolicy) afterRun(ctx context.Context, err error) error {
 	if err = f.inTheWay(err); ctx.Err() != nil {
-		f.releaseLocks(ctx)
-		f.emit(Event{Type: RunFailed, Digest: f.req.Digest, Error: err.Error(),
+		f.Locks.ReleaseAll(ctx)
+		f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(),
 			Remedy: "Work on the hosts continues by itself. To continue this run: requeen apply"})
 		return err
 	}
 	backs := f.restartStopped(ctx, err)
-	f.releaseImages(ctx, false)
+	f.services.ReleaseImages(ctx, false)
 	stale := f.closeIfOver(ctx, err)
-	f.releaseLocks(ctx)
+	f.Locks.ReleaseAll(ctx)
 	if errors.Is(err, ErrInterrupted) {
 		return f.endInterrupted(backs)
 	}
-	if codeOf(err, "") != diag.ApplicationsNotBack {
-		backs = strings.Join(append([]string{backs}, f.failures().Lines(f.plan)...), "\n")
+	if runerr.CodeOf(err, "") != diag.ApplicationsNotBack {
+		backs = strings.Join(append([]string{backs}, f.restores.Failures().Lines(f.Plan)...), "\n")
 	}
 	err = withDetail(err, backs, stale)
-	d, _ := diagnosticOf(err)
-	f.emit(Event{Type: RunFailed, Digest: f.req.Digest, Error: err.Error(), Remedy: d.Remedy})
+	d, _ := runerr.DiagnosticOf(err)
+	f.Emit(Event{Type: RunFailed, Digest: f.Request.Digest, Error: err.Error(), Remedy: d.Remedy})
 	return err
 }
 
@@ -44,12 +46,12 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 	if f.skipsCleanup {
 		return ""
 	}
-	effects := f.mayUndo(ctx, err)
-	backs := f.bringBack(ctx, err, effects)
-	backs = strings.TrimSpace(backs + " " + f.bringApplicationsBack(ctx, effects))
-	backs = strings.TrimSpace(backs + " " + f.endRestores(ctx, effects))
+	effects := f.Locks.MayUndo(ctx, err)
+	backs := f.backups.RestartStoppedManagers(ctx, err, effects)
+	backs = strings.TrimSpace(backs + " " + f.backups.RestartStoppedServices(ctx, effects))
+	backs = strings.TrimSpace(backs + " " + f.restores.RestartUnchangedApplications(ctx, effects))
 	if effects {
-		f.wakeRecovered(ctx)
+		f.services.RestartAfterRecovery(ctx)
 	}
 	return backs
 }
@@ -59,29 +61,29 @@ func (f *failurePolicy) restartStopped(ctx context.Context, err error) string {
 // place: what was read of the applications lies there, and is not read anew for a server that
 // was busy.
 func (f *failurePolicy) afterLocking(ctx context.Context, name string, err error) error {
-	f.wakeLeft(ctx)
-	restores := f.restoresHalf()
-	isUnusable := name != "" && !isHeld(err) && !isInterrupt(err)
-	canPlanAnew := f.result.Resumed && (f.OnlyBacksUp() || restores)
+	f.services.RestartLeftByEarlierRun(ctx)
+	restores := f.restores.RestoresHalf()
+	isUnusable := name != "" && !runerr.IsHeld(err) && !runerr.IsInterrupt(err)
+	canPlanAnew := f.Result.Resumed && (f.Progress.OnlyBacksUp() || restores)
 	if !isUnusable || !canPlanAnew {
 		return err
 	}
-	changed := f.seen.Repository(name) == nil || f.req.ConfigSHA256 != "" && f.req.ConfigSHA256 != f.plan.ConfigSHA256
-	if !changed && !f.copiedElsewhere(name) && f.begunNow() {
+	changed := f.Seen.Repository(name) == nil || f.Request.ConfigSHA256 != "" && f.Request.ConfigSHA256 != f.Plan.ConfigSHA256
+	if !changed && !f.copiedElsewhere(name) && f.BegunNow() {
 		return err
 	}
 	f.skipsCleanup = f.skipsCleanup || restores
-	return needsRepository(name, err)
+	return runerr.NeedsRepository(name, err)
 }
 
 // copiedElsewhere tells whether what goes into a repository goes into another one too, which
 // can be used.
 func (f *failurePolicy) copiedElsewhere(name string) bool {
-	for _, s := range f.plan.Steps {
+	for _, s := range f.Plan.Steps {
 		if s.Copy == nil || s.Copy.From != name {
 			continue
 		}
-		if other := f.seen.Repository(s.Repository); other != nil && other.Looked == state.Present {
+		if other := f.Seen.Repository(s.Repository); other != nil && other.Looked == state.Present {
 			return true
 		}
 	}
@@ -93,19 +95,19 @@ func (f *failurePolicy) copiedElsewhere(name string) bool {
 // hour, and one that is asked for does not wait at all. A copy that is whole stays on its host.
 func (f *failurePolicy) inTheWay(err error) error {
 	var run *RunError
-	hasFailed := errors.As(err, &run) && !isHeld(err) && !errors.Is(err, ErrInterrupted)
-	mayBeDropped := f.result.Resumed && !f.skipsCleanup && !f.Restores()
+	hasFailed := errors.As(err, &run) && !runerr.IsHeld(err) && !errors.Is(err, ErrInterrupted)
+	mayBeDropped := f.Result.Resumed && !f.skipsCleanup && !f.Progress.Restores()
 	if !hasFailed || !mayBeDropped {
 		return err
 	}
-	asked := f.req.Only != "" && !slices.ContainsFunc(f.plan.Steps, func(s plan.Step) bool { return s.Backup == f.req.Only })
-	if !asked && f.begunNow() {
+	asked := f.Request.Only != "" && !slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool { return s.Backup == f.Request.Only })
+	if !asked && f.BegunNow() {
 		return err
 	}
-	changes := []plan.Change{change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(whatHappened(err), "."))}
-	for _, s := range f.plan.Steps {
-		if s.Kind == plan.Check && !f.journal.Done(s.ID) {
-			changes = append(changes, change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
+	changes := []plan.Change{runerr.Change(plan.RunGone, run.Diag.Node, "What was begun could not be finished, and is not waited for any longer: %s", strings.TrimSuffix(runerr.WhatHappened(err), "."))}
+	for _, s := range f.Plan.Steps {
+		if s.Kind == plan.Check && !f.Journal.Done(s.ID) {
+			changes = append(changes, runerr.Change(plan.RunGone, "", "No later run tries the command %q again: run it by hand", s.Command))
 		}
 	}
 	return &StaleError{Step: run.Step, Node: run.Diag.Node, Closed: true, Begun: true, Changes: changes}
@@ -134,27 +136,27 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 	var run *RunError
 	isFailure := errors.As(err, &run)
 	switch {
-	case !f.journal.EverActed, isFailure && traitsOf(run).untouched:
+	case !f.Journal.EverActed, isFailure && runerr.TraitsOf(run).Untouched:
 		return overNothingBegun
-	case errors.As(err, &stale) && (stale.Closed || !f.AnyOpen()):
+	case errors.As(err, &stale) && (stale.Closed || !f.Progress.AnyOpen()):
 		return overStale
 	case !isFailure:
 		return resumable
-	case f.OnlyOnRepositories():
+	case f.Progress.OnlyOnRepositories():
 		return overOnlyRepositories
-	case f.useless(run):
+	case f.backups.Useless(run):
 		return overUselessCopy
-	case f.refusedFor(run):
+	case f.backups.RefusedFor(run):
 		return overRefused
-	case f.damagedData(run):
+	case f.restores.DamagedData(run):
 		return overDamagedData
-	case f.result.Unmade != nil && !f.AnyOpen():
+	case f.Result.Unmade != nil && !f.Progress.AnyOpen():
 		return overOthersDone
-	case traitsOf(run).crashed && f.plan.Steps[run.Step-1].BringsBack() && !f.AnyOpen():
+	case runerr.TraitsOf(run).Crashed && f.Plan.Steps[run.Step-1].BringsBack() && !f.Progress.AnyOpen():
 		return overEngineCrashed
 	case f.startedInVain(ctx):
 		return overNoLeader
-	case traitsOf(run).plansAnew:
+	case runerr.TraitsOf(run).PlansAnew:
 		return overNothingToContinue
 	}
 	return resumable
@@ -162,46 +164,46 @@ func (f *failurePolicy) stateAfter(ctx context.Context, err error) runState {
 
 // closeIfOver closes the journal of a run that is over, and reports whether it did.
 func (f *failurePolicy) closeIfOver(ctx context.Context, err error) bool {
-	if f.stateAfter(ctx, err) == resumable || !f.journal.Unfinished {
+	if f.stateAfter(ctx, err) == resumable || !f.Journal.Unfinished {
 		return false
 	}
-	return f.record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
+	return f.Record(journal.Record{Type: journal.Closed, Text: err.Error()}) == nil
 }
 
 // startedInVain tells that engines were started, or were to be, and no leader came of it. To do
 // that again brings none: a new plan looks how they stand, and takes the next rung where it has to.
 func (f *failurePolicy) startedInVain(ctx context.Context) bool {
-	if f.plan.Recovery == nil || f.plan.Recovery.Rung != plan.RungStart || slices.ContainsFunc(f.plan.Steps, func(s plan.Step) bool {
-		return !s.OfRecovery() && f.journal.Intended(s.ID)
+	if f.Plan.Recovery == nil || f.Plan.Recovery.Rung != plan.RungStart || slices.ContainsFunc(f.Plan.Steps, func(s plan.Step) bool {
+		return !s.OfRecovery() && f.Journal.Intended(s.ID)
 	}) {
 		return false
 	}
-	return f.look(ctx) == nil && f.seen.Swarm == nil
+	return f.Observe(ctx) == nil && f.Seen.Swarm == nil
 }
 
 func (f *failurePolicy) endInterrupted(backs string) error {
 	e := &InterruptedError{Done: "nothing was started", Next: "to start again: requeen apply"}
-	if restoresData(f.plan) { // requeen apply alone would find nothing to do
+	if runstate.RestoresData(f.Plan) { // requeen apply alone would find nothing to do
 		e.Done, e.Next = "nothing was stopped or replaced", "to start again, repeat the whole command"
 	}
-	if f.journal.EverActed {
+	if f.Journal.EverActed {
 		e.Done = "the current step has finished, and no manager is stopped"
 		e.Next = "to continue: requeen apply"
 	}
-	if f.plan.Recovery != nil && f.journal.EverActed {
-		if f.heldAny() {
+	if f.Plan.Recovery != nil && f.Journal.EverActed {
+		if f.recoveries.HeldAny() {
 			e.Done = "the current step has finished; Docker does not start again on the hosts of this recovery until it is complete"
 		}
-		if _, replaces := f.Replacing(); !replaces {
+		if _, replaces := f.Progress.Replacing(); !replaces {
 			e.Next += ". Nothing was replaced yet; to give it up: requeen abandon"
-		} else if f.plan.KeepsSwarm(slices.Sorted(maps.Keys(f.journal.Intents))) {
+		} else if f.Plan.KeepsSwarm(slices.Sorted(maps.Keys(f.Journal.Intents))) {
 			e.Next += ". To keep the old swarm instead, if it still has its quorum: requeen abandon"
 		}
 	}
 	if backs != "" {
 		e.Done = strings.TrimSuffix(backs, ".")
 	}
-	f.emit(Event{Type: Interrupted, Digest: f.req.Digest, Text: e.Done, Remedy: e.Next})
+	f.Emit(Event{Type: Interrupted, Digest: f.Request.Digest, Text: e.Done, Remedy: e.Next})
 	return e
 }
 
@@ -218,10 +220,10 @@ func withDetail(err error, backs string, closed bool) error {
 	case errors.As(err, &stale):
 		stale.Closed, stale.Back = stale.Closed || closed, backs
 	default:
-		d, ok := diagnosticOf(err)
+		d, ok := runerr.DiagnosticOf(err)
 		if !ok {
 			d = diag.Diagnostic{Severity: diag.Error, Summary: "The run could not continue", Detail: err.Error() + ".",
-				Remedy: fixAndApply}
+				Remedy: runerr.FixAndApply}
 		}
 		d.Detail = strings.TrimSpace(d.Detail + " " + backs)
 		return &RunError{Err: err, Diag: d}

@@ -12,6 +12,9 @@ import (
 	"sort"
 	"time"
 
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/step"
 	"github.com/requeen/requeen/apply/journal"
 	"github.com/requeen/requeen/plan"
 )
@@ -38,12 +41,12 @@ func Unfinished(root, cluster string) ([]Journal, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, journalFailed(&journal.Error{Dir: dir, Err: err})
+		return nil, runerr.JournalFailed(&journal.Error{Dir: dir, Err: err})
 	}
 	var list []Journal
 	for _, e := range entries {
 		digest := "sha256:" + e.Name()
-		if !e.IsDir() || !digestForm.MatchString(digest) {
+		if !e.IsDir() || !runstate.DigestForm.MatchString(digest) {
 			continue
 		}
 		j, open, err := readJournal(filepath.Join(dir, e.Name()))
@@ -88,7 +91,7 @@ func Resume(root, cluster string) (j Journal, found bool, err error) {
 func readJournal(dir string) (j Journal, open bool, err error) {
 	e, open, err := journal.Read(dir)
 	if err != nil || !open {
-		return j, false, journalFailed(err)
+		return j, false, runerr.JournalFailed(err)
 	}
 	effective := slices.DeleteFunc(slices.Sorted(maps.Keys(e.Intents)), func(step int) bool { return !e.Effective(step) })
 	return Journal{Dir: dir, BeganAt: e.BeganAt, LastAt: e.LastAt, PlanBytes: e.PlanBytes, Running: e.Running,
@@ -99,24 +102,24 @@ func readJournal(dir string) (j Journal, open bool, err error) {
 // that there was to finish: the operator planned again instead of going on.
 func (r *runner) closeSuperseded() {
 	mine := map[string]bool{}
-	for _, s := range r.plan.Steps {
+	for _, s := range r.Plan.Steps {
 		mine[s.Run] = true
-		for _, id := range restoresOf(s) {
+		for _, id := range step.RestoresOf(s) {
 			mine[id] = true
 		}
 		if s.OfRecovery() {
 			mine[s.Recovery] = true // gone on with from what the hosts show
 		}
 	}
-	others, err := Unfinished(r.req.JournalRoot, r.plan.Cluster)
+	others, err := Unfinished(r.Request.JournalRoot, r.Plan.Cluster)
 	if err != nil {
 		return // they stay listed, and applying them again tells what is wrong
 	}
 	for _, o := range others {
-		if o.Digest == r.req.Digest || o.Running || o.IsOfOtherSwarm(r.plan.SwarmID) {
+		if o.Digest == r.Request.Digest || o.Running || o.IsOfOtherSwarm(r.Plan.SwarmID) {
 			continue
 		}
-		j, err := journal.Open(r.req.JournalRoot, o.Cluster, o.Digest, o.PlanBytes, func(int) []int { return nil })
+		j, err := journal.Open(r.Request.JournalRoot, o.Cluster, o.Digest, o.PlanBytes, func(int) []int { return nil })
 		if err != nil {
 			continue
 		}
@@ -127,19 +130,10 @@ func (r *runner) closeSuperseded() {
 			over = over && (mine[cmp.Or(in.Restore, in.Run)] || !intended && in.Restore == "")
 		}
 		if over {
-			_ = j.Append(journal.Record{Type: journal.Closed, At: r.Clock.Now().UTC(), Text: "finished by the run of " + r.req.Digest})
+			_ = j.Append(journal.Record{Type: journal.Closed, At: r.Clock.Now().UTC(), Text: "finished by the run of " + r.Request.Digest})
 		}
 		j.Close()
 	}
-}
-
-// restoresOf are the restores of data that a step belongs to: its own first, then those in whose place
-// it comes.
-func restoresOf(s plan.Step) []string {
-	if s.DataRestore == nil {
-		return nil
-	}
-	return append([]string{s.DataRestore.ID}, s.DataRestore.InPlaceOf...)
 }
 
 // passedOver is how long a manager is passed over on which no backup could be made, where
@@ -179,8 +173,8 @@ const journalsKept = 90 * 24 * time.Hour
 // removeOldJournals removes the journals of this cluster that nobody needs any more. What can't be
 // read or removed stays: no run fails for it.
 func (r *runner) removeOldJournals() {
-	for _, written := range journal.List(r.req.JournalRoot, r.plan.Cluster) {
-		if written.Dir == r.journal.Dir || r.Clock.Now().Sub(written.At) < journalsKept {
+	for _, written := range journal.List(r.Request.JournalRoot, r.Plan.Cluster) {
+		if written.Dir == r.Journal.Dir || r.Clock.Now().Sub(written.At) < journalsKept {
 			continue
 		}
 		if _, open, err := readJournal(written.Dir); err == nil && !open {

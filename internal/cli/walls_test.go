@@ -71,7 +71,7 @@ var walls = map[string]struct {
 	"internal/notify/notifytest": {nil, "receivers of notifications on loopback, for tests"},
 	"internal/observe": {[]string{"internal/compose", "internal/repourl", "internal/applications", "schema", "internal/state", "internal/diag", "internal/host", "internal/host/ssh", "internal/engine", "internal/raftdir", "internal/repository", "internal/swarmobjects", "internal/privatedir", "internal/repository/archive", "internal/repository/repoerr", "internal/repository/layout", "internal/repository/lock"},
 		"reads the world; knows no plan"},
-	"apply":                   {[]string{"apply/internal/restore", "apply/journal", "apply/ports", "apply/progress", "apply/restoring", "plan", "internal/cluster", "internal/state", "internal/diag", "internal/words"}, "the run acts through ports, so that faults can be put in its way"},
+	"apply":                   {[]string{"apply/internal/backup", "apply/internal/locks", "apply/internal/recovery", "apply/internal/restore", "apply/internal/runerr", "apply/internal/runstate", "apply/internal/scaling", "apply/internal/schedule", "apply/internal/shape", "apply/internal/step", "apply/journal", "apply/ports", "apply/progress", "internal/diag", "internal/state", "internal/words", "plan"}, "the run acts through ports, so that faults can be put in its way"},
 	"apply/asked":             {[]string{"apply", "plan", "internal/state"}, "whether a run that was cut is what is asked for now: pure"},
 	"apply/journal":           {[]string{"apply/ports", "plan/document", "internal/atomicfile", "internal/diag"}, "what a run has begun and done, on the disk; it knows no run"},
 	"apply/ports":             {[]string{"plan/document", "internal/state"}, "what a run asks of the world, in interfaces: it acts on nothing"},
@@ -138,7 +138,17 @@ var walls = map[string]struct {
 	"internal/lists":                      {nil, "operations on slices that the standard library lacks; every package may import it"},
 	"internal/parallel":                   {nil, "worker loops; every package may import it"},
 
-	"apply/internal/restore": {[]string{"apply/journal", "apply/restoring", "plan", "internal/state", "internal/words"}, "the pure parts of a restore: its record, its applications, and whether they run"},
+	"apply/internal/backup":   {[]string{"apply/internal/meter", "apply/internal/runerr", "apply/internal/runstate", "apply/internal/scaling", "apply/internal/step", "apply/journal", "apply/ports", "apply/progress", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "runs the steps of backups, copies and pruning"},
+	"apply/internal/locks":    {[]string{"apply/internal/runerr", "apply/internal/runstate", "apply/ports", "apply/progress", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "the locks of a run; it runs no step"},
+	"apply/internal/meter":    {[]string{"apply/ports"}, "sums transfers: pure"},
+	"apply/internal/recovery": {[]string{"apply/internal/restore", "apply/internal/runerr", "apply/internal/runstate", "apply/internal/step", "apply/ports", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "runs the steps that bring a swarm back; package restore brings its data"},
+	"apply/internal/restore":  {[]string{"apply/internal/meter", "apply/internal/runerr", "apply/internal/runstate", "apply/internal/scaling", "apply/internal/step", "apply/journal", "apply/ports", "apply/restoring", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "runs the steps that bring applications back"},
+	"apply/internal/runerr":   {[]string{"apply/journal", "apply/ports", "internal/diag", "internal/state", "internal/words", "plan"}, "the errors of a run; it knows no run"},
+	"apply/internal/runstate": {[]string{"apply/internal/runerr", "apply/journal", "apply/ports", "apply/progress", "internal/diag", "internal/state", "plan"}, "the request, journal and observation of a run; it changes nothing on a host"},
+	"apply/internal/scaling":  {[]string{"apply/internal/runerr", "apply/internal/runstate", "apply/internal/step", "apply/journal", "apply/ports", "internal/cluster", "internal/state", "internal/words", "plan"}, "stops and starts services for the rooms; it knows none of them"},
+	"apply/internal/schedule": {[]string{"apply/internal/runerr", "apply/internal/step", "apply/ports", "internal/diag", "internal/state", "internal/words", "plan"}, "runs the steps of schedules"},
+	"apply/internal/shape":    {[]string{"apply/internal/meter", "apply/internal/restore", "apply/internal/runerr", "apply/internal/runstate", "apply/internal/scaling", "apply/internal/step", "apply/ports", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "runs the steps on nodes and settings; a move is a restore on other nodes"},
+	"apply/internal/step":     {[]string{"apply/internal/locks", "apply/internal/meter", "apply/internal/runerr", "apply/internal/runstate", "apply/journal", "apply/ports", "apply/progress", "internal/cluster", "internal/diag", "internal/state", "internal/words", "plan"}, "runs one step; it knows no room"},
 }
 
 // ajar are the parts of a door's vendor that another package may import, too.

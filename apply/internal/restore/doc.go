@@ -1,5 +1,4 @@
-// Package restore holds the pure parts of a restore of applications: the swarm's record of it, which steps belong to
-// which application, and whether a service or a container runs.
-//
-// It must not write the journal, observe, or change anything: the files restore_*.go of package apply do that.
+// Package restore runs the steps that bring applications back: it stages images and data, stops, swaps, defines and
+// starts, and waits until all runs. steps.go has its kinds of steps. give_up.go takes a failed application out of
+// the run, and end.go starts again what a failed run has stopped.
 package restore

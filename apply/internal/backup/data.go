@@ -1,0 +1,291 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// dataTask is a step on the data of applications.
+type dataTask struct {
+	*step.Task
+	room     *Room
+	services *scaling.Task
+}
+
+func (r *Room) newDataTask(t *step.Task) *dataTask { return &dataTask{t, r, r.Services.For(t)} }
+
+func (r *Room) dataTask(s plan.Step) *dataTask { return r.newDataTask(r.NewTask(s)) }
+
+// guardData refuses where the swarm or a host is another than the plan's.
+func guardData(ctx context.Context, t *dataTask) error {
+	return t.Guarded(ctx, func() []plan.Change {
+		var list []plan.Change
+		for _, name := range t.Step.With {
+			list = append(list, t.OtherMachineOf(name)...)
+		}
+		return list
+	})
+}
+
+// readingPayload refuses a step on the data of a backup that does not say of which.
+func readingPayload(s plan.Step) error {
+	if s.Data == nil || s.Kind == plan.ArchiveData && (s.Backup == "" || len(s.Data.Sources) == 0) {
+		return fmt.Errorf("step %d (%s) does not say of what it is", s.ID, s.Kind)
+	}
+	return nil
+}
+
+// quiesce runs what comes before and brings the applications to rest.
+func quiesce(ctx context.Context, t *dataTask) error {
+	for _, c := range t.Step.Data.Commands {
+		if err := t.before(ctx, c); err != nil {
+			if err := t.without(ctx, err, func(s plan.DataSource) bool { return s.ID() == c.Source }); err != nil {
+				return err
+			}
+		}
+	}
+	return t.restServices(ctx)
+}
+
+// toRead are the step's sources that are not left out.
+func (t *dataTask) toRead() []plan.DataSource {
+	return lists.Filter(t.Step.Data.Sources, func(s plan.DataSource) bool {
+		return s.LeftOut == "" && !t.Journal.Data[t.Sequence.Reading()][s.ID()].Data.Missing
+	})
+}
+
+// without leaves the sources out that an error concerns. Where one of them must not be
+// missing, the error is the step's.
+func (t *dataTask) without(ctx context.Context, err error, concerns func(plan.DataSource) bool) error {
+	if t.Ends(ctx, err) {
+		return err
+	}
+	list := lists.Filter(t.toRead(), concerns)
+	if len(list) == 0 || slices.ContainsFunc(list, func(s plan.DataSource) bool { return !s.Continue }) {
+		return t.dataFailed("The applications of "+sourcesOf(t.Step)+" could not be brought to rest", err)
+	}
+	for _, s := range list {
+		if err := t.leaveOut(s, t.Sequence.Reading(), "its application could not be brought to rest: "+runerr.WhatHappened(err)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func sourcesOf(s plan.Step) string {
+	names := lists.Map(s.Data.Sources, plan.DataSource.ID)
+	return strings.Join(names, ", ")
+}
+
+func (t *dataTask) dataFailed(summary string, err error) error {
+	row, _ := diag.Lookup(diag.DataNotRead)
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.DataNotRead), summary, words.Sentence(words.Capital(runerr.WhatHappened(err))), row.Remedy, err)
+}
+
+// leaveOut journals that the backup goes on without a source.
+func (t *dataTask) leaveOut(s plan.DataSource, step int, why string) error {
+	return t.recordData(step, ports.StoredData{Data: t.missingData(s, why)})
+}
+
+// missingData reports that the backup goes on without a source, and returns its entry for the manifest.
+func (t *dataTask) missingData(s plan.DataSource, why string) state.BackupData {
+	t.Note(t.Step, "the backup is made without %s: %s", s.ID(), why)
+	d := t.backupData(s)
+	d.Missing, d.Skipped, d.Failure, d.Consistency = true, s.LeftOut != "", why, ""
+	return d
+}
+
+// recordData journals what became of a source, as an outcome that the manifest is made of.
+func (t *dataTask) recordData(step int, d ports.StoredData) error {
+	return t.Record(journal.Record{Type: journal.Data, Of: step, Data: &d})
+}
+
+// backupData is what is known of a source before it is read.
+func (t *dataTask) backupData(s plan.DataSource) state.BackupData {
+	d := state.BackupData{Kind: s.Kind, Name: s.Name, Node: s.Node, Volume: s.Volume, Path: s.Path, Consistency: s.Consistency, Quiesced: slices.Clone(s.Quiesce),
+		Exclude: s.Exclude, Found: s.Found, File: s.File, Shared: s.Shared, Containers: s.Containers, Dump: s.Dump, Layout: s.Layout,
+		Application: s.Application, OtherApplications: s.OtherApplications, Owned: s.Owned, MayShrink: s.MayShrink, Crashing: s.Crashing, Unused: s.Unused}
+	if s.Anonymous {
+		d.Anonymous = s.Volume
+	}
+	if s.Image != nil {
+		image := *s.Image // the reading adds to it
+		d.Image = &image
+	}
+	if h := t.Seen.Host(s.Node); h != nil {
+		d.Machine, d.NodeID = state.MachineMark(h.MachineID), h.NodeID()
+	}
+	return d
+}
+
+// serviceUp gives a service its tasks back that a cut try of this step has brought to
+// rest: a command that comes before is to run in one of them. What else is wrong with the
+// service the command says itself.
+func (t *dataTask) serviceUp(ctx context.Context, name string) error {
+	if name == "" {
+		return nil
+	}
+	if _, _, err := t.services.QuiescedNow(ctx, name); err != nil { // it is not at rest, or nobody knows
+		return ctx.Err()
+	}
+	if err := t.services.TellService(ctx, "Giving the service "+name+" its scale back", name, t.services.Resume); err != nil {
+		return err
+	}
+	return t.awaitTasks(ctx, name)
+}
+
+// readAnew forgets what a cut try has read of data that are to be of one moment, and was cut
+// before it had read all of them: the services may have run since. It also forgets what was
+// read too long before the stop that is still to come.
+func (r *Room) readAnew(q *progress.Sequence) error {
+	for _, d := range q.Data {
+		why := r.outdated(d)
+		if why == "" {
+			continue
+		}
+		r.Note(d.First(), "reads %s anew: %s", sourcesOf(d.First()), why)
+		if err := r.dataTask(d.First()).Record(journal.Record{Type: journal.Restart}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// outdated is why data that were read do not count any more, "" where they do.
+func (r *Room) outdated(d *progress.Sequence) string {
+	if d.First().Kind == plan.Quiesce && r.Journal.Done(d.First().ID) && !r.Journal.Done(d.Reading()) {
+		return "the run was cut before all of it was read, which is to be of one moment"
+	}
+	for _, stored := range r.Journal.Data[d.Reading()] {
+		if at := stored.Data.TakenAt; !at.IsZero() && r.Clock.Now().Sub(at) > runstate.DataPatience {
+			return "it was read at " + step.TimeOfDay(at) + ", and the backup's manager is still to be stopped"
+		}
+	}
+	return ""
+}
+
+// RestartStoppedServices ends what was brought to rest, at the end of a run that does not
+// come to its resume step, and lets it begin anew with the next try. Whatever the journal
+// says, or can't be told any more, services of which an earlier try may have taken the tasks
+// away get their scale back too.
+//
+// Without its lock a run leaves that to the next one: another may be reading the data now.
+func (r *Room) RestartStoppedServices(ctx context.Context, effects bool) string {
+	var back, resting []string
+	for _, s := range r.Plan.Steps {
+		q := r.Progress.ByStep[s.ID]
+		if s.Kind != plan.Resume || q == nil || !q.OnData || r.Journal.Done(s.ID) {
+			continue
+		}
+		t := r.dataTask(s)
+		if !r.Progress.Begun(q) && (!effects || !r.Result.Resumed || !t.leftAtRest(ctx)) {
+			continue
+		}
+		asleep, err := s.Data.Services, runerr.ErrNoEffects
+		if effects {
+			asleep, err = t.services.Wake(ctx)
+		}
+		if len(asleep) > 0 {
+			t.Note(s, "%s may be at rest still: %v", strings.Join(asleep, ", "), err)
+		}
+		if effects {
+			if err == nil {
+				_ = t.awaitServices(ctx) // it has told what it found
+			}
+			// Where the journal can't be written the next try finds one that was cut, and
+			// begins anew by itself.
+			if t.afterwards(ctx) == nil && err == nil {
+				_ = r.dataTask(q.First()).Record(journal.Record{Type: journal.Restart})
+			}
+		}
+		resting = append(resting, asleep...)
+		back = append(back, lists.Filter(s.Data.Services, func(name string) bool { return !slices.Contains(asleep, name) })...)
+	}
+	var texts []string
+	switch len(back) {
+	case 0:
+	case 1:
+		texts = append(texts, "The service "+back[0]+" has its scale back.")
+	default:
+		texts = append(texts, "The services "+strings.Join(back, ", ")+" have their scale back.")
+	}
+	if len(resting) > 0 {
+		texts = append(texts, "The services "+strings.Join(resting, ", ")+" may be at rest still; requeen apply gives them their scale back, and so does the next plan.")
+	}
+	return strings.Join(texts, " ")
+}
+
+// before runs a command that comes before its data are read; where it is to run in a
+// service that a cut try has brought to rest, that has its tasks again first.
+func (t *dataTask) before(ctx context.Context, c plan.DataCommand) error {
+	if err := t.serviceUp(ctx, c.Service); err != nil {
+		return err
+	}
+	return t.dataCommand(ctx, c)
+}
+
+// afterwards runs the commands that come after. By then the data are read, or given up,
+// and the services have their scale: one that fails keeps nothing else from being done,
+// and is told at the run's end.
+func (t *dataTask) afterwards(ctx context.Context) error {
+	for _, c := range t.Step.Data.Commands {
+		err := t.dataCommand(ctx, c)
+		if err == nil {
+			continue
+		}
+		if t.Ends(ctx, err) {
+			return err
+		}
+		t.Note(t.Step, "%v", err)
+		if t.mayFail(c) {
+			continue
+		}
+		if err := t.Record(journal.Record{Type: journal.Complain, Text: runerr.OneText(err)}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayFail tells whether the run succeeds without what is done for a command's source.
+func (t *dataTask) mayFail(c plan.DataCommand) bool {
+	return slices.ContainsFunc(t.Step.Data.Sources, func(s plan.DataSource) bool { return s.ID() == c.Source && s.Continue })
+}
+
+// dataCommand runs a command of the plan within its own time.
+func (t *dataTask) dataCommand(ctx context.Context, c plan.DataCommand) error {
+	if err := t.Locks.StillHolds(ctx); err != nil {
+		return err
+	}
+	call, cancel := context.WithTimeout(ctx, time.Duration(c.TimeoutSeconds)*time.Second+runstate.CallTimeout)
+	defer cancel()
+	cmd := ports.DataCommand{Cluster: t.Plan.Cluster, Token: t.Locks.HighestLock(), Node: c.Node, Service: c.Service, Args: c.Args, Seconds: c.TimeoutSeconds, Host: t.Host(c.Node)}
+	t.Note(t.Step, "runs %q for %s", strings.Join(c.Args, " "), c.Source)
+	if err := t.room.Data.RunDataCommand(call, cmd); err != nil {
+		return fmt.Errorf("the command %q of %s: %w", strings.Join(c.Args, " "), c.Source, err)
+	}
+	return nil
+}
+
+// readsDirectory reports whether a directory, named without links, is a found source of the plan's backup.
+func (t *dataTask) readsDirectory(dir string) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		return s.Data != nil && slices.ContainsFunc(s.Data.Sources, func(d plan.DataSource) bool { return d.Layout != nil && d.Layout.Real == dir })
+	})
+}

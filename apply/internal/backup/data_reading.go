@@ -1,0 +1,390 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// archiveData reads every source that the journal does not hold yet: those of one node
+// in batches, those of several side by side. The services are seen down before:
+// somebody may have scaled one up since.
+func archiveData(ctx context.Context, t *dataTask) error {
+	for _, s := range t.Step.Data.Sources {
+		if _, done := t.Journal.Data[t.Step.ID][s.ID()]; !done && s.LeftOut != "" {
+			if err := t.leaveOut(s, t.Step.ID, s.LeftOut); err != nil {
+				return err
+			}
+		}
+	}
+	if len(t.unread()) == 0 {
+		return nil
+	}
+	if err := t.restServices(ctx); err != nil {
+		return err
+	}
+	nodes := map[string][]plan.DataSource{}
+	for _, s := range t.unread() {
+		nodes[s.Node] = append(nodes[s.Node], s)
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	r := &reading{t: t, meter: t.room.readingMeter()}
+	ctx, r.cancel = context.WithCancelCause(ctx)
+	defer r.cancel(nil)
+	t.Locks.WhileLocked(ctx, func() { r.cancel(nil) })
+	heeds, over := context.WithCancel(ctx)
+	var heeding sync.WaitGroup
+	heeding.Go(func() { r.heed(heeds) })
+	r.all(ctx, nodes)
+	over()
+	heeding.Wait() // what belongs to the run is the step's alone again
+	if err := t.Locks.MayAct(); err != nil {
+		return err
+	}
+	if r.err != nil {
+		return r.err
+	}
+	return t.tellDisturbed(ctx, nodes)
+}
+
+// unread are the sources of which the journal does not say what became of them, and those of the same moment.
+func (t *dataTask) unread() (list []plan.DataSource) {
+	isUnread := func(s plan.DataSource) bool {
+		_, done := t.Journal.Data[t.Step.ID][s.ID()]
+		return !done
+	}
+	for _, group := range moments(t.toRead()) {
+		if slices.ContainsFunc(group, isUnread) {
+			list = append(list, group...)
+		}
+	}
+	return list
+}
+
+// reading is sources of several nodes being read. What belongs to the run, which is one
+// thing at a time, is used with mu held.
+type reading struct {
+	t          *dataTask
+	meter      *meter.Meter
+	cancel     context.CancelCauseFunc
+	sideBySide bool
+
+	mu   sync.Mutex
+	err  error
+	told time.Time
+}
+
+func (r *reading) all(ctx context.Context, nodes map[string][]plan.DataSource) {
+	if len(nodes) == 1 {
+		for _, list := range nodes {
+			r.node(ctx, list)
+		}
+		return
+	}
+	r.sideBySide = true
+	parallel.Each(slices.Sorted(maps.Keys(nodes)), plan.DataNodesAtOnce, func(name string) { r.node(ctx, nodes[name]) })
+}
+
+func (r *reading) node(ctx context.Context, list []plan.DataSource) {
+	mounts := r.mountsOf(ctx, list)
+	defer mounts()
+	for _, group := range batches(list) {
+		if ctx.Err() != nil {
+			return
+		}
+		results := r.read(ctx, group)
+		r.notePauses(results)
+		for i, result := range results {
+			d := &result.Stored.Data
+			d.Places, d.MissedWrites = mountedPlaces(*d, list, mounts()), missedWrites(*d, list, mounts())
+			if err := r.ended(ctx, group[i], result.Stored, result.Err); err != nil {
+				return
+			}
+		}
+	}
+}
+
+func (r *reading) request(s plan.DataSource) ports.DataRequest {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return ports.DataRequest{ID: r.t.Sequence.ID, Repository: r.t.Step.Repository, Source: r.t.backupData(s), SideBySide: r.sideBySide, Host: r.t.Host(s.Node),
+		IsAhead: r.t.Step.Data.Ahead, MayShrinkFiles: s.MayShrinkFiles, Incremental: s.Incremental, Direct: s.Direct, Pause: time.Duration(s.PauseSeconds) * time.Second}
+}
+
+// progress tells how far the reading has come, at most once a second, and ends it where
+// the operator asked to stop: the services come back, and nothing is half stored.
+func (r *reading) progress(subject string, p ports.StoreProgress) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.t.StopAsked() {
+		r.fail(runerr.ErrInterrupted)
+		return
+	}
+	if now := r.t.Clock.Now(); now.Sub(r.told) >= runstate.ProgressEvery {
+		r.told = now
+		r.t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes, Text: "reads " + subject, Overall: r.meter.Overall()})
+	}
+}
+
+// heed ends the reading where the operator asked to stop while nothing of it moves, as where a share's
+// server is away.
+func (r *reading) heed(ctx context.Context) {
+	look := time.NewTicker(runstate.ProgressEvery)
+	defer look.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-look.C:
+		}
+		r.mu.Lock()
+		if r.t.StopAsked() {
+			r.fail(runerr.ErrInterrupted)
+		}
+		r.mu.Unlock()
+	}
+}
+
+func (r *reading) fail(err error) {
+	if r.err == nil {
+		r.err = err
+	}
+	r.cancel(err)
+}
+
+// ended journals what became of a source; its error ends the reading.
+func (r *reading) ended(ctx context.Context, s plan.DataSource, stored ports.StoredData, err error) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err == nil:
+		if stored.Data.Changed {
+			r.t.Note(r.t.Step, "files of %s changed or vanished while they were read: %s", s.ID(), stored.Data.Failure)
+		}
+		for _, text := range stored.Fallbacks {
+			r.t.Note(r.t.Step, "%s", diag.Hide(text))
+		}
+		for _, db := range stored.Data.Databases {
+			step, routine := r.t.Step, &ports.Routine{}
+			r.t.Run.Emit(ports.Event{Type: ports.Note, Step: step.ID, Kind: string(step.Kind), Node: step.Node, Routine: routine,
+				Text: routine.Mark(db.Words() + " in " + s.ID() + " was copied " + db.MethodWords())})
+		}
+		stored.Data.Apart = stored.Apart
+		if lacking := lists.Filter(stored.Apart, func(dir string) bool { return !r.t.readsDirectory(dir) }); len(lacking) > 0 {
+			r.t.Note(r.t.Step, "%s is stored without what lies in %s: other file systems, or snapshots", s.ID(), strings.Join(lacking, ", "))
+		}
+		err = r.t.recordData(r.t.Step.ID, stored)
+	case ctx.Err() != nil:
+		r.fail(ctx.Err())
+		return err
+	case s.Continue && errors.Is(err, ports.ErrRepositoryFull):
+		d := r.t.missingData(s, runerr.OneText(err))
+		d.NoRoomIn = r.t.Step.Repository
+		err = r.t.recordData(r.t.Step.ID, ports.StoredData{Data: d})
+	case s.Continue:
+		err = r.t.leaveOut(s, r.t.Step.ID, runerr.OneText(err))
+	default:
+		err = r.t.dataFailed(words.Capital(s.ID())+" of "+s.Node+" could not be read and stored", err)
+	}
+	if err != nil {
+		r.fail(err)
+	}
+	return err
+}
+
+// tellDisturbed looks, once the data is read, whether its services were down all the
+// while: somebody may have scaled one up. What was read is kept, and no more said to be
+// of one moment.
+func (t *dataTask) tellDisturbed(ctx context.Context, nodes map[string][]plan.DataSource) error {
+	up := map[string]string{}
+	for _, name := range t.needed() {
+		why, err := t.disturbed(ctx, name)
+		if err != nil {
+			return err
+		}
+		if why != "" {
+			up[name] = why
+		}
+	}
+	for _, list := range nodes {
+		for _, s := range list {
+			stored, read := t.Journal.Data[t.Step.ID][s.ID()]
+			at := slices.IndexFunc(s.Quiesce, func(name string) bool { return up[name] != "" })
+			if !read || stored.Data.Missing || at < 0 {
+				continue
+			}
+			why := up[s.Quiesce[at]]
+			t.Note(t.Step, "%s is not of one moment: %s", s.ID(), why)
+			stored.Data.Consistency, stored.Data.Disturbed = state.DataLive, true
+			stored.Data.Failure = strings.TrimPrefix(stored.Data.Failure+"; "+why, "; ")
+			if err := t.recordData(t.Step.ID, stored); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// disturbedPatience is how long it is tried to see whether a service was at rest. It costs nobody
+// anything: without a manager that answers the service can't be started either.
+const disturbedPatience = 5 * time.Minute
+
+// disturbed is why what was read of a service's data may not be of one moment, "" where the
+// service is at rest still. One that is gone meanwhile wrote nothing.
+func (t *dataTask) disturbed(ctx context.Context, name string) (why string, err error) {
+	defer t.BoundWaits(disturbedPatience)()
+	err = t.Poll(ctx, name+" is seen at rest still", func(ctx context.Context) (bool, error) {
+		down, _, err := t.services.QuiescedNow(ctx, name)
+		switch {
+		case runerr.IsA[*ports.NoServiceError](err), err == nil && down:
+			return true, nil
+		case runerr.IsA[*ports.NotAtRestError](err), err == nil:
+			why = name + " had tasks before it was read to its end"
+			return true, nil
+		}
+		return false, err
+	})
+	if err != nil && !t.Ends(ctx, err) {
+		return "whether " + name + " had no tasks until it was read to its end could not be seen", nil
+	}
+	return why, err
+}
+
+// dataSeen is what a reading came to, in a sentence.
+func dataSeen(_ context.Context, t *dataTask) (string, error) {
+	have := t.Journal.Data[t.Step.ID]
+	stored, files, bytes := 0, int64(0), int64(0)
+	for _, d := range have {
+		if !d.Data.Missing {
+			stored, files, bytes = stored+1, files+d.Data.Files, bytes+d.Data.Bytes
+		}
+	}
+	return t.Routine.Mark(fmt.Sprintf("%d of %d read and stored: %d files, %d bytes", stored, len(have), files, bytes)), nil
+}
+
+// A backup notes what the containers have behind their mounts. The end of a restore compares with that.
+
+// mountsOf begins to observe the mounts of a node's sources, and returns the function that waits for them. A backup
+// without these notes is as good as an older one, so an error is none of the backup's.
+func (r *reading) mountsOf(ctx context.Context, sources []plan.DataSource) func() []state.LiveMount {
+	inspector, canInspect := r.t.room.Applications.(ports.MountInspector)
+	if !canInspect {
+		return func() []state.LiveMount { return nil }
+	}
+	node := sources[0].Node
+	machineID := r.request(sources[0]).Host.MachineID
+	mounts := sync.OnceValue(func() []state.LiveMount {
+		list, _ := inspector.LiveMounts(ctx, node, machineID, func(m state.LiveMount) bool { return innermostSource(sources, m) != "" })
+		return list
+	})
+	go mounts()
+	return mounts
+}
+
+// innermostSource returns the ID of the source that holds a mount's files, "" for none.
+func innermostSource(sources []plan.DataSource, m state.LiveMount) (id string) {
+	shortest := ""
+	for _, s := range sources {
+		place := m.PlaceIn(s.Volume, s.Path)
+		if place != "" && s.Dump == nil && (id == "" || len(place) < len(shortest)) {
+			id, shortest = s.ID(), place
+		}
+	}
+	return id
+}
+
+// settledAfter is how long a directory's entries must have been the same for a backup to expect them in its copy.
+const settledAfter = time.Minute
+
+// mountedPlaces returns the notes for a source that has been read.
+func mountedPlaces(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (places []state.MountedPlace) {
+	for _, m := range mounts {
+		if m.Seen == nil || m.IsOutdated || innermostSource(sources, m) != d.ID() {
+			continue
+		}
+		source := lists.Find(sources, func(s plan.DataSource) bool { return s.ID() == d.ID() })
+		p := *m.Seen
+		p.Path = m.PlaceIn(source.Volume, source.Path)
+		areInCopy := p.Path == "." && !d.Empty() || d.TakenAt.Sub(m.ChangedAt) > settledAfter
+		p.HasFiles = p.HasFiles && areInCopy && len(source.Exclude) == 0
+		if !slices.Contains(places, p) {
+			places = append(places, p)
+		}
+	}
+	return places
+}
+
+// missedWrites returns the mounts whose writes are not in a source, because its path was replaced under them.
+func missedWrites(d state.BackupData, sources []plan.DataSource, mounts []state.LiveMount) (names []string) {
+	for _, m := range mounts {
+		if writesToFormer := m.IsOutdated && m.IsWritable && m.Seen.HasFiles; writesToFormer && !d.MayShrink && innermostSource(sources, m) == d.ID() {
+			names = append(names, m.Container+":"+m.Target)
+		}
+	}
+	return names
+}
+
+// readingMeter returns the meter of all that the run has still to back up.
+func (r *Room) readingMeter() *meter.Meter {
+	if r.meter != nil {
+		return r.meter
+	}
+	m := r.AddMeter()
+	m.Estimated = true
+	for _, s := range r.Plan.Steps {
+		if s.Kind != plan.ArchiveData || !r.IsToCome(s) {
+			continue
+		}
+		for _, source := range r.dataTask(s).unread() {
+			m.Expect(readPart(s, source), expectedSize(source, r.lastStored(s.Repository, source.ID())))
+		}
+	}
+	r.meter = m
+	return m
+}
+
+func readPart(s plan.Step, source plan.DataSource) meter.Part {
+	return meter.Part{Step: s.ID, Source: source.ID(), Node: source.Node}
+}
+
+// lastStored returns a source as the newest backup of a repository has it, or nil.
+func (r *Room) lastStored(repository, source string) *state.BackupData {
+	if repo := r.Seen.Repository(repository); repo != nil {
+		for i := range repo.Backups {
+			if d := repo.Backups[i].Source(source); d != nil && !d.Missing {
+				return d
+			}
+		}
+	}
+	return nil
+}
+
+// expectedSize returns how much a backup will read of a source. last may be nil.
+func expectedSize(s plan.DataSource, last *state.BackupData) int64 {
+	switch {
+	case last == nil:
+		return cmp.Or(s.Bytes, meter.UnknownSize)
+	case s.Image != nil && last.Image != nil && s.Image.ID == last.Image.ID:
+		return 0 // it is not read again
+	}
+	return cmp.Or(s.Bytes, last.Bytes)
+}

@@ -1,0 +1,151 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// moments groups sources that have to be of one moment, in the order of the list.
+func moments(list []plan.DataSource) (groups [][]plan.DataSource) {
+	for rest := slices.Clone(list); len(rest) > 0; {
+		group := []plan.DataSource{rest[0]}
+		rest = rest[1:]
+		for i := 0; i < len(group); i++ {
+			rest = slices.DeleteFunc(rest, func(s plan.DataSource) bool {
+				belongs := sharesPause(group[i], s)
+				if belongs {
+					group = append(group, s)
+				}
+				return belongs
+			})
+		}
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+// sharesPause reports whether a container that is paused for one source uses the other.
+func sharesPause(a, b plan.DataSource) bool {
+	if a.Node != b.Node || a.PauseSeconds == 0 || b.PauseSeconds == 0 {
+		return false
+	}
+	shares := func(x, y []string) bool {
+		return slices.ContainsFunc(x, func(name string) bool { return slices.Contains(y, name) })
+	}
+	return shares(a.Services, b.Services) || shares(a.Containers, b.Containers)
+}
+
+// batches returns the sources of a node as they are read together: all that restic stores. Those on a file server,
+// which may hang, and full archives are read moment by moment.
+func batches(list []plan.DataSource) (all [][]plan.DataSource) {
+	var together []plan.DataSource
+	for _, group := range moments(list) {
+		if slices.ContainsFunc(group, func(s plan.DataSource) bool { return !s.Incremental || s.Shared }) {
+			all = append(all, group)
+		} else {
+			together = append(together, group...)
+		}
+	}
+	if len(together) > 0 {
+		all = slices.Insert(all, 0, together)
+	}
+	return all
+}
+
+// read reads the sources of a batch. Where the limit is that of the whole reading,
+// each adds its own to it.
+func (r *reading) read(ctx context.Context, group []plan.DataSource) (results []ports.DataResult) {
+	momentOf := map[string]int{}
+	for number, moment := range moments(group) {
+		for _, s := range moment {
+			momentOf[s.ID()] = number
+		}
+	}
+	var requests []ports.DataRequest
+	var limit time.Duration
+	for _, s := range group {
+		req, own := r.request(s), time.Duration(s.TimeoutSeconds)*time.Second
+		req.Moment = momentOf[s.ID()]
+		if requests = append(requests, req); countsOnlyStalls(group[0]) {
+			limit = max(limit, own)
+		} else {
+			limit += own
+		}
+	}
+	call, moves, cancel := withReadLimit(ctx, limit, group[0])
+	defer cancel()
+	parts := lists.Map(group, func(s plan.DataSource) meter.Part { return readPart(r.t.Step, s) })
+	transfer := r.meter.Transfer(meter.TransferName(parts), parts...)
+	defer transfer.End()
+	progress := func(i int, p ports.StoreProgress) {
+		moves(p.Bytes)
+		if p.Stage != ports.StageCheck {
+			transfer.Count(p.Bytes)
+			transfer.Measure(p.Total)
+		}
+		if group[i].Incremental {
+			r.progress(transfer.Name, p)
+		} else {
+			r.progress(group[i].ID(), p)
+		}
+	}
+	if together, can := r.t.room.Data.(ports.DataTogether); can && len(group) > 1 {
+		results = together.StoreTogether(call, requests, progress)
+	} else {
+		for i, req := range requests {
+			stored, err := r.t.room.Data.StoreData(call, req, func(p ports.StoreProgress) { progress(i, p) })
+			results = append(results, ports.DataResult{Stored: stored, Err: err})
+		}
+	}
+	for i, result := range results {
+		if result.Err != nil && ctx.Err() == nil && call.Err() != nil {
+			results[i].Err = fmt.Errorf("%w: %w", context.Cause(call), result.Err)
+		}
+	}
+	return results
+}
+
+func countsOnlyStalls(s plan.DataSource) bool { return s.Incremental && len(s.Quiesce) == 0 }
+
+// withReadLimit bounds a reading. A first incremental upload may take days. So where no service is stopped for
+// it, only the time counts in which no new count of bytes is passed to moves.
+func withReadLimit(ctx context.Context, limit time.Duration, s plan.DataSource) (_ context.Context, moves func(bytes int64), cancel func()) {
+	if !countsOnlyStalls(s) {
+		call, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it was not read within %s", limit))
+		return call, func(int64) {}, cancel
+	}
+	call, end := context.WithCancelCause(ctx)
+	stalled := time.AfterFunc(limit, func() { end(fmt.Errorf("nothing of it moved for %s", limit)) })
+	var last atomic.Int64
+	moves = func(bytes int64) {
+		if last.Swap(bytes) != bytes {
+			stalled.Reset(limit)
+		}
+	}
+	return call, moves, func() { stalled.Stop(); end(nil) }
+}
+
+// notePauses says in one note which containers were paused, and for how long.
+func (r *reading) notePauses(results []ports.DataResult) {
+	var pauses []string
+	for _, result := range results {
+		if s := result.Stored; s.Paused > 0 {
+			pauses = lists.AppendNew(pauses, fmt.Sprintf("%s for %.1f s", words.Few(s.PausedContainers, 4), s.Paused.Seconds()))
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(pauses) > 0 {
+		r.t.Note(r.t.Step, "paused %s", strings.Join(pauses, "; "))
+	}
+}

@@ -1,0 +1,34 @@
+package backup
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/requeen/requeen/plan"
+)
+
+func TestAnIncrementalUploadLastsWhileItMoves(t *testing.T) {
+	for name, c := range map[string]struct {
+		source     plan.DataSource
+		step       int64
+		isOverTime bool
+	}{
+		"moving":   {plan.DataSource{Incremental: true}, 1, false},
+		"stalled":  {plan.DataSource{Incremental: true}, 0, true},
+		"quiesced": {plan.DataSource{Incremental: true, Quiesce: []string{"db"}}, 1, true},
+		"archive":  {plan.DataSource{}, 1, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			call, moves, cancel := withReadLimit(t.Context(), time.Hour, c.source)
+			defer cancel()
+			for i := range int64(5) {
+				<-time.After(40 * time.Minute)
+				moves((i + 1) * c.step)
+			}
+			if (call.Err() != nil) != c.isOverTime {
+				t.Errorf("%s: %v", name, call.Err())
+			}
+		})
+	}
+}

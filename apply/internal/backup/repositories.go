@@ -1,0 +1,271 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// repositoryTask is a step that copies or removes backups.
+type repositoryTask struct {
+	*step.Task
+	room *Room
+
+	pruning  plan.Pruning // what the guard of a prune step found
+	removed  int          // backups that a prune step has removed
+	retained int          // backups that it could not remove yet
+	copying  string       // the ID of the backup that a copy step copies
+}
+
+func (r *Room) newRepositoryTask(t *step.Task) *repositoryTask {
+	return &repositoryTask{Task: t, room: r}
+}
+
+func copiedText(_ context.Context, t *repositoryTask) (string, error) {
+	return fmt.Sprintf("the backup %s is in %s as in %s", t.copying, t.Step.Repository, t.Step.Copy.From), nil
+}
+
+// guardCopy finds which backup it is, and refuses where another run has the lock.
+func guardCopy(ctx context.Context, t *repositoryTask) error {
+	if t.copying = cmp.Or(t.Step.Copy.ID, t.Progress.MadeFor(t.Step)); t.copying == "" {
+		if err := t.Observe(ctx); err != nil {
+			return err
+		}
+		t.copying = plan.CopyNow(t.Plan, t.Step, t.Seen)
+	}
+	if t.copying == "" {
+		return t.Stale([]plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s holds no verified backup of %s to be copied", t.Step.Copy.From, t.Step.Backup)})
+	}
+	return t.Locks.StillHolds(ctx)
+}
+
+func copyBackup(ctx context.Context, t *repositoryTask) error {
+	copied, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+		return t.room.Archive.Copy(call, ports.CopyRequest{Repository: t.Step.Repository, From: t.Step.Copy.From, ID: t.copying, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID}, tell)
+	})
+	if err == nil {
+		t.tidyAfter(ctx, copied)
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if lost := t.Locks.MayAct(); lost != nil {
+		return lost
+	}
+	return notCopied(t.Step, t.copying, err)
+}
+
+// notCopied says that a backup is kept where it is, and what brings it into the other
+// repositories.
+func notCopied(s plan.Step, id string, err error) error {
+	id = cmp.Or(id, "that this plan makes")
+	return runerr.OfStep(s, runerr.CodeOf(err, diag.RepositoryUnusable), fmt.Sprintf("The backup %s is not in %s", id, s.Repository),
+		fmt.Sprintf("%s It is kept in %s, and counts once each of its repositories holds it.", runerr.SentencesOf(err), s.Copy.From),
+		"Fix what the message names, then run requeen apply again. It copies what is missing, without stopping a manager if the backup is recent enough.", err)
+}
+
+// MissedLock is the error of a step on a repository that the run goes on without.
+func (r *Room) MissedLock(s plan.Step) error {
+	err := r.Locks.Missed[s.Repository]
+	switch {
+	case err == nil || s.RestoresData(): // which only reads there
+		return nil
+	case !s.OnRepository(): // the backup after a recovery, which needed no repository
+		return runerr.NeedsRepository(s.Repository, err)
+	case s.Copy == nil:
+		return err
+	}
+	return notCopied(s, r.Progress.MadeFor(s), err)
+}
+
+func prunedText(_ context.Context, t *repositoryTask) (string, error) {
+	kept := ""
+	if t.retained > 0 {
+		kept = fmt.Sprintf("; %d can't be removed yet, since a retention policy keeps them", t.retained)
+	}
+	return fmt.Sprintf("%d of %d were there and are removed%s; %s stays", t.removed, len(t.Step.Prune.Remove), kept, t.pruning.Newest), nil
+}
+
+// guardPrune refuses where the swarm is another, or the backup that every other may go
+// for is not there.
+func guardPrune(ctx context.Context, t *repositoryTask) error {
+	return t.Guarded(ctx, func() []plan.Change {
+		r := t.Seen.Repository(t.Step.Repository)
+		if r == nil || r.Looked != state.Present {
+			return []plan.Change{runerr.Change(plan.RepositoryGone, "", "Repository %s can't be looked at any more", t.Step.Repository)}
+		}
+		now, err := plan.PruneNow(t.Plan, t.Step, t.Seen)
+		switch {
+		case err != nil:
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "What is to be removed can't be judged again: %v", err)}
+		case now.Newest == "":
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "Repository %s holds no verified backup of %s any more", t.Step.Repository, t.Step.Backup)}
+		case now.Last:
+			return []plan.Change{runerr.Change(plan.BackupNeeded, "", "The backup %s is the newest verified one of %s now", now.Newest, t.Step.Backup)}
+		}
+		t.pruning = now
+		return nil
+	})
+}
+
+// prune removes one backup after the other, and then what cut uploads left.
+func prune(ctx context.Context, t *repositoryTask) error {
+	stays := map[string]bool{}
+	for _, j := range t.pruning.Stay {
+		stays[j.ID] = true
+		t.Note(t.Step, "the backup %s stays after all (%s)", j.ID, j.Reason)
+	}
+	for i, j := range t.Step.Prune.Remove {
+		if stays[j.ID] {
+			continue
+		}
+		t.HeedInterrupt()
+		if err := t.Locks.StillHolds(ctx); err != nil {
+			return err
+		}
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("removes %s, %d of %d", j.ID, i+1, len(t.Step.Prune.Remove))})
+		if err := t.removeBackup(ctx, j.ID); err != nil {
+			return err
+		}
+	}
+	if err := t.Locks.StillHolds(ctx); err != nil {
+		return err
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	if err := t.room.Archive.Sweep(call, t.Step.Repository); err != nil && ctx.Err() == nil {
+		t.Note(t.Step, "what cut uploads left could not be swept, which the next backup does: %v", err)
+	}
+	t.pruneSnapshots(ctx, true)
+	return ctx.Err()
+}
+
+func (t *repositoryTask) removeBackup(ctx context.Context, id string) error {
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	removed, err := t.room.Archive.Remove(call, ports.Removal{Repository: t.Step.Repository, ID: id, Backup: t.Step.Backup, SwarmID: t.Plan.SwarmID, Keeps: t.pruning.Newest, Holders: t.pruning.Holders[id]})
+	if removed {
+		t.removed++
+		t.Result.Removed = append(t.Result.Removed, id)
+	}
+	var stays *ports.RetainedError
+	if errors.As(err, &stays) {
+		t.retained++
+		t.Note(t.Step, "%v; a plan after that removes it", stays)
+		return nil
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	done := fmt.Sprintf("This try has removed %d of %d; the others stay as they are.", t.removed, len(t.Step.Prune.Remove))
+	var gone *ports.NotKeptError
+	if errors.As(err, &gone) {
+		row, _ := diag.Lookup(diag.RepositoryEmptied)
+		return runerr.OfStep(t.Step, diag.RepositoryEmptied, "Repository "+t.Step.Repository+" does not hold the backup "+gone.ID+" any more, which was to stay",
+			words.Sentence(words.Capital(gone.Reason))+" It was there when the step began, so something else removes or changes what is kept there. "+done, row.Remedy, err)
+	}
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable), "The backup "+id+" could not be removed from "+t.Step.Repository,
+		runerr.SentencesOf(err)+" "+done, "Fix what the message names, then continue: requeen apply", err)
+}
+
+// keepingPayload refuses a step on a repository that does not say what it is about.
+func (r *Room) keepingPayload(s plan.Step) error {
+	of := s.Repository != "" && s.Backup != "" && r.Plan.SwarmID != ""
+	switch {
+	case s.Kind == plan.PruneBackups && (!of || s.Prune == nil):
+		return fmt.Errorf("step %d (%s) does not say which backups of which swarm it removes", s.ID, s.Kind)
+	case s.Kind == plan.CopyBackup && (!of || s.Copy == nil || s.Copy.From == ""):
+		return fmt.Errorf("step %d (%s) does not say what of which swarm it copies", s.ID, s.Kind)
+	}
+	return nil
+}
+
+// pruneSnapshots removes the incremental data that no backup needs. What it leaves only takes room, so it fails no step.
+func (t *repositoryTask) pruneSnapshots(ctx context.Context, released bool) {
+	pruner, prunes := t.room.Archive.(ports.SnapshotPruner)
+	if !prunes || t.Locks.MayAct() != nil {
+		return
+	}
+	notes, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) ([]string, error) {
+		return pruner.PruneSnapshots(call, t.Step.Repository, released, tell)
+	})
+	for _, note := range notes {
+		t.Note(t.Step, "%s", note)
+	}
+	if err != nil && ctx.Err() == nil {
+		t.Note(t.Step, "%v", err)
+	}
+	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
+}
+
+// tidyAfter follows an incremental backup, whose block may have no keep rules and so no step that prunes.
+func (t *repositoryTask) tidyAfter(ctx context.Context, b state.Backup) {
+	prunesLater := slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.PruneBackups && s.Repository == t.Step.Repository && s.ID > t.Step.ID
+	})
+	if !prunesLater && slices.ContainsFunc(b.Stored, state.StoredObject.InRestic) {
+		t.pruneSnapshots(ctx, false)
+	}
+}
+
+// TakeDeferredLock takes the lock that a repository's last steps need. A copy waits for it for as long as
+// the step may take. Where another run has it still, the next plan copies what is missing there,
+// and removes what was to be removed.
+func (r *Room) TakeDeferredLock(ctx context.Context, s plan.Step) error {
+	if !r.Locks.Deferred[s.Repository] || r.Journal.Done(s.ID) {
+		return nil
+	}
+	var held *ports.HeldError
+	for late, told := r.Clock.Now().Add(s.Timeout()), false; ; told = true {
+		err := r.Locks.TakeDeferred(ctx, s.Repository)
+		if !errors.As(err, &held) {
+			return err
+		}
+		if s.Kind != plan.CopyBackup {
+			return r.NewTask(s).Omit("another run is at work in repository " + s.Repository + ": what is to be removed there, the next plan removes")
+		}
+		if !r.Clock.Now().Before(late) {
+			break
+		}
+		if !told {
+			r.Note(s, "waits until %s has done what it does in repository %s, until %s at most", held.Lock.Owner, s.Repository, step.TimeOfDay(late))
+		}
+		if r.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		if err := r.Sleep(ctx, lockRetry); err != nil {
+			return err
+		}
+	}
+	// That a run holds a lock is not to be seen in the error: who waits for that would make the
+	// backup once more.
+	return notCopied(s, cmp.Or(s.Copy.ID, r.Progress.MadeFor(s)), errors.New("another run is at work there: "+held.Lock.Owner))
+}
+
+// lockRetry is how soon a lock is asked for again that another run has.
+const lockRetry = 10 * time.Second
+
+// whileMoving stores or copies something, and stops when a lock is lost.
+func whileMoving[T any](ctx context.Context, t *step.Task, move func(call context.Context, tell func(ports.StoreProgress)) (T, error)) (T, error) {
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	t.Locks.WhileLocked(call, cancel)
+	tell := t.StoreProgress(cancel)
+	return step.UnlessStill(call, t.Step.Timeout(), func(call context.Context, moved func()) (T, error) {
+		return move(call, func(p ports.StoreProgress) {
+			moved()
+			tell(p)
+		})
+	})
+}

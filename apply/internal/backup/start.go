@@ -1,0 +1,236 @@
+package backup
+
+import (
+	"context"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// nudgeAfter is for how long a manager whose unit has ended may be missing
+// before its engine is started by hand.
+const nudgeAfter = 20 * time.Second
+
+// restartAfter is for how long the swarm may not see a node back whose engine runs, before that
+// is restarted.
+const restartAfter = time.Minute
+
+// probeBack tells that a run is past its start, or gone, and the manager back.
+func probeBack(ctx context.Context, t *task) (done bool, seen string, err error) {
+	st, found, err := t.knownRun(ctx)
+	if err != nil {
+		return false, "", err
+	}
+	if found && (!atLeast(st.Phase, state.PhaseStarted) || st.UnitActive) {
+		return false, "", nil
+	}
+	if found && t.PortRun(t.Step).Autolocked && st.Phase != state.PhaseUnlocked {
+		return false, "", nil
+	}
+	ok, seen, err := t.isBack(ctx)
+	if err != nil || !ok {
+		return false, "", ctx.Err() // the wait asks again
+	}
+	return true, seen, nil
+}
+
+func waitStarted(ctx context.Context, t *task) (string, error) {
+	seen := t.Routine.Mark(t.Step.Node + "'s engine was started by its own unit")
+	began := t.Clock.Now()
+	err := t.Poll(ctx, t.Step.Node+" is back", func(ctx context.Context) (bool, error) {
+		st, found, err := t.lookRun(ctx)
+		if err != nil {
+			return false, err
+		}
+		if found && !engineUp(st) {
+			if !t.dead(st) {
+				return false, nil
+			}
+			if err := t.startEngine(ctx); err != nil || !t.started {
+				return false, err
+			}
+		}
+		if t.unlockFollows() {
+			return true, nil
+		}
+		ok, text, err := t.isBack(ctx)
+		if err != nil || ok {
+			seen = text
+			return ok, err
+		}
+		if t.Clock.Now().Sub(began) >= nudgeAfter && (!found || t.dead(st)) {
+			if err := t.startEngine(ctx); err != nil {
+				return false, err
+			}
+			return false, t.restartUnseen(ctx)
+		}
+		return false, nil
+	})
+	return seen, err
+}
+
+// restartUnseen restarts, once, an engine that has run for a while without the swarm seeing its node
+// back. An engine can start so (seen on 28.5.2): the manager takes part, and the node stays down with
+// all its tasks until the engine is started anew.
+func (t *task) restartUnseen(ctx context.Context) error {
+	if t.restarted || t.Watching {
+		return nil
+	}
+	now := t.Clock.Now()
+	if t.unseenSince.IsZero() { // a slow host may have taken most of the step's time to start its engine
+		t.unseenSince = now
+		if enough := now.Add(restartAfter + runstate.CallTimeout); t.Deadline.Before(enough) {
+			t.Deadline = enough
+		}
+	}
+	if now.Sub(t.unseenSince) < restartAfter {
+		return nil
+	}
+	if err := t.bound(ctx); err != nil {
+		return err
+	}
+	if h := t.Seen.Host(t.Step.Node); !h.Service.Runs() || h.Engine.Locked() || !t.quorumWithout() {
+		return nil
+	}
+	t.restarted, t.started, t.unlocked = true, false, false
+	t.Deadline = t.Clock.Now().Add(t.Step.Timeout())
+	return t.fromHere(ctx, "%s's engine runs, and the swarm does not see it back: the engine is restarted", func(ctx context.Context, run ports.Run) error {
+		run.Restart, run.Confirm = true, t.Locks.Confirmation()
+		return t.room.Hosts.StartEngine(ctx, run)
+	})
+}
+
+func (t *task) Phase() state.Phase { return t.status.Phase }
+
+func (t *task) HasTriedEngine() bool {
+	return (t.started || t.unlocked || engineUp(t.status)) && !t.status.UnitActive
+}
+
+// engineUp tells whether the run has started the engine, or never stopped it.
+func engineUp(st state.HostRun) bool {
+	if st.Phase == state.PhaseFailed {
+		return !st.StartedAt.IsZero() || st.StoppedAt.IsZero()
+	}
+	return atLeast(st.Phase, state.PhaseStarted)
+}
+
+// unlockFollows tells that the manager only becomes reachable in a later step.
+func (t *task) unlockFollows() bool {
+	s, ok := t.Sequence.Step(plan.Unlock)
+	return ok && s.ID != t.Step.ID && !t.Journal.Done(s.ID)
+}
+
+// startEngine starts the engine of a cut run, once, unless it is up.
+func (t *task) startEngine(ctx context.Context) error {
+	if t.started || t.Watching {
+		return nil
+	}
+	if err := t.bound(ctx); err != nil {
+		return err
+	}
+	if t.Seen.Host(t.Step.Node).Service.Runs() {
+		t.started = true
+		return nil
+	}
+	if err := t.fromHere(ctx, "%s's unit ended while the engine was down; the engine is started from here", t.room.Hosts.StartEngine); err != nil {
+		return err
+	}
+	t.started = true
+	return nil
+}
+
+// fromHere does what the host's own unit was to do, and tells why with the node's name.
+func (t *task) fromHere(ctx context.Context, why string, do func(context.Context, ports.Run) error) error {
+	if err := t.Locks.MayAct(); err != nil {
+		return step.Final(err)
+	}
+	t.Note(t.Step, why, t.Step.Node)
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	return do(call, t.run())
+}
+
+func waitUnlocked(ctx context.Context, t *task) (string, error) {
+	seen := ""
+	err := t.Poll(ctx, t.Step.Node+" is unlocked and back", func(ctx context.Context) (bool, error) {
+		st, found, err := t.lookRun(ctx)
+		if err != nil {
+			return false, err
+		}
+		if found && st.Phase != state.PhaseUnlocked {
+			if !t.dead(st) {
+				return false, nil
+			}
+			if err := t.unlockEngine(ctx); err != nil || !t.unlocked {
+				return false, err
+			}
+		}
+		if !found {
+			if err := t.unlockEngine(ctx); err != nil {
+				return false, err
+			}
+		}
+		ok, text, err := t.isBack(ctx)
+		if seen = text; ok || err != nil {
+			return ok, err
+		}
+		if t.restarted {
+			return false, t.unlockEngine(ctx)
+		}
+		return false, t.restartUnseen(ctx)
+	})
+	return seen, err
+}
+
+// unlockEngine unlocks the engine of a cut run, once, if it is locked.
+func (t *task) unlockEngine(ctx context.Context) error {
+	if t.unlocked || t.Watching {
+		return nil
+	}
+	if err := t.bound(ctx); err != nil {
+		return err
+	}
+	h := t.Seen.Host(t.Step.Node)
+	switch {
+	case !h.Service.Runs():
+		return t.startEngine(ctx)
+	case h.Engine.Active() && h.Engine.ControlAvailable:
+		t.unlocked = true
+		return nil
+	case !h.Engine.Locked():
+		return nil // it is on its way up
+	case !t.QuorumWith():
+		return step.ErrNoQuorum
+	}
+	if err := t.fromHere(ctx, "%s's unit ended before the engine was unlocked; it is unlocked from here", t.room.Hosts.Unlock); err != nil {
+		return err
+	}
+	t.unlocked = true
+	return nil
+}
+
+// isBack asks whether the manager is seen again.
+func (t *task) isBack(ctx context.Context) (ok bool, seen string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	defer cancel()
+	ok, seen, err = t.room.Hosts.Reachable(ctx, t.Step.Node, t.Step.NodeID)
+	return t.NoteSeen(ok, t.Routine.Mark(seen), err)
+}
+
+// quorumWithout tells whether the other managers are a quorum by themselves. It counts those that
+// are seen now, as a guard before a restart.
+func (t *task) quorumWithout() bool {
+	if t.Seen.Swarm == nil {
+		return false
+	}
+	others := cluster.Counted(t.Seen.Swarm.Nodes)
+	if me := t.Listed(t.Step.NodeID); me != nil && me.Reachable() {
+		others.Up--
+	}
+	return others.Spare() >= 0
+}

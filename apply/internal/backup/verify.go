@@ -1,0 +1,332 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func removeStoredCopy(ctx context.Context, t *task) (string, error) {
+	return "the backup " + t.Sequence.ID + " is in " + t.Step.Repository + ", and its copy is removed from " + t.Step.Node, t.removeRun(ctx)
+}
+
+// storeCopy stores the backup unless its manifest is there.
+func storeCopy(ctx context.Context, t *task) error {
+	backup, found, err := t.find(ctx)
+	if err != nil {
+		return err
+	}
+	if !found {
+		if backup, err = t.store(ctx); err != nil {
+			return err
+		}
+	}
+	t.Result.Backups = append(t.Result.Backups, backup)
+	if list := t.leftOut(backup); len(list) > 0 {
+		if t.Result.LeftOut == nil {
+			t.Result.LeftOut = map[string][]ports.LeftOut{}
+		}
+		t.Result.LeftOut[backup.ID] = list
+	}
+	if len(backup.Suspect) > 0 {
+		row, _ := diag.Lookup(diag.SuspectBackup)
+		t.Note(t.Step, "the backup %s is suspect and satisfies no max_age: %s. %s", backup.ID, strings.Join(backup.Suspect, "; "), row.Remedy)
+	}
+	for _, d := range backup.Data {
+		if d.IsSuspect() {
+			t.Note(t.Step, "the copy of %s is suspect (%s): %s. The last good one stays", d.ID(), diag.DataShrunk, d.Doubt())
+		} else if was := t.acceptedCopy(backup, d); was != nil {
+			t.Note(t.Step, "%s is accepted, although %s", d.ID(), was.Doubt())
+		}
+	}
+	if backup.Checked != nil && backup.Checked.Drill != nil {
+		t.noteDrill(backup.ID, *backup.Checked.Drill)
+	}
+	if t.Journal.Stored[t.Sequence.ID] {
+		return nil
+	}
+	return t.Record(journal.Record{Type: journal.Stored})
+}
+
+func (t *task) find(ctx context.Context) (state.Backup, bool, error) {
+	backup, found, err := t.room.Archive.Find(ctx, t.Step.Repository, t.Sequence.ID)
+	if err != nil && ctx.Err() == nil {
+		err = runerr.OfStep(t.Step, diag.RepositoryUnusable, "Repository "+t.Step.Repository+" can't be read",
+			err.Error()+". Whether the backup "+t.Sequence.ID+" is there can't be said, so nothing of it is removed from "+t.Step.Node+".",
+			"Fix what the message names, then run requeen apply again.", err)
+	}
+	return backup, found, err
+}
+
+// liveTries is how often a running manager is copied until a copy holds all that it has to.
+const liveTries = 5
+
+func (t *task) store(ctx context.Context) (state.Backup, error) {
+	for try := 1; ; try++ {
+		copied, err := t.wholeCopy(ctx)
+		if err != nil {
+			return state.Backup{}, err
+		}
+		backup, err := t.callStore(ctx, copied)
+		var bad *ports.UnreadableError
+		if !t.Step.Live || try == liveTries || !errors.As(err, &bad) {
+			return backup, t.storeFailed(ctx, err)
+		}
+		t.Note(t.Step, "%s is copied again, for the copy does not hold all that it has to: %v", t.Step.Node, bad.Err)
+		if err := t.copyAgain(ctx); err != nil {
+			return state.Backup{}, err
+		}
+	}
+}
+
+// copyAgain has the host copy a running manager once more, for the same backup.
+func (t *task) copyAgain(ctx context.Context) error {
+	if err := t.Locks.MayAct(); err != nil {
+		return err
+	}
+	t.Sequence.OnHost = false
+	if t.Seen.Swarm != nil {
+		t.beforeCopy()
+	}
+	if err := beginBackup(ctx, t); err != nil {
+		return err
+	}
+	_, err := waitCopied(ctx, t)
+	return err
+}
+
+// wholeCopy finds the run's copy on the host, and that the host is the plan's.
+func (t *task) wholeCopy(ctx context.Context) (state.HostRun, error) {
+	st, found, err := t.knownRun(ctx)
+	if err != nil {
+		return st, err
+	}
+	if !found {
+		return st, vanished(t)
+	}
+	if !copied(st) {
+		return st, errors.Unwrap(t.notIntact()) // no wait removes the mark of a final error here
+	}
+	return st, t.PollHost(ctx, t.bound)
+}
+
+// callStore stores for as long as anything of it moves, and stops when a lock is lost.
+func (t *task) callStore(ctx context.Context, st state.HostRun) (state.Backup, error) {
+	if err := t.Locks.MayAct(); err != nil {
+		return state.Backup{}, err
+	}
+	if t.Progress.OldCopy(t.Step) {
+		var end context.CancelFunc
+		ctx, end = context.WithTimeout(ctx, oldCopyTime)
+		defer end()
+	}
+	backup, err := whileMoving(ctx, t.Task, func(call context.Context, tell func(ports.StoreProgress)) (state.Backup, error) {
+		return t.room.Archive.Store(call, t.storeRequest(st), tell)
+	})
+	if err == nil {
+		t.room.newRepositoryTask(t.Task).tidyAfter(ctx, backup)
+	}
+	t.Deadline = t.Clock.Now().Add(t.Step.Timeout()) // for what is left to do
+	return backup, err
+}
+
+func (t *task) storeRequest(st state.HostRun) ports.StoreRequest {
+	req := ports.StoreRequest{Run: t.run(), Status: st, MinIndex: t.Sequence.Facts.MinIndex, SeenAt: t.Sequence.Facts.SeenAt,
+		EngineVersion: t.Sequence.Facts.EngineVersion, Address: t.Sequence.Facts.Address, ToolVersion: t.Request.ToolVersion,
+		DataRoots: dataRoots(t.Seen), Data: t.Progress.DataOf(t.Sequence), Emptied: slices.Contains(t.Request.Approval.Codes, diag.SuspectBackup), Drill: t.Step.Drill,
+		DrillCommands: t.drillCommands(), Nodes: backupNodes(t.Seen), Omitted: omissions(t.Plan), Containers: t.Step.StoredContainers, Excluded: t.Step.Excluded,
+		Homeless: t.Step.Homeless, TaskImages: t.Step.TaskImages, Only: t.Step.Only, Quick: t.Step.Quick}
+	if t.Seen.Swarm != nil {
+		req.Services = t.Seen.Swarm.Applications
+	}
+	req.TaskImages = slices.DeleteFunc(slices.Clone(req.TaskImages), func(i state.TaskImage) bool { return t.isReplacedImage(i.ID, req.Data) })
+	req.Accepted = lists.Filter(lists.Map(req.Data, func(d ports.StoredData) string { return d.Data.ID() }), t.Request.Approval.Accepts)
+	h := t.Seen.Host(t.Step.Node)
+	if h != nil && st.Live { // it may have been upgraded since, and a copy of it is for no older engine
+		req.EngineVersion = cmp.Or(h.Engine.Version, req.EngineVersion)
+	}
+	if h != nil && req.EngineVersion == "" {
+		req.EngineVersion, req.Address = h.Engine.Version, cmp.Or(h.Engine.NodeAddr, h.Address)
+	}
+	return req
+}
+
+// isReplacedImage reports whether a deployment removed a planned image, so that its successor was stored.
+func (t *task) isReplacedImage(id string, stored []ports.StoredData) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(step plan.Step) bool {
+		return step.Data != nil && slices.ContainsFunc(step.Data.Sources, func(s plan.DataSource) bool {
+			isOther := func(d ports.StoredData) bool {
+				return d.Data.Image != nil && d.Data.ID() == s.ID() && d.Data.Image.ID != id
+			}
+			return s.Image != nil && s.Image.ID == id && slices.ContainsFunc(stored, isOther)
+		})
+	})
+}
+
+// backupNodes returns the declared nodes with their entries in the swarm. A host that can't be reached
+// is known by its address, if one entry has that.
+func backupNodes(seen *state.State) (list []state.BackupNode) {
+	if seen.Swarm == nil {
+		return nil
+	}
+	for _, h := range seen.Hosts {
+		entries := slices.DeleteFunc(slices.Clone(seen.Swarm.Nodes), func(n state.SwarmNode) bool {
+			isAtAddress := h.Looked != state.Present && cluster.SameAddress(h.Address, &n)
+			return !h.IsNode(n.ID) && !isAtAddress
+		})
+		if len(entries) == 1 {
+			list = append(list, state.BackupNode{Name: h.Name, NodeID: entries[0].ID, Hostname: entries[0].Hostname, Setup: h.Setup()})
+		}
+	}
+	return list
+}
+
+// dataRoots are where the managers' engines say that their data is: what a later look
+// compares with, when they are down.
+func dataRoots(seen *state.State) map[string]string {
+	roots := map[string]string{}
+	for _, h := range seen.Hosts {
+		if h.Engine.DataRoot != "" && h.SwarmDir.HasRaft {
+			roots[h.Name] = h.Engine.DataRoot
+		}
+	}
+	return roots
+}
+
+// storeFailed says what becomes of the copy: one that does not verify is
+// removed, any other is kept, so that the next try needs no second stop.
+func (t *task) storeFailed(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	if lost := t.Locks.MayAct(); lost != nil {
+		return lost
+	}
+	var bad *ports.UnreadableError
+	if errors.As(err, &bad) {
+		e := runerr.OfStep(t.Step, diag.BackupUnreadable, "The copy of "+t.Step.Node+"'s swarm directory does not verify",
+			fmt.Sprintf("%v. requeen can't restore this copy, so nothing was stored, and the copy was removed from the host.", bad.Err),
+			"To make a new copy: requeen apply. If that one can't be read either, run requeen abandon; the next plan then copies another manager, unless there is none or swarm { from } names "+t.Step.Node+".", err)
+		runerr.TraitsOf(e).Again = true
+		return e
+	}
+	if runerr.IsA[*ports.OccupiedError](err) {
+		e := runerr.OfStep(t.Step, diag.BackupsRetained, "The backup can't be stored under the ID "+t.Sequence.ID,
+			"A try that was cut left objects there, and the storage of "+t.Step.Repository+" keeps them. The copy is removed from the host.",
+			"Run requeen apply again: it takes a new copy, which gets an ID of its own.", err)
+		runerr.TraitsOf(e).Again = true
+		return e
+	}
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.RepositoryUnusable), "The backup could not be stored in "+t.Step.Repository,
+		err.Error()+". "+t.copyStays(),
+		"Fix what the message names, then run requeen apply again. It does not stop a manager a second time.", err)
+}
+
+func (t *task) copyStays() string {
+	if t.Step.Live {
+		return "The copy stays on " + t.Step.Node + ", where a later apply finds it."
+	}
+	return "The copy stays on " + t.Step.Node + ", where a later apply finds it and a new plan adopts it."
+}
+
+// removeRun removes what the run left on its host.
+func (t *task) removeRun(ctx context.Context) error {
+	return t.Poll(ctx, t.Step.Node+" is tidied up", func(ctx context.Context) (bool, error) {
+		if err := t.Locks.MayAct(); err != nil {
+			return false, step.Final(err)
+		}
+		call, cancel := t.Within(ctx)
+		defer cancel()
+		err := t.room.Hosts.RemoveRun(call, t.Step.Node, t.Sequence.ID, t.Locks.HighestLock())
+		return err == nil, err
+	})
+}
+
+// drillCommands are those of the step that judge the backup's data.
+func (t *task) drillCommands() (list []ports.DrillCommand) {
+	return lists.Map(t.Step.DrillCommands, func(c plan.DataCommand) ports.DrillCommand {
+		return ports.DrillCommand{Source: c.Source, Args: c.Args, Seconds: c.TimeoutSeconds}
+	})
+}
+
+// noteDrill tells what a drill before the storing could not try, and what the commands wrote that ended badly.
+func (t *task) noteDrill(id string, d state.Drill) {
+	if d.Untried != "" {
+		t.Note(t.Step, "the backup %s was not booted on %s, and is stored all the same: %s", id, t.Step.Drill, d.Untried)
+	}
+	for _, one := range d.Data {
+		toJudge := slices.ContainsFunc(t.Step.DrillCommands, func(c plan.DataCommand) bool { return c.Source == one.Source })
+		if one.Untried != "" && toJudge {
+			t.Note(t.Step, "%s was not judged on %s, and the backup %s is stored all the same: %s", one.Source, t.Step.Drill, id, one.Untried)
+		}
+		if one.Said != "" {
+			t.Note(t.Step, "the drill of %s wrote at its end: %s", one.Source, one.Said)
+		}
+	}
+}
+
+// acceptedCopy returns the suspect copy before a new one, if the run's approval covers it.
+func (t *task) acceptedCopy(b state.Backup, d state.BackupData) *state.BackupData {
+	if d.Missing || !t.Request.Approval.Accepts(d.ID()) {
+		return nil
+	}
+	if last := plan.NewestWith(t.Seen, b, d.ID()); last != nil && last.Holds(d.ID()) && last.Source(d.ID()).IsSuspect() {
+		return last.Source(d.ID())
+	}
+	return nil
+}
+
+// omissions counts what a plan knows to be in no backup; nil where there is nothing.
+func omissions(p *plan.Plan) *state.BackupOmissions {
+	if len(p.Unprotected)+len(p.NotChecked) == 0 {
+		return nil
+	}
+	o := &state.BackupOmissions{NotChecked: p.NotChecked}
+	for _, s := range p.Unprotected {
+		switch kind, _, _ := strings.Cut(s.Source, "."); kind {
+		case state.DataVolume:
+			o.Volumes++
+		case state.DataDirectory:
+			o.Directories++
+		case state.DataImage:
+			o.Images++
+		}
+		o.Bytes += s.Bytes
+	}
+	return o
+}
+
+// leftOut is what a backup that was stored just now does not hold, by what was journalled
+// while it was read.
+func (t *task) leftOut(b state.Backup) []ports.LeftOut {
+	var list []ports.LeftOut
+	for _, d := range t.Progress.DataOf(t.Sequence) {
+		if !d.Data.Missing {
+			continue
+		}
+		out := ports.LeftOut{Source: d.Data.ID(), Node: d.Data.Node, Reason: d.Data.Failure}
+		if last := plan.NewestWith(t.Seen, b, out.Source); last != nil {
+			out.LastBackup, out.LastAt = last.ID, last.TakenAt
+		}
+		list = append(list, out)
+	}
+	return list
+}
+
+// oldCopyTime is for how long a swarm that is to be recovered waits until the copy of an earlier
+// run is stored.
+const oldCopyTime = 5 * time.Minute

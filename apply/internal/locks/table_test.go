@@ -1,0 +1,105 @@
+package locks
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// planOf numbers the steps.
+func planOf(recovery *plan.Recovery, steps ...plan.Step) *plan.Plan {
+	for i := range steps {
+		steps[i].ID = i + 1
+	}
+	return &plan.Plan{Cluster: "prod", Recovery: recovery, Steps: steps}
+}
+
+// progressOf returns the progress of a run whose first steps are done.
+func progressOf(t *testing.T, p *plan.Plan, done int) *progress.Tracker {
+	t.Helper()
+	sequences, err := progress.Group(p)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, err := journal.Open(t.TempDir(), p.Cluster, "sha256:0", nil, sequences.StepsFrom)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(j.Close)
+	records := []journal.Record{{Type: journal.Begin}}
+	for step := 1; step <= done; step++ {
+		records = append(records, journal.Record{Type: journal.Intent, Step: step}, journal.Record{Type: journal.Outcome, Step: step})
+	}
+	for _, r := range records {
+		if err := j.Append(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return progress.Track(p, sequences, j)
+}
+
+func TestLockTable(t *testing.T) {
+	stop := plan.Step{Kind: plan.Stop, Node: "m2", Backup: "state", Repository: "nas"}
+	verify := plan.Step{Kind: plan.Verify, Node: "m2", Backup: "state", Repository: "nas"}
+	copying := plan.Step{Kind: plan.CopyBackup, Backup: "state", Repository: "bucket", Copy: &plan.Copying{From: "nas"}}
+	demote := plan.Step{Kind: plan.Demote, Node: "m3"}
+	backup, onlyCopy := planOf(nil, stop, verify, copying), planOf(nil, copying)
+	reshaping, reshapingWithBackup := planOf(nil, demote), planOf(nil, stop, verify, copying, demote)
+	recovery := planOf(&plan.Recovery{ID: "r"},
+		plan.Step{Kind: plan.Prepare, Node: "m1", Recovery: "r", Repository: "nas"},
+		plan.Step{Kind: plan.Restore, Node: "m1", Recovery: "r", Risk: plan.Destructive},
+		plan.Step{Kind: plan.Init, Node: "m1", Recovery: "r", Risk: plan.Destructive},
+		stop, verify, copying)
+
+	cluster, clusterLater := lockNeed{when: atStart}, lockNeed{when: onceSwarmAnswers}
+	required := func(name string) lockNeed { return lockNeed{name, false, atStart, forSteps} }
+	optional := func(name string, when lockMoment, why lockReason) lockNeed { return lockNeed{name, true, when, why} }
+	unused := func(name string) lockNeed { return optional(name, atStart, forOtherRuns) }
+	copies := optional("bucket", beforeItsSteps, forCopies)
+
+	for _, c := range []struct {
+		name string
+		plan *plan.Plan
+		done int
+		at   lockSituation
+		want []lockNeed
+	}{
+		{"a backup can do without the repository of its copy", backup, 0, lockSituation{clusterHeld: true},
+			[]lockNeed{cluster, copies, required("nas")}},
+		{"a copy alone leaves the cluster to others", onlyCopy, 0, lockSituation{},
+			[]lockNeed{required("bucket")}},
+		{"the cluster's lock stands in for a storage that has none", onlyCopy, 0, lockSituation{unlockable: map[string]bool{"bucket": true}},
+			[]lockNeed{cluster, required("bucket")}},
+		{"an interrupted try may have left a lock where it has finished", backup, 2, lockSituation{resumed: true},
+			[]lockNeed{copies, required("nas")}},
+		{"a finished run takes its locks to release them", backup, 3, lockSituation{resumed: true, clusterHeld: true},
+			[]lockNeed{cluster, optional("bucket", beforeItsSteps, forOtherRuns), unused("nas")}},
+		{"reshaping locks every repository against older releases", reshaping, 0, lockSituation{clusterHeld: true},
+			[]lockNeed{cluster, unused("away"), unused("bucket"), unused("nas")}},
+		{"without the cluster's lock it needs all of them", reshaping, 0, lockSituation{},
+			[]lockNeed{cluster, required("away"), required("bucket"), required("nas")}},
+		{"reshaping needs the repository of a copy too", reshapingWithBackup, 0, lockSituation{clusterHeld: true},
+			[]lockNeed{cluster, unused("away"), required("bucket"), required("nas")}},
+		{"without a manager every repository that answers is locked", planOf(recovery.Recovery, recovery.Steps[:3]...), 0, lockSituation{clusterPending: true},
+			[]lockNeed{clusterLater, optional("bucket", beforeItsSteps, forOtherRuns), required("nas")}},
+		{"a recovery that has replaced nothing waits for its repository", recovery, 1, lockSituation{resumed: true, clusterPending: true},
+			[]lockNeed{clusterLater, copies, required("nas")}},
+		{"once it has, the swarm comes first", recovery, 2, lockSituation{resumed: true, clusterPending: true},
+			[]lockNeed{clusterLater, optional("bucket", beforeItsSteps, forLaterSteps), optional("nas", atStart, forLaterSteps)}},
+		{"unless it is given up", recovery, 2, lockSituation{resumed: true, givenUp: true, clusterPending: true},
+			[]lockNeed{clusterLater, copies, required("nas")}},
+		{"the backup after a recovery needs its repository", recovery, 3, lockSituation{resumed: true, clusterHeld: true},
+			[]lockNeed{cluster, copies, required("nas")}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			c.at.repositories = []state.Repository{{Name: "nas", Looked: state.Present}, {Name: "bucket", Looked: state.Present}, {Name: "away"}}
+			if got := lockTable(c.plan, progressOf(t, c.plan, c.done), c.at); !slices.Equal(got, c.want) {
+				t.Errorf("got  %+v\nwant %+v", got, c.want)
+			}
+		})
+	}
+}

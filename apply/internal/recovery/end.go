@@ -1,0 +1,147 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// rotateUnlockKey makes the key anew and delivers it at once: until then nobody
+// but the live managers knows it. A run that is cut in between asks them again.
+func rotateUnlockKey(ctx context.Context, t *task) error {
+	op := t.joinOperation()
+	if err := t.Acts(ctx, "Creating a new unlock key", func(ctx context.Context) error { return t.room.Recoverer.RotateUnlockKey(ctx, op) }); err != nil {
+		return err
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	seen, err := t.room.Recoverer.DeliverUnlockKey(call, op)
+	switch {
+	case err == nil:
+		t.Note(t.Step, "%s", seen)
+		return nil
+	case ctx.Err() != nil:
+		return err
+	}
+	return runerr.NotDelivered(t.Step, err)
+}
+
+// waitResealed waits until no manager would come back under the old key: the
+// fresh backup stops one, and its host unlocks it with the new key.
+func waitResealed(ctx context.Context, t *task) (string, error) {
+	source := t.joinOperation().Source
+	var ops []ports.Operation
+	for _, h := range t.Seen.Hosts {
+		if h.Looked == state.Present {
+			op := t.operation(h.Name)
+			op.Source = source
+			ops = append(ops, op)
+		}
+	}
+	return t.sealed(ctx, "every manager has sealed its key with the new one", ops)
+}
+
+// sealed waits until the node keys of managers are sealed with the unlock key that is
+// valid. A recovery opens the keys of an auto-locked swarm on the disk, and is not over
+// while one lies there in clear (safety rule 23).
+func (t *task) sealed(ctx context.Context, what string, ops []ports.Operation) (string, error) {
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		defer cancel()
+		return t.room.Recoverer.Resealed(call, ops)
+	})
+}
+
+// runCheck runs a command of the plan. Where it fails the swarm stays as it is.
+func runCheck(ctx context.Context, t *task) error {
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	err := t.room.Recoverer.RunCheck(call, t.operation(t.Step.Node), func(line string) { t.Note(t.Step, "%s", line) })
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	row, _ := diag.Lookup(diag.CheckFailed)
+	return runerr.OfStep(t.Step, diag.CheckFailed, row.Title, fmt.Sprintf("%q: %s. %s", t.Step.Command, strings.TrimSuffix(err.Error(), "."), row.Meaning), row.Remedy, err)
+}
+
+// OtherCommands tells of a run that would go on with a check that has failed, under
+// a configuration that was changed since: where the command itself was mended, the
+// plan's would fail for ever.
+func (r *Room) OtherCommands() []plan.Change {
+	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 {
+		return nil
+	}
+	for _, s := range r.Plan.Steps {
+		if r.Journal.Done(s.ID) {
+			continue
+		}
+		if s.Kind == plan.Check && r.Journal.Intended(s.ID) {
+			return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the command %q was begun", s.Command)}
+		}
+		break
+	}
+	return nil
+}
+
+// waitWorkers waits until every worker of the step is ready in the new cluster, and
+// names those that are not when the step's time is over. That is no failure: a
+// worker that is down does not keep a swarm from being recovered.
+func waitWorkers(ctx context.Context, t *task) (string, error) {
+	source, ops := t.joinOperation(), t.operations()
+	var absent []string
+	for i := range ops {
+		ops[i].Source, ops[i].Address = source.Source, source.Address
+		absent = append(absent, ops[i].Node)
+	}
+	err := t.Poll(ctx, "the workers are ready", func(ctx context.Context) (bool, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		defer cancel()
+		names, err := t.room.Recoverer.NotReady(call, ops)
+		if err == nil {
+			absent = names
+		}
+		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over {
+			return true, nil
+		}
+		return err == nil && len(absent) == 0, err
+	})
+	if err != nil {
+		return "", err
+	}
+	for _, name := range absent {
+		t.Note(t.Step, "%s is not ready in the new cluster yet, so its tasks may be started elsewhere: look at its engine, and run requeen plan again once it answers", name)
+	}
+	return fmt.Sprintf("ready workers: %d of %d", len(ops)-len(absent), len(ops)), nil
+}
+
+// IsSwarmBack tells whether nothing is left of a recovery but commands that judge the swarm, and hosts that
+// are let back into it.
+func (r *Room) IsSwarmBack() bool {
+	return r.Plan.Recovery != nil && !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.OfRecovery() && !s.Kind.Judges() && !r.Plan.LetsBack(s) && r.Progress.Remains(s)
+	})
+}
+
+// NoteWaitingServices says which services a recovery has left without tasks, since they wait for data that another run was to
+// restore: the plan could not know of them before the swarm answered.
+func (r *Room) NoteWaitingServices() {
+	if r.Plan.Recovery == nil || slices.ContainsFunc(r.Plan.Steps, plan.Step.RestoresData) {
+		return
+	}
+	for _, p := range (&cluster.Cluster{Observed: r.Seen}).PendingRestores() {
+		if len(p.Waiting) > 0 {
+			r.Emit(ports.Event{Type: ports.Note, Text: fmt.Sprintf("%s %s no tasks yet, since data from backup %s are still to be restored. To restore them: requeen apply",
+				words.List(p.Waiting), words.Plural(len(p.Waiting), "has", "have"), p.Backup)})
+		}
+	}
+}

@@ -1,0 +1,199 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// probeJoined lets the host go, too: somebody may have joined it by hand while it was held, and its engine would
+// not start again after a reboot.
+func probeJoined(ctx context.Context, t *task) (bool, string, error) {
+	joined, seen, err := t.room.Recoverer.Joined(ctx, t.joinOperation())
+	if err != nil || !joined {
+		return false, seen, nil
+	}
+	return t.room.Recoverer.Lift(ctx, t.operation(t.Step.Node)) == nil, seen, nil
+}
+
+// guardClocks refuses a host whose clock is far from its manager's: to it the certificate
+// that it gets is not good yet or no more, and a join that fails erases the swarm directory
+// (safety rules 2, 25).
+func guardClocks(_ context.Context, t *task) error {
+	h, m := t.Seen.Host(t.Step.Node), t.Seen.Host(t.joinOperation().Source)
+	if h == nil || m == nil || h.Looked != state.Present || m.Looked != state.Present || (h.ClockSkew-m.ClockSkew).Abs() <= cluster.MaxSkew {
+		return nil
+	}
+	return runerr.OfStep(t.Step, diag.ClockSkew, "The clocks of "+h.Name+" and the manager "+m.Name+" are too far apart",
+		fmt.Sprintf("They differ by %s, so the join could fail. %s did not join.", (h.ClockSkew-m.ClockSkew).Abs().Round(time.Second), h.Name),
+		"Correct both clocks (timedatectl set-ntp true on each), then continue: requeen apply", nil)
+}
+
+// joinOperation names the manager through which a host joins: the one out of
+// which the cluster was made, else any that the swarm has.
+func (t *task) joinOperation() ports.Operation {
+	op := t.operation(t.Step.Node)
+	if op.Source != "" || t.Seen.Swarm == nil {
+		return op
+	}
+	n := state.Leader(t.Seen.Swarm.Nodes)
+	for _, h := range t.Seen.Hosts {
+		if n != nil && h.Engine.NodeID == n.ID && h.Looked == state.Present {
+			op.Source, op.SourceMachineID, op.Address = h.Name, h.MachineID, n.ManagerAddr
+		}
+	}
+	return op
+}
+
+func joinSwarm(ctx context.Context, t *task) error {
+	op := t.joinOperation()
+	if op.Source == "" {
+		return runerr.OfStep(t.Step, diag.NotHealthy, "No manager was found through which "+t.Step.Node+" can join",
+			"The leader's host can't be reached.", "Bring it back, then run requeen apply again.", nil)
+	}
+	if _, _, err := net.SplitHostPort(op.Address); err != nil {
+		return fmt.Errorf("%s: %q is no manager's address: %w", t.Step.Node, op.Address, err)
+	}
+	return t.Acts(ctx, "Joining the swarm", func(ctx context.Context) error { return t.room.Recoverer.JoinSwarm(ctx, op) })
+}
+
+func waitJoined(ctx context.Context, t *task) (string, error) {
+	op := t.joinOperation()
+	seen, err := t.PollSeen(ctx, t.Step.Node+" is in the swarm", func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		defer cancel()
+		joined, text, err := t.room.Recoverer.Joined(call, op)
+		var left *ports.NotJoinedError
+		if errors.As(err, &left) {
+			return false, left.Error(), t.joinsAnew(ctx, op, left)
+		}
+		return t.NoteSeen(joined, text, err)
+	})
+	locked := op.Autolock || t.Seen.Swarm != nil && t.Seen.Swarm.Autolock
+	if err != nil || !locked || op.Role != state.RoleManager {
+		return seen, err
+	}
+	_, err = t.sealed(ctx, t.Step.Node+" has sealed its node key again", []ports.Operation{op})
+	return seen, err
+}
+
+// joinsAnew asks again for a join that the engine gave up: the swarm had no leader for a
+// while, and an engine does not try again by itself.
+func (t *task) joinsAnew(ctx context.Context, op ports.Operation, left *ports.NotJoinedError) error {
+	if t.LastErr == nil {
+		t.Note(t.Step, "%v; it joins anew", left)
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	return t.room.Recoverer.JoinSwarm(call, op)
+}
+
+func takeOver(ctx context.Context, t *task) error {
+	return t.Insist(ctx, "Restoring labels and availability", func(ctx context.Context) error {
+		return t.room.Recoverer.TakeOver(ctx, t.joinOperation())
+	})
+}
+
+func removeEntry(ctx context.Context, t *task) error {
+	return t.Insist(ctx, "Removing the old entry", func(ctx context.Context) error {
+		return t.room.Recoverer.RemoveEntry(ctx, t.joinOperation())
+	})
+}
+
+func rotateJoinTokens(ctx context.Context, t *task) error {
+	return t.Insist(ctx, "Creating new join tokens", func(ctx context.Context) error {
+		return t.room.Recoverer.RotateJoinTokens(ctx, t.joinOperation())
+	})
+}
+
+// letStart starts the engines of the first rung, or lets go the one whose
+// directory was replaced.
+func letStart(ctx context.Context, t *task) error {
+	if t.Plan.Recovery.Rung != plan.RungStart {
+		return t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.Lift(ctx, t.operation(t.Step.Node)) })
+	}
+	err := t.Acts(ctx, "Starting Docker", func(ctx context.Context) error { return t.room.Recoverer.StartEngines(ctx, t.operations()) })
+	var run *runerr.RunError
+	if errors.As(err, &run) {
+		run.Diag.Remedy += t.withoutEngines(ctx)
+	}
+	return err
+}
+
+// withoutEngines says how the swarm is had without engines that can't be made to start: as long
+// as their state lies in its place every plan starts them. Where no manager's engine runs, as after
+// an upgrade that broke all of them, that state is all that there is, and it stays where it is.
+func (t *task) withoutEngines(ctx context.Context) (text string) {
+	if t.Observe(ctx) != nil || !slices.ContainsFunc(t.Seen.Hosts, runsManager) {
+		return ""
+	}
+	for _, op := range t.operations() {
+		dir := op.Host.SwarmDir.Path
+		if op.Host.Looked != state.Present || op.Host.Service.Runs() || dir == "" {
+			continue
+		}
+		when := fmt.Sprintf("If the engine of %s can't be made to start", op.Node)
+		if t.room.mayBeAhead(op.Host) {
+			when = fmt.Sprintf("%s may hold writes that no manager has whose engine runs: make its engine start, with its former release if an upgrade broke it. Only if those writes may be lost", op.Node)
+		}
+		text += fmt.Sprintf(" %s, plan without it: mv -T %s %s.left on %s, then requeen apply.", when, dir, dir, op.Node)
+	}
+	return text
+}
+
+func runsManager(h state.Host) bool {
+	return h.SwarmDir.HasRaft && h.Service.Runs()
+}
+
+// mayBeAhead tells whether the log of a manager that is down reaches further than that of each one
+// which runs, as where those had been off for long. A quorum that answers has every write.
+func (r *Room) mayBeAhead(down state.Host) bool {
+	return r.Seen.Swarm == nil && !slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
+		have, log := h.SwarmDir.Raft, down.SwarmDir.Raft
+		return runsManager(h) && have != nil && log != nil && (have.Term > log.Term || have.Term == log.Term && have.Index >= log.Index)
+	})
+}
+
+func unlockTogether(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Unlocking", func(ctx context.Context) error { return t.room.Recoverer.UnlockEngines(ctx, t.operations()) })
+}
+
+// lastUp is the last step that starts or unlocks engines for the recovery.
+func lastUp(p *plan.Plan) (last int) {
+	for _, s := range p.Steps {
+		if s.OfRecovery() && s.Kind.StartsEngine() {
+			last = s.ID
+		}
+	}
+	return last
+}
+
+// waitLeader waits for a leader where the step is the last of the first rung that
+// brings engines up.
+func waitLeader(ctx context.Context, t *task) (string, error) {
+	if t.Plan.Recovery.Rung != plan.RungStart || t.Step.ID != lastUp(t.Plan) {
+		return t.Routine.Mark(t.Step.Node + "'s engine is up"), nil
+	}
+	return t.PollSeen(ctx, "a leader answers", func(ctx context.Context) (bool, string, error) {
+		for _, op := range t.operations() {
+			call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+			_, text, err := t.room.Recoverer.Leads(call, op)
+			cancel()
+			if err == nil && text != "" {
+				return true, text, nil
+			}
+		}
+		return false, "", nil
+	})
+}

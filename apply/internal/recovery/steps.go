@@ -1,0 +1,435 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// Room is the state that this package keeps during a run.
+type Room struct {
+	*step.Shared
+	Restores  *restore.Room
+	Recoverer ports.Recoverer
+
+	fenced map[int]fenced // by step: managers that were stopped beside another one
+}
+
+type task struct {
+	*step.Task
+	room *Room
+}
+
+type kind = step.Kind[*task]
+
+func (r *Room) newTask(base *step.Task) *task {
+	t := &task{base, r}
+	t.Standing = t.standing
+	return t
+}
+
+func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+
+func awaitServices(ctx context.Context, t *task) (string, error) {
+	return t.room.Restores.AwaitServices(ctx, t.Task)
+}
+
+// AddKinds adds the steps of recoveries to the table. Their effects can be
+// repeated, so that only what would take long or speak to a swarm has a probe.
+func (r *Room) AddKinds(table step.Table) {
+	step.Add(table, plan.ForRecovery, r.newTask, map[plan.Kind]kind{
+		plan.Retain:     {Act: retainVolumes},
+		plan.Hold:       {Guard: guardForce, Act: holdEngine},
+		plan.Fence:      {Probe: probeJoinedSince, Guard: guardFence, Act: fenceManager},
+		plan.Save:       {Act: saveSurvivor},
+		plan.Prepare:    {Act: prepareDirectory},
+		plan.Restore:    {Act: swapDirectory},
+		plan.Start:      {Act: letStart, Wait: waitLeader, Finishes: true},
+		plan.Unlock:     {Act: unlockTogether, Wait: waitLeader, Finishes: true},
+		plan.Init:       {Probe: probeLeads, Guard: guardForce, Act: forceCluster, Wait: waitForced},
+		plan.UpdateNode: {Act: takeOver},
+		plan.RemoveNode: {Act: removeEntry},
+		plan.Await:      {Wait: waitWorkers},
+
+		plan.RotateJoinTokens: {Act: rotateJoinTokens,
+			Owed: "the join tokens of the backup's time are valid. On a manager: docker swarm join-token --rotate worker && docker swarm join-token --rotate manager"},
+		plan.RotateUnlockKey: {Act: rotateUnlockKey, Wait: waitResealed,
+			Owed: "the unlock key is the old one. On a manager: docker swarm unlock-key --rotate"},
+		plan.Check:         {Act: runCheck},
+		plan.AwaitServices: {Payload: restore.ApplicationsPayload, Wait: awaitServices},
+		plan.Join:          {Probe: probeJoined, Guard: guardClocks, Act: joinSwarm, Wait: waitJoined},
+	})
+}
+
+// operation is what a port is told of the step, or of another node's part in it.
+func (t *task) operation(node string) ports.Operation {
+	r := t.Plan.Recovery
+	op := ports.Operation{ID: r.ID, Cluster: t.Plan.Cluster, SwarmID: t.Plan.SwarmID, Node: node, Token: t.Locks.HighestLock(),
+		Source: r.Node, Address: r.Address, ListenAddr: r.ListenAddr, DataPathAddr: r.DataPathAddr, Autolock: r.Autolock,
+		Repository: r.Repository, Backup: r.Backup, RaftIDs: r.RaftIDs, TermAbove: r.TermAbove,
+		UpToDamage: r.UpToDamage, FreshIdentity: r.FreshIdentity, ToolVersion: t.Request.ToolVersion, Routine: t.Routine}
+	op.Serves = r.Backup != "" && t.Seen.Swarm != nil
+	op.ReplacesLocked = op.Serves && t.Seen.Swarm.Autolock
+	op.Withheld = t.room.Restores.Withheld()
+	for _, u := range r.Unfenced {
+		op.Unfenced = append(op.Unfenced, u.Address)
+	}
+	if node == t.Step.Node {
+		op.NodeID = t.Step.NodeID
+	}
+	if j := t.Step.Join; j != nil {
+		op.Role, op.Keep, op.Labels, op.Availability = j.Role, j.Keep, j.Labels, j.Availability
+	}
+	op.Entry, op.Command, op.SetAside = t.Step.Entry, t.Step.Command, t.DamagedFile(node)
+	if to := t.Step.KeyTo; to != nil {
+		op.KeyTo = *to
+	}
+	op.SourceMachineID = t.room.machineOf(r.Node)
+	op.Host = t.Host(node)
+	op.NodeID = cmp.Or(op.NodeID, op.Host.SwarmDir.NodeID)
+	return op
+}
+
+// machineOf is the machine of a node's host, as it was seen or else planned for.
+func (r *Room) machineOf(node string) string {
+	if h := r.Seen.Host(node); h != nil && h.MachineID != "" {
+		return h.MachineID
+	}
+	return lists.Find(r.Plan.Fingerprint.Hosts, func(f plan.HostPrint) bool { return f.Name == node }).MachineID
+}
+
+// operations are those of a step on several nodes.
+func (t *task) operations() []ports.Operation {
+	list := []ports.Operation{t.operation(t.Step.Node)}
+	for _, name := range t.Step.With {
+		list = append(list, t.operation(name))
+	}
+	return list
+}
+
+// Ready lets the ports find what the recovery needs before the first
+// effect.
+func (r *Room) Ready(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if !s.OfRecovery() || r.Journal.Done(s.ID) || r.Progress.ByStep[s.ID].Met || r.Plan.LetsBack(s) && r.Unreached(s.Node) {
+			continue
+		}
+		op := r.task(s).operation(s.Node)
+		op.KeyTo, op.Saves = r.keyTo(), r.saves()
+		op.Autolock = op.Autolock && !inClear(r.Seen.Host(op.Source))
+		if err := r.Recoverer.ReadyRecovery(ctx, op); err != nil {
+			return recoveryNotReady(s, err)
+		}
+		return nil
+	}
+	return nil
+}
+
+// inClear tells whether a host's node key opens without the unlock key: it does once a
+// prepared directory is in place there.
+func inClear(h *state.Host) bool {
+	return h != nil && h.Looked == state.Present && h.SwarmDir.HasKey && !h.SwarmDir.Locked
+}
+
+// keyTo is where a rotation that is still to come will deliver the key.
+func (r *Room) keyTo() ports.KeyTo {
+	for _, s := range r.Plan.Steps {
+		if s.KeyTo != nil && !r.Journal.Done(s.ID) {
+			return r.task(s).operation(s.Node).KeyTo
+		}
+	}
+	return ports.KeyTo{}
+}
+
+// saves tells whether a safety copy is still to be stored.
+func (r *Room) saves() bool {
+	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Save && !r.Journal.Done(s.ID) })
+}
+
+// standing says how the host is left when a step of a recovery fails.
+func (t *task) standing() string {
+	switch t.Step.Kind {
+	case plan.Prepare:
+		if !t.room.HeldAny() {
+			return "Nothing was stopped."
+		}
+		return stillThere
+	case plan.Hold, plan.Save, plan.Restore, plan.Fence:
+		return stillThere
+	}
+	return ""
+}
+
+const stillThere = "The old state is still on the host. If Docker is stopped there, it stays so until the recovery continues."
+
+// HeldAny tells whether the recovery has begun to stop an engine, or an earlier run holds one: it
+// may be down then.
+func (r *Room) HeldAny() bool {
+	for _, s := range r.Plan.Steps {
+		if s.Kind.HoldsEngine() && r.Journal.Intended(s.ID) && !r.letBack(s.Node) {
+			return true
+		}
+	}
+	for _, h := range r.Seen.Hosts {
+		if !r.letBack(h.Name) && slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held }) {
+			return true
+		}
+	}
+	return false
+}
+
+// letBack tells whether the recovery has started a node's engine again.
+func (r *Room) letBack(node string) bool {
+	return slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool {
+		return s.OfRecovery() && s.Node == node && (s.Kind.StartsEngine() || s.Kind == plan.Join) && r.Journal.Done(s.ID)
+	})
+}
+
+// stopping is the step's operation on a host that asks before it stops its engine.
+func (t *task) stopping() ports.Operation {
+	op := t.operation(t.Step.Node)
+	op.Confirm = t.Locks.Confirmation()
+	return op
+}
+
+func holdEngine(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Stopping Docker", func(ctx context.Context) error { return t.room.Recoverer.Hold(ctx, t.stopping()) })
+}
+
+// saveSurvivor stores what the survivor holds. A repository that takes nothing now, as one
+// without room, need not keep the swarm down.
+func saveSurvivor(ctx context.Context, t *task) error {
+	err := t.Acts(ctx, "Storing the safety copy", func(ctx context.Context) error {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		b, err := t.room.Recoverer.Save(ctx, t.operation(t.Step.Node), t.StoreProgress(cancel))
+		if err == nil {
+			t.Result.Backups = append(t.Result.Backups, b)
+			t.Note(t.Step, "the safety copy is backup %s in repository %s", b.ID, t.Step.Repository)
+		}
+		return err
+	})
+	var run *runerr.RunError
+	if errors.As(err, &run) && !t.Plan.Recovery.Asked {
+		run.Diag.Remedy += " Where that takes too long: requeen apply -lock=false plans without the repository, and what " + t.Step.Node + " holds stays there alone, set aside."
+	}
+	return err
+}
+
+// prepareDirectory may take as long as what is read for it needs, see unlessStill.
+func prepareDirectory(ctx context.Context, t *task) error {
+	var reached atomic.Bool
+	seen, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (string, error) {
+		call, cancel := context.WithCancel(call)
+		defer cancel()
+		tell := t.StoreProgress(cancel)
+		return t.room.Recoverer.Prepare(call, t.operation(t.Step.Node), func(p ports.StoreProgress) {
+			if p.Stage == ports.StageStore {
+				reached.Store(true)
+			}
+			moved()
+			tell(p)
+		})
+	})
+	if err == nil {
+		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Text: seen, Routine: t.Routine})
+	}
+	err = t.Acted(ctx, "Preparing the swarm directory", err)
+	var run *runerr.RunError
+	if errors.As(err, &run) && !reached.Load() && !t.room.HeldAny() {
+		runerr.TraitsOf(run).Untouched = true
+	}
+	return err
+}
+
+func swapDirectory(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Replacing the swarm state", func(ctx context.Context) error {
+		aside, err := t.room.Recoverer.Swap(ctx, t.operation(t.Step.Node))
+		if err == nil && aside != "" {
+			t.Note(t.Step, "what was in use on %s is in %s", t.Step.Node, aside)
+		}
+		return err
+	})
+}
+
+func probeLeads(ctx context.Context, t *task) (bool, string, error) {
+	leads, seen, err := t.room.Recoverer.Leads(ctx, t.operation(t.Step.Node))
+	if err != nil || !leads {
+		return false, "", nil // it is found out by doing it
+	}
+	return true, seen, nil
+}
+
+func forceCluster(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Creating the new cluster", func(ctx context.Context) error { return t.room.Recoverer.Force(ctx, t.operation(t.Step.Node)) })
+}
+
+// waitForced waits until the node leads, and compares what the swarm holds with
+// what it was made from.
+func waitForced(ctx context.Context, t *task) (string, error) {
+	op := t.operation(t.Step.Node)
+	seen, err := t.PollSeen(ctx, t.Step.Node+" leads", func(ctx context.Context) (bool, string, error) {
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		defer cancel()
+		return t.room.Recoverer.Leads(call, op)
+	})
+	if err != nil {
+		return "", err
+	}
+	missing, compared, err := t.room.Recoverer.Missing(ctx, op)
+	switch {
+	case err != nil:
+		return "", runerr.OfStep(t.Step, "", "What the swarm holds could not be compared with what "+t.Step.Node+" was made of",
+			words.Capital(err.Error())+". The new cluster is made, and its other managers are still held.", "Fix what the message names, then continue: requeen apply", err)
+	case missing != "":
+		row, _ := diag.Lookup(diag.NotRestored)
+		return "", runerr.OfStep(t.Step, diag.NotRestored, row.Title, words.Capital(missing)+".", row.Remedy, nil)
+	}
+	if op.Autolock {
+		if _, err := t.sealed(ctx, t.Step.Node+" has sealed its node key again", []ports.Operation{op}); err != nil {
+			return "", err
+		}
+		seen += ", has sealed its node key again"
+	}
+	if !compared {
+		return t.Routine.Mark(seen) + "; what it holds was not compared, since the source is not at hand any more", nil
+	}
+	return t.Routine.Mark(seen + ", and holds all that it was made from"), nil
+}
+
+// retainVolumes keeps the anonymous volumes of the containers that the plan says
+// are removed.
+func retainVolumes(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Protecting anonymous volumes", func(ctx context.Context) error {
+		op := t.operation(t.Step.Node)
+		for _, e := range t.Plan.Recovery.Containers {
+			if e.Node != t.Step.Node || len(e.AnonymousVolumes) == 0 {
+				continue
+			}
+			held, err := t.room.Recoverer.Retain(ctx, op, e.Container, e.AnonymousVolumes)
+			switch {
+			case err != nil:
+				return err
+			case held == "":
+				t.Note(t.Step, "%s is gone on %s already: there is nothing to retain", e.Name, t.Step.Node)
+			default:
+				t.Note(t.Step, "the container %s on %s holds the volumes of %s", held, t.Step.Node, e.Name)
+			}
+		}
+		return nil
+	})
+}
+
+// GoneForGood says how a recovery is had without a host.
+func GoneForGood(name string) string {
+	return fmt.Sprintf(" If %s is gone for good: requeen plan -out now.plan plans without it, and requeen apply now.plan leaves this run as it is.", name)
+}
+
+// recoveryNotReady is unready for a recovery. A host that is gone for good keeps nobody from planning anew, without it.
+func recoveryNotReady(s plan.Step, err error) error {
+	summary := fmt.Sprintf("Step %d, %s %s, can't be made ready", s.ID, s.Kind, s.Where())
+	return runerr.Unready(s, err, summary, runerr.FixAndApply+GoneForGood(s.Node), "Nothing was changed by this try.")
+}
+
+// fenced is what came of one fence.
+type fenced struct {
+	aside string
+	err   error
+}
+
+// fenceManager stops an old manager. With a host that is in no swarm go all others that are in none.
+func fenceManager(ctx context.Context, t *task) error {
+	f, done := t.room.fenced[t.Step.ID]
+	if !done {
+		all, err := t.fences()
+		if err != nil {
+			return err
+		}
+		t.fenceAll(ctx, all)
+		f = t.room.fenced[t.Step.ID]
+	}
+	delete(t.room.fenced, t.Step.ID) // another try asks the host again
+	if f.err == nil && f.aside != "" {
+		t.Note(t.Step, "what %s held of the old swarm is in %s", t.Step.Node, f.aside)
+	}
+	return t.Acted(ctx, "Stopping the old manager", f.err)
+}
+
+// fences are the step and those right behind it that stop nothing either, each with its intent in the
+// journal. Engines of the old swarm are stopped one by one: where one can't be, the applications of the
+// others run on.
+func (t *task) fences() ([]*task, error) {
+	all := []*task{t}
+	if !t.Plan.Recovery.MakesCluster() || !t.room.fresh(t.Step.Node) {
+		return all, nil
+	}
+	for _, s := range t.Plan.Steps[t.Step.ID:] {
+		if s.Kind != plan.Fence || !s.OfRecovery() {
+			break
+		}
+		if t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s) || !t.room.fresh(s.Node) {
+			continue
+		}
+		next := t.room.task(s)
+		if err := next.RecordIntent(false); err != nil {
+			return nil, err
+		}
+		all = append(all, next)
+	}
+	return all, nil
+}
+
+// fresh tells whether a node's host was seen in no swarm, with nothing of one.
+func (r *Room) fresh(node string) bool {
+	h := r.Seen.Host(node)
+	return h != nil && h.Fresh()
+}
+
+// fenceAll fences side by side, and ends when all are done.
+func (t *task) fenceAll(ctx context.Context, all []*task) {
+	came, panics := make([]fenced, len(all)), make([]any, len(all))
+	var wg sync.WaitGroup
+	var asking sync.Mutex // the hosts ask whether the run still holds its locks, which one look answers at a time
+	for i, one := range all {
+		op := one.stopping()
+		confirm := op.Confirm
+		op.Confirm = func(ctx context.Context) error {
+			asking.Lock()
+			defer asking.Unlock()
+			return confirm(ctx)
+		}
+		wg.Go(func() {
+			defer func() { panics[i] = recover() }() // for the caller, whose deferred work is done then
+			call, cancel := one.Within(ctx)
+			defer cancel()
+			came[i].aside, came[i].err = t.room.Recoverer.Fence(call, op)
+		})
+	}
+	wg.Wait()
+	for _, p := range panics {
+		if p != nil {
+			panic(p)
+		}
+	}
+	if t.room.fenced == nil {
+		t.room.fenced = map[int]fenced{}
+	}
+	for i, one := range all {
+		t.room.fenced[one.Step.ID] = came[i]
+	}
+}

@@ -1,0 +1,370 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// restoreSteps are the steps of a plan that belong to a restore of data, by the ID of its
+// first, which lets its services wait; nil where the step is none.
+func restoreSteps(p *plan.Plan, first int) (list []plan.Step) {
+	for _, s := range p.Steps {
+		begins := s.ID == first && s.Kind == plan.Quiesce && s.RestoresData()
+		if begins || len(list) > 0 && s.DataRestore != nil && s.DataRestore.ID == list[0].DataRestore.ID {
+			list = append(list, s)
+		}
+	}
+	return list
+}
+
+func StepIDs(p *plan.Plan, first int) (ids []int) {
+	return lists.Map(restoreSteps(p, first), func(s plan.Step) int { return s.ID })
+}
+
+// RestartUnchangedApplications lets the services of a restore run again that the run does not bring to its
+// end, where their data are as they were: a failure is no reason for an application to stay
+// down. Where data were replaced or a place is empty they go on waiting, and the text says
+// why and what to type.
+func (r *Room) RestartUnchangedApplications(ctx context.Context, effects bool) string {
+	var texts []string
+	for _, s := range r.Plan.Steps {
+		steps := restoreSteps(r.Plan, s.ID)
+		steps = slices.DeleteFunc(steps, func(s plan.Step) bool { return s.Kind == plan.AwaitServices })
+		if len(steps) == 0 || !r.Journal.Intended(s.ID) || r.Journal.Done(steps[len(steps)-1].ID) {
+			continue
+		}
+		who := strings.Join(slices.Concat(r.withheldBy(s), StoppedContainers(r.Plan, s.DataRestore.ID)), ", ")
+		reasons := []string{runerr.ErrNoEffects.Error()}
+		if again := runAgain(r.Seen, s.DataRestore.ID); len(again) > 0 {
+			texts = append(texts, "The restore is not at its end, and nothing of the data was changed since: requeen plan says what can be done.")
+			continue
+		} else if r.IsHalfRolledBack() {
+			texts = append(texts, "The rollback is not finished, so these stay stopped: "+who+". To finish it: requeen apply")
+			continue
+		} else if owed := r.owedContainers(steps); len(owed) > 0 && who == "" {
+			texts = append(texts, "Still to come: "+words.Few(owed, 8)+". To continue: requeen apply")
+			continue
+		} else if len(r.Failures().Stopped(s.DataRestore.ID)) > 0 {
+			reasons = []string{"an application could not be restored"}
+		} else if effects {
+			reasons = r.unlikeBefore(ctx, steps)
+		}
+		if len(reasons) == 0 {
+			err := r.giveUpRestore(ctx, steps)
+			if err == nil {
+				texts = append(texts, "Nothing of the data was changed. Running again as before: "+who+".")
+				continue
+			}
+			reasons = []string{err.Error()}
+		}
+		sources := r.owedContainers(steps)
+		for _, restored := range steps {
+			if restored.Kind == plan.RestoreVolume {
+				sources = append(sources, Source(restored))
+			}
+		}
+		texts = append(texts, fmt.Sprintf("Without tasks until the data are back: %s, for %s. requeen apply goes on with that. To let them run on what is there now: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
+			who, strings.Join(reasons, "; "), strings.Join(sources, ",")))
+	}
+	return strings.Join(texts, " ")
+}
+
+// withheldBy are the services that a quiesce step keeps from starting, without those that
+// the swarm is seen not to have.
+func (r *Room) withheldBy(s plan.Step) []string {
+	return slices.DeleteFunc(slices.Clone(s.DataRestore.Services), func(name string) bool {
+		return r.Seen.Swarm != nil && r.Seen.Swarm.Services != nil && r.Seen.Swarm.Service(name) == nil
+	})
+}
+
+// isRestored reports whether the host remembers that a step's restore has put the data in their place.
+func (r *Room) isRestored(s plan.Step) bool {
+	h := r.Host(s.Node)
+	was := h.Restore(s.DataRestore.ID, Source(s))
+	return was != nil && was.Phase == state.RestoreDone
+}
+
+// unlikeBefore says of which data of a restore it is not sure that they are as they were,
+// and there: nil where it is of all of them.
+func (r *Room) unlikeBefore(ctx context.Context, steps []plan.Step) (reasons []string) {
+	if r.Answered != nil && r.Answered.Epoch == steps[0].DataRestore.ID {
+		reasons = append(reasons, "the recovery has not brought all of them")
+	}
+	if half := r.halfBefore(steps); half != "" {
+		reasons = append(reasons, half)
+	}
+	if owed := r.owedContainers(steps); len(owed) > 0 {
+		reasons = append(reasons, "the restore has still to bring "+words.Few(owed, 8))
+	}
+	for _, s := range steps {
+		if s.Kind != plan.RestoreVolume {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		place, err := r.Recoverer.LookData(call, r.task(s).dataRestore())
+		cancel()
+		what := Source(s) + " on " + s.Node
+		switch {
+		case r.isHalfFed(s):
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+Source(s))
+		case err != nil && !r.Journal.Intended(s.ID) && !s.DataRestore.Gone && r.Plan.Opened(s.DataRestore.ID): // nothing of this restore has been there
+		case err != nil:
+			reasons = append(reasons, "whether "+what+" is as it was can't be seen ("+strings.TrimSuffix(runerr.OneText(err), ".")+")")
+		case place.Replaced && s.DataRestore.Dump != nil:
+			reasons = append(reasons, s.DataRestore.Dump.Service+" may hold a part of "+Source(s))
+		case place.Replaced:
+			reasons = append(reasons, what+" is restored already")
+		case !place.Filled:
+			reasons = append(reasons, "there is nothing in "+what)
+		case place.WasEmpty || s.DataRestore.Gone:
+			reasons = append(reasons, "there was nothing in "+what+" before")
+		}
+	}
+	return reasons
+}
+
+// lacksData says which data of a restore are not what its services ran on before: somebody else has gone on
+// with it, or they were lost, and an engine would start a database on an empty volume. It objects to less
+// than unlikeBefore does: somebody gives the run up, and a host that is gone must not keep it open.
+func (r *Room) lacksData(ctx context.Context, steps []plan.Step) string {
+	if r.IsHalfRolledBack() {
+		return "a part of the application is rolled back already"
+	}
+	if owed := r.owedContainers(steps); len(owed) > 0 {
+		return "the restore has still to bring " + words.Few(owed, 8)
+	}
+	for _, s := range steps {
+		if s.Kind != plan.RestoreVolume {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+		place, err := r.Recoverer.LookData(call, r.task(s).dataRestore())
+		cancel()
+		switch {
+		case err != nil && s.DataRestore.Gone:
+			return "nothing was in " + Source(s) + " on " + s.Node + ", and what is there now can't be seen"
+		case r.isHalfFed(s):
+			return s.DataRestore.Dump.Service + " may hold a part of " + Source(s)
+		case err != nil: // the host is gone
+		case place.Replaced:
+			return Source(s) + " on " + s.Node + " is restored already"
+		case !place.Filled:
+			return "there is nothing in " + Source(s) + " on " + s.Node + ", on which " + strings.Join(s.DataRestore.Services, ", ") + " would start"
+		}
+	}
+	return ""
+}
+
+// halfBefore says that the restore takes the place of one that was cut between its data, ""
+// where it does not: its services waited before, and were not to run on half of them.
+func (r *Room) halfBefore(steps []plan.Step) string {
+	first := steps[0]
+	if slices.ContainsFunc(r.Plan.Hazards, func(h plan.Hazard) bool { return h.Code == diag.WrittenSince && h.Step == first.ID }) {
+		return "" // they ran before, too
+	}
+	var back, late []string
+	for _, s := range steps {
+		if s.Kind != plan.RestoreVolume {
+			continue
+		}
+		came := slices.ContainsFunc(r.Seen.Hosts, func(h state.Host) bool {
+			return slices.ContainsFunc(formerRestores(first.DataRestore), func(former string) bool {
+				was := h.Restore(former, Source(s))
+				return was != nil && (was.Phase == state.RestoreDone || was.Phase == state.RestoreSwapping)
+			})
+		})
+		if came {
+			back = append(back, Source(s))
+		} else {
+			late = append(late, Source(s))
+		}
+	}
+	if len(back) == 0 || len(late) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("an earlier restore was cut once it had restored %s, and not %s", strings.Join(back, ", "), strings.Join(late, ", "))
+}
+
+// forgetLeft removes what a restore that is given up has unpacked on its hosts.
+func (t *task) forgetLeft(ctx context.Context) {
+	for _, h := range t.Seen.Hosts {
+		for _, left := range h.DataRestores {
+			source, is := strings.CutPrefix(left.ID, t.Step.DataRestore.ID+".")
+			if !is || left.Phase == state.RestoreDone || left.Cluster != t.Plan.Cluster {
+				continue
+			}
+			if t.keepsUnpacked(source) {
+				continue
+			}
+			d := t.dataRestore()
+			d.Node, d.Host, d.Path = h.Name, h, left.Place
+			d.Kind, d.Name, _ = strings.Cut(source, ".")
+			call, cancel := t.Within(ctx)
+			_, err := t.room.Recoverer.ForgetData(call, d)
+			cancel()
+			if err != nil {
+				t.Note(t.Step, "what the restore has unpacked beside %s on %s can't be removed now: %v", left.Place, h.Name, err)
+			}
+		}
+	}
+}
+
+// owedContainers returns the IDs of the containers that a restore brings, once it is too late to give the restore up:
+// some may have been made or set aside, or their empty host may have joined. Only the swarm's record leads a new plan to them.
+func (r *Room) owedContainers(steps []plan.Step) (ids []string) {
+	first := steps[0].DataRestore
+	hasBegun := !r.Plan.Opened(first.ID) || len(formerRestores(first)) > 0
+	for _, s := range r.Plan.Steps[steps[0].ID:] {
+		isOwn := s.Kind == plan.RestoreContainers && s.DataRestore.ID == first.ID
+		isIrreversible := isOwn || s.Kind == plan.Join
+		hasBegun = hasBegun || isIrreversible && r.Journal.Intended(s.ID)
+		if isOwn {
+			ids = append(ids, lists.Map(s.Containers, func(c plan.ContainerWork) string { return c.Source })...)
+		}
+	}
+	if !hasBegun {
+		return nil
+	}
+	return ids
+}
+
+// IsHalfRolledBack reports whether a rollback has changed an image, data or a spec, in this run or in one whose place
+// it takes. Its applications must not run again before all of that is back.
+func (r *Room) IsHalfRolledBack() bool { return r.hasRolledBack(r.Plan.Steps) }
+
+// hasRolledBack is isHalfRolledBack for some of the steps.
+func (r *Room) hasRolledBack(steps []plan.Step) bool {
+	if r.Plan.Rollback == nil {
+		return false
+	}
+	return !r.Plan.Opened(r.Plan.Rollback.ID) || slices.ContainsFunc(steps, func(s plan.Step) bool {
+		changes := s.Replaces() || s.Kind == plan.Adapt || s.Kind == plan.RestoreContainers || s.BringsObjects()
+		return changes && r.Journal.Effective(s.ID)
+	})
+}
+
+// giveUpRestore ends a restore that has replaced nothing. The next try begins it anew, with all its applications.
+func (r *Room) giveUpRestore(ctx context.Context, steps []plan.Step) error {
+	first := r.task(r.Failures().Narrow(steps[0]))
+	if err := r.forgetUnpacked(ctx, steps); err != nil {
+		return err
+	}
+	if err := first.startStopped(ctx); err != nil {
+		return err
+	}
+	if err := first.dataTell(ctx, "Scaling the services back", r.Recoverer.Release); err != nil {
+		return err
+	}
+	for _, s := range r.Plan.Steps {
+		if r.isGivenUp(s) && !s.RestoresData() {
+			if err := r.task(s).Record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
+				return err
+			}
+		}
+	}
+	return first.Record(journal.Record{Type: journal.Restart})
+}
+
+// forgetUnpacked removes what the steps have unpacked. It fails where one has put its data in place.
+func (r *Room) forgetUnpacked(ctx context.Context, steps []plan.Step) error {
+	first := r.task(steps[0])
+	for _, s := range steps {
+		if s.Kind != plan.RestoreVolume || !r.Journal.Intended(s.ID) {
+			continue
+		}
+		call, cancel := first.Within(ctx)
+		replaced, err := r.Recoverer.ForgetData(call, r.task(s).dataRestore())
+		cancel()
+		switch {
+		case err != nil:
+			return err
+		case replaced:
+			return fmt.Errorf("%s on %s is restored already", Source(s), s.Node)
+		}
+	}
+	return nil
+}
+
+// keepsUnpacked reports whether a source, named as its host does, is in its place or waits for a later run.
+func (t *task) keepsUnpacked(source string) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		if s.Kind != plan.RestoreVolume || state.SourceKey(Source(s)) != source {
+			return false
+		}
+		outcome, isDone := t.Journal.Outcomes[s.ID]
+		isInPlace := isDone && !outcome.Skipped && !outcome.Kept
+		return isInPlace || t.stayStopped().Has(Source(s))
+	})
+}
+
+// HalfGivenUp says why services can't run again that the run would let run, "" where they can.
+func (r *Room) HalfGivenUp(ctx context.Context) string {
+	for _, s := range r.Plan.Steps {
+		if r.GivesUp && r.Progress.LetsRun(s) {
+			if r.Seen.Swarm == nil {
+				return "no manager answers for the swarm, by which " + strings.Join(s.DataRestore.Services, ", ") + " could be let run again"
+			}
+			steps := restoreSteps(r.Plan, s.ID)
+			if half := r.halfBefore(steps); half != "" {
+				return half
+			}
+			if lacks := r.lacksData(ctx, steps); lacks != "" {
+				return lacks
+			}
+		}
+	}
+	return ""
+}
+
+// UndoStops starts the services that the restores of a run have stopped, when it is given up.
+func (r *Room) UndoStops(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if r.Progress.LetsRun(s) {
+			t := r.task(s)
+			if err := releaseServices(ctx, t); err != nil {
+				return err
+			}
+			if _, err := waitReleased(ctx, t); err != nil {
+				return err
+			}
+			t.Note(s, "the services that waited for their data run again, on what is there")
+		}
+	}
+	return nil
+}
+
+// RestoresHalf tells whether the run has replaced something, and is at the data of the
+// applications: it can't be given up, and the swarm keeps what is still to come.
+func (r *Room) RestoresHalf() bool {
+	_, replaces := r.Progress.Replacing()
+	s, left := r.Progress.Next()
+	return replaces && left && s.RestoresData() && r.Seen.Swarm != nil
+}
+
+// BackupGone tells whether a repository that can be looked at lacks the backup of data that are
+// not unpacked on their host yet.
+func (r *Room) BackupGone(s plan.Step) bool {
+	repo := r.Seen.Repository(s.Repository)
+	if repo == nil || repo.Looked != state.Present || slices.ContainsFunc(repo.Backups, func(b state.Backup) bool { return b.ID == s.DataRestore.Backup }) {
+		return false
+	}
+	was := r.Seen.Host(s.Node).Restore(s.DataRestore.ID, Source(s))
+	return was == nil || was.Phase == state.RestoreBegun
+}
+
+// DamagedData tells that the archive of data which were to be put back is damaged. No other try
+// mends that: the swarm keeps what is still to come, and a new plan goes by it.
+func (r *Room) DamagedData(e *runerr.RunError) bool {
+	return e.Diag.Code == diag.BackupDamaged && r.Progress.KindOf(e.Step) == plan.RestoreVolume
+}

@@ -1,0 +1,262 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// loadsAtOnce is on how many nodes an image is loaded side by side. Each gets its own stream from the
+// repository.
+const loadsAtOnce = 4
+
+// loadsObservedFor is how long one observation serves the images that are loaded in a row. A load only adds an
+// image, under the host's own guard.
+const loadsObservedFor = 10 * time.Second
+
+// guardLoad is guardDataRestore for all nodes of the step.
+func guardLoad(ctx context.Context, t *task) error {
+	followsLoad := t.Step.ID > 1 && t.Plan.Steps[t.Step.ID-2].Kind == plan.LoadImage
+	if isObserved := followsLoad && t.Clock.Now().Before(t.room.loadsObserved.Add(loadsObservedFor)); !isObserved {
+		if err := guardDataRestore(ctx, t); err != nil {
+			return err
+		}
+		t.room.loadsObserved = t.Clock.Now()
+	}
+	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
+		if changes := t.OtherMachineOf(name); len(changes) > 0 {
+			return t.Stale(changes)
+		}
+	}
+	return nil
+}
+
+// loadImage loads the step's image on each of its nodes that can be reached. The swarm starts no task on the others.
+func loadImage(ctx context.Context, t *task) error {
+	if t.Plan.Recovery != nil {
+		t.unpackAhead(ctx)
+		t.prefetchImages(ctx)
+	}
+	err := t.loadOnNodes(ctx, t.room.Applications.LoadImage)
+	if err != nil && t.Plan.Recovery != nil && t.hasLostNode(ctx) {
+		err = t.loadOnNodes(ctx, t.room.Applications.LoadImage)
+	}
+	err = t.Acted(ctx, "Loading "+Source(t.Step), err)
+	var run *runerr.RunError
+	if errors.As(err, &run) {
+		run.Diag.Remedy += ". To go on without the image: requeen apply -exclude=" + Source(t.Step)
+	}
+	return err
+}
+
+// hasLostNode observes again, and reports whether a node of the step has gone away while the swarm still answers.
+func (t *task) hasLostNode(ctx context.Context) bool {
+	reached := slices.DeleteFunc(append([]string{t.Step.Node}, t.Step.With...), t.Unreached)
+	return t.Observe(ctx) == nil && t.Seen.Swarm != nil && slices.ContainsFunc(reached, t.Unreached)
+}
+
+// imageLoader is LoadImage or StageImage.
+type imageLoader func(context.Context, ports.ImageLoad, func(ports.StoreProgress)) (ports.ImageLoaded, error)
+
+func (t *task) imageLoad(node string) ports.ImageLoad {
+	r := t.Step.DataRestore
+	l := ports.ImageLoad{Shape: t.Shape(), RestoreID: r.ID, Repository: t.Step.Repository, Backup: r.Backup, Name: r.Name, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace, Tag: r.Tag}
+	l.Node, l.Host = node, *t.Seen.Host(node)
+	return l
+}
+
+func (t *task) loadOnNodes(ctx context.Context, loader imageLoader) error {
+	var loads []ports.ImageLoad
+	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
+		if t.Unreached(name) {
+			t.Note(t.Step, "%s can't be reached, and does not get the image", name)
+			continue
+		}
+		loads = append(loads, t.imageLoad(name))
+	}
+	loaded, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) ([]ports.ImageLoaded, error) {
+		var mu sync.Mutex
+		report := t.RestoreProgress(Source(t.Step), t.room.restoringMeter())
+		return t.loadAll(call, loader, loads, func(p ports.StoreProgress) {
+			mu.Lock()
+			defer mu.Unlock()
+			moved()
+			report(p)
+		})
+	})
+	image := t.room.heldSource(t.Step.DataRestore.Backup, Source(t.Step)).Image
+	for i, l := range loaded {
+		if image != nil && l.ID != "" {
+			t.room.loadedImages = append(t.room.loadedImages, loadedImage{loads[i].Node, image.Reference, l.ID})
+		}
+		if l.Aside != "" {
+			t.Note(t.Step, "the image that had the tag on %s is now %s", loads[i].Node, l.Aside)
+		}
+	}
+	return err
+}
+
+func (t *task) loadAll(ctx context.Context, loader imageLoader, loads []ports.ImageLoad, progress func(ports.StoreProgress)) ([]ports.ImageLoaded, error) {
+	m := t.room.restoringMeter()
+	load := func(l ports.ImageLoad) (ports.ImageLoaded, error) {
+		image := restoredPart(t.Step, l.Node)
+		transfer := m.Transfer(image.Source, image)
+		defer transfer.End()
+		if loaded, is := t.room.loaded[image]; is {
+			return loaded, nil
+		}
+		return loader(ctx, l, transfer.Counting(progress))
+	}
+	if len(loads) == 1 {
+		loaded, err := load(loads[0])
+		return []ports.ImageLoaded{loaded}, err
+	}
+	loaded, errs := parallel.Try(loads, loadsAtOnce, load)
+	return loaded, errors.Join(errs...)
+}
+
+// ReadyContainers gets the images and networks of the containers that a restore starts, before it replaces any data or
+// rolls anything back. Any other goes ahead: one container that can't be made is no reason to keep the others down.
+func (r *Room) ReadyContainers(ctx context.Context) error {
+	replacesData := slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.RestoreVolume && s.Destroys() })
+	if _, hasBegun := r.Progress.Replacing(); hasBegun || !replacesData && r.Plan.Rollback == nil {
+		return nil
+	}
+	var lacks, sources []string
+	var failed plan.Step
+	for _, s := range r.Plan.Steps {
+		if s.Kind != plan.RestoreContainers || r.withheldFor(s.DataRestore.ID) || !slices.Contains(r.EngineNodes(), s.Node) {
+			continue
+		}
+		list := lists.Filter(r.Failures().Narrow(s).Containers, func(c plan.ContainerWork) bool {
+			return c.Start && !state.NamedBy(r.Request.LeaveOut, c.Source)
+		})
+		if len(list) == 0 {
+			continue
+		}
+		problems, err := r.Containers.ReadyContainers(ctx, r.task(s).containerRestore(list))
+		if err != nil {
+			return containersNotReady("The images of the containers on "+s.Node+" can't be checked: "+words.Sentence(runerr.WhatHappened(err)), "", err)
+		}
+		for _, c := range list {
+			if why := problems[c.Name]; why != "" {
+				lacks, sources = append(lacks, fmt.Sprintf("Container %s on %s can't be made: %s", c.Name, s.Node, words.Sentence(why))), append(sources, c.Source)
+				failed = s
+			}
+		}
+	}
+	if len(lacks) == 0 {
+		return nil
+	}
+	err := containersNotReady(strings.Join(lacks, " "), " To restore the rest, add: -exclude="+strings.Join(sources, ","), errNoImage)
+	if r.Plan.Recovery != nil { // it would stop the whole swarm
+		return err
+	}
+	return r.StageFailed(ctx, failed, err, sources...)
+}
+
+var errNoImage = errors.New("a container lacks its image")
+
+func containersNotReady(detail, alternative string, err error) error {
+	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: "The restore would leave containers without their images or networks",
+		Detail: detail + " Nothing was stopped or replaced.", Remedy: "Fix that, then run the same command again." + alternative}}
+}
+
+// SendHelpers sends the helper to the nodes whose data a recovery restores, while the swarm comes up.
+func (r *Room) SendHelpers(ctx context.Context) {
+	prefetcher, can := r.Applications.(ports.Prefetcher)
+	if !can || r.Plan.Recovery == nil || len(r.Changes) > 0 {
+		return
+	}
+	waves := restoring.Waves(lists.Filter(r.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.RestoreVolume && !r.Journal.Done(s.ID) && !r.Unreached(s.Node)
+	}))
+	ctx, cancel := context.WithCancel(ctx)
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		parallel.Each(slices.Sorted(maps.Keys(waves)), loadsAtOnce, func(node string) { _ = prefetcher.SendHelper(ctx, node) })
+	})
+	r.stopSending = func() {
+		cancel()
+		sending.Wait()
+	}
+}
+
+// StopTransfers ends what was sent or unpacked ahead of its steps.
+func (r *Room) StopTransfers() {
+	if r.stopSending != nil {
+		r.stopSending()
+	}
+	r.stopUnpacking()
+}
+
+// prefetchImages loads the images of the step and of those that follow it directly, unless they replace others. Their
+// steps then take the results, or meet an error again.
+func (t *task) prefetchImages(ctx context.Context) {
+	prefetcher, can := t.room.Applications.(ports.Prefetcher)
+	if !can || t.Step.ID <= t.room.lastPrefetched {
+		return
+	}
+	parts, loads := map[string][]meter.Part{}, map[string][]ports.ImageLoad{} // by node
+	for _, s := range t.Plan.Steps[t.Step.ID-1:] {
+		if s.Kind != plan.LoadImage || s.Repository != t.Step.Repository || s.DataRestore.Replace {
+			break
+		}
+		t.room.lastPrefetched = s.ID
+		isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s)
+		for _, node := range append([]string{s.Node}, s.With...) {
+			if !isSkipped && !t.Unreached(node) && len(t.OtherMachineOf(node)) == 0 {
+				parts[node], loads[node] = append(parts[node], restoredPart(s, node)), append(loads[node], t.room.task(s).imageLoad(node))
+			}
+		}
+	}
+	t.room.loaded = map[meter.Part]ports.ImageLoaded{}
+	m := t.room.restoringMeter()
+	report := t.RestoreProgress("images", m)
+	var mu sync.Mutex
+	parallel.Each(slices.Sorted(maps.Keys(loads)), loadsAtOnce, func(node string) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		current, transfer := -1, m.Transfer("")
+		loaded, _ := step.UnlessStill(ctx, t.Step.Timeout(), func(ctx context.Context, moved func()) ([]ports.ImageLoaded, error) {
+			return prefetcher.LoadImages(ctx, loads[node], func(i int, p ports.StoreProgress) {
+				mu.Lock()
+				defer mu.Unlock()
+				if i > current {
+					transfer.End()
+					current, transfer = i, m.Transfer(parts[node][i].Source, parts[node][i])
+				}
+				transfer.Counting(report)(p)
+				if moved(); parts[node][i].Step != t.Step.ID && t.StopAsked() {
+					cancel()
+				}
+			})
+		})
+		mu.Lock()
+		defer mu.Unlock()
+		transfer.End()
+		for i, l := range loaded {
+			t.room.loaded[parts[node][i]] = l
+		}
+	})
+}
+
+// loadedImage is the ID that an image of a backup has got on a node.
+type loadedImage struct{ node, reference, id string }

@@ -1,0 +1,331 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/parallel"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// The end of a restore asks whether each task and container has the restored data behind its mounts.
+
+// faultsInside names the containers that do not see a place which the run has restored, or can't use its files.
+func (t *awaitTask) faultsInside(ctx context.Context) (texts []string) {
+	inspector, canInspect := t.room.Applications.(ports.MountInspector)
+	if !canInspect {
+		return nil
+	}
+	restored := lists.Filter(t.Plan.Steps, func(s plan.Step) bool {
+		return t.room.hasRestored(s) && s.DataRestore.Dump == nil
+	})
+	nodes := lists.Filter(t.EngineNodes(), func(node string) bool {
+		return slices.ContainsFunc(restored, func(s plan.Step) bool { return s.Node == node })
+	})
+	found := parallel.Map(nodes, parallel.All, func(node string) []string {
+		stepsOf := func(m state.LiveMount) []plan.Step {
+			return lists.Filter(restored, func(s plan.Step) bool {
+				return s.Node == node && m.PlaceIn(s.DataRestore.Volume, s.DataRestore.Path) != ""
+			})
+		}
+		mounts, err := inspector.LiveMounts(ctx, node, t.Host(node).MachineID, func(m state.LiveMount) bool { return len(stepsOf(m)) > 0 })
+		if err != nil {
+			return []string{fmt.Sprintf("It is not known whether the containers on %s see the restored data: %s", node, runerr.OneText(err))}
+		}
+		return lists.Map(mounts, func(m state.LiveMount) string { return mountFault(m, node, t.placesAtBackup(m, stepsOf(m))) })
+	})
+	return lists.Filter(lists.AppendNew(nil, slices.Concat(found...)...), func(text string) bool { return text != "" })
+}
+
+// hasRestored reports whether a step has put data in their place.
+func (r *Room) hasRestored(s plan.Step) bool {
+	outcome, isDone := r.Journal.Outcomes[s.ID]
+	isPassedOver := outcome.Kept || outcome.LeftOut
+	return s.Kind == plan.RestoreVolume && isDone && !isPassedOver
+}
+
+// placeAtBackup is a mounted path as containers saw it at a backup.
+type placeAtBackup struct {
+	state.MountedPlace
+	backup, source string
+	restoredAt     time.Time
+}
+
+// placesAtBackup returns the backups' notes of a mount that some steps have restored. Older backups have none.
+func (t *awaitTask) placesAtBackup(m state.LiveMount, steps []plan.Step) (places []placeAtBackup) {
+	for _, s := range steps {
+		r := s.DataRestore
+		for _, p := range t.room.heldSource(r.Backup, Source(s)).Places {
+			if p.Path == m.PlaceIn(r.Volume, r.Path) {
+				places = append(places, placeAtBackup{p, r.Backup, Source(s), t.Journal.Outcomes[s.ID].At})
+			}
+		}
+	}
+	return places
+}
+
+// mountFault says what is wrong with a mount, and how to fix that. It is "" for nothing.
+func mountFault(m state.LiveMount, node string, before []placeAtBackup) string {
+	subject, restart := "Container "+m.Container, "On "+node+":\n$ docker restart "+m.Container
+	if m.Service != "" {
+		subject, restart = "Service "+m.Service, "On a manager:\n$ docker service update --force "+m.Service
+	}
+	if m.Seen == nil {
+		return ""
+	}
+	hasItsOwner := slices.ContainsFunc(before, func(p placeAtBackup) bool { return p.Owner == m.Seen.Owner })
+	switch {
+	case m.IsOutdated:
+		return fmt.Sprintf("%s on %s has other files at %s than the restored %s. A restart brings the restored ones. %s", subject, node, m.Target, m.Path, restart)
+	case m.Seen.Owner == state.ForeignOwner && m.IsPlainVolume && !hasItsOwner: // the host's root often owns another directory
+		return fmt.Sprintf("%s on %s can't use the volume %s, whose owner is no user of its container. Set userns-remap in /etc/docker/daemon.json as it was on the old host, and restore again.",
+			subject, node, m.Volume)
+	case len(before) == 0 || m.ChangedAt.After(m.StartedAt) || m.ChangedAt.After(before[0].restoredAt): // an application may empty a directory, or take it over
+		return ""
+	case before[0].HasFiles && !m.Seen.HasFiles:
+		return fmt.Sprintf("%s on %s has no files at %s, and had some at the backup. To restore them again:\n$ requeen apply -restore=%s -only=%s",
+			subject, node, m.Target, before[0].backup, words.Argument(before[0].source))
+	case !hasItsOwner && before[0].Owner != state.ForeignOwner:
+		return fmt.Sprintf("%s on %s sees another owner of %s than user %d, who had it at the backup. On %[2]s:\n$ chown -hR --from=%[5]d %[6]d %[7]s",
+			subject, node, m.Target, before[0].Owner, m.HostOwner, before[0].Owner+m.UserOffset, words.Argument(m.Path))
+	}
+	return ""
+}
+
+// placedVolume is a volume that a task mounts on its node.
+type placedVolume struct {
+	service, hostname string
+	plan.VolumeAt
+}
+
+// withoutData names the tasks that have started on an empty volume, while theirs lies unused on another node.
+func (t *awaitTask) withoutData() (texts []string) {
+	var all []placedVolume
+	inUse := map[plan.VolumeAt]bool{}
+	for _, a := range t.Seen.Swarm.Applications {
+		for _, task := range a.Tasks {
+			n := t.Listed(task.NodeID)
+			for _, m := range a.Mounts {
+				if n != nil && m.Type == state.MountVolume {
+					at := plan.VolumeAt{Volume: state.FillTask(m.Source, task, n.Hostname), Node: t.nameOf(n.ID)}
+					all, inUse[at] = append(all, placedVolume{a.Name, cmp.Or(at.Node, n.Hostname), at}), true
+				}
+			}
+		}
+	}
+	for _, mounted := range words.Alike(all, func(m placedVolume) string { return m.service }) {
+		a := state.FindApplication(t.Seen.Swarm.Applications, mounted[0].service)
+		var nodes, places []string
+		for _, m := range mounted {
+			unused := lists.Filter(t.Step.Await.Volumes, func(v plan.VolumeAt) bool { return !inUse[v] && sameMount(a, v.Volume, m.Volume) })
+			if len(unused) > 0 && !slices.Contains(t.Step.Await.Volumes, m.VolumeAt) {
+				nodes = lists.AppendNew(nodes, m.hostname)
+				places = lists.AppendNew(places, lists.Map(unused, func(v plan.VolumeAt) string { return "the volume " + v.Volume + " is on " + v.Node })...)
+			}
+		}
+		if len(nodes) > 0 {
+			texts = append(texts, fmt.Sprintf("Service %s runs on %s without its data: %s.%s", a.Name, words.Some(nodes), words.Few(places, mostPlaces), t.wayToVolumes(a)))
+		}
+	}
+	return texts
+}
+
+// mostPlaces is how many volumes of a service a message names.
+const mostPlaces = 6
+
+// wayToVolumes returns the command that starts each replica of a service on the node with its volume, "" for none. The
+// swarm has no constraint for a single task, so the replicas start one by one while only their own node takes tasks.
+func (t *awaitTask) wayToVolumes(a *state.Application) string {
+	homes := t.homesOfSlots(a)
+	if a.Mode != state.ModeReplicated || len(homes) == 0 || slices.Contains(homes, "") {
+		return ""
+	}
+	if len(lists.Set(homes)) == 1 {
+		return fmt.Sprintf(" To bring it to them, on a manager:\n$ docker service update --constraint-add node.hostname==%s %s", homes[0], a.Name)
+	}
+	able := lists.Filter(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool { return n.TakesTasks() && len(state.Unfulfilled(&n, a.Constraints)) == 0 })
+	each := "for node in " + strings.Join(lists.Set(lists.Map(able, func(n state.SwarmNode) string { return n.Hostname })), " ") + "; do docker node update --availability %s $node; done"
+	return fmt.Sprintf(" To start each task on the node with its volume, on a manager:\n$ docker service scale %s=0; n=0; for home in %s; do %s; docker node update --availability active $home; "+
+		"docker service scale -d %[1]s=$((n+=1)); sleep 3; done; %[4]s; docker service scale -d %[1]s=%[5]d", a.Name, strings.Join(homes, " "), fmt.Sprintf(each, "pause"), fmt.Sprintf(each, "active"), a.Replicas)
+}
+
+// homesOfSlots returns the hostnames of the nodes with a service's volumes, in the order of its slots. One that takes no tasks is "".
+func (t *awaitTask) homesOfSlots(a *state.Application) (homes []string) {
+	bySlot := func(m state.DataMount) bool { return strings.Contains(m.Source, ".Task.Slot") }
+	mounts := slices.Concat(lists.Filter(a.Mounts, bySlot), a.Mounts)
+	left := slices.Clone(t.Step.Await.Volumes)
+	for slot := 1; slot <= int(a.Replicas); slot++ {
+		at := -1
+		for i := 0; i < len(mounts) && at < 0; i++ {
+			at = slices.IndexFunc(left, func(v plan.VolumeAt) bool {
+				return v.Volume == state.FillTask(mounts[i].Source, state.PlannedTask{Slot: slot}, "")
+			})
+		}
+		if at < 0 {
+			break
+		}
+		hostname := ""
+		if h := t.Seen.Host(left[at].Node); h != nil && t.Listed(h.NodeID()) != nil && t.Listed(h.NodeID()).TakesTasks() {
+			hostname = t.Listed(h.NodeID()).Hostname
+		}
+		homes, left = append(homes, hostname), slices.Delete(left, at, at+1)
+	}
+	return homes
+}
+
+// sameMount reports whether one mount of a service stands for both volumes.
+func sameMount(a *state.Application, one, other string) bool {
+	return slices.ContainsFunc(a.Mounts, func(m state.DataMount) bool {
+		return state.SourceMatches(m.Source, one) && state.SourceMatches(m.Source, other)
+	})
+}
+
+// replica is a server that shares its database with a restored one.
+type replica struct {
+	state.Replica
+	backup   *state.Backup
+	restored *plan.Step // nil where the run has not restored its own source
+	failure  error
+}
+
+// rejoinStandbys makes the PostgreSQL standbys of restored servers follow their primaries, or complains. The copies
+// of a pair are of two moments, so a restored standby is filled from its primary. Any other may have the newest data,
+// and is only checked.
+func (t *awaitTask) rejoinStandbys(ctx context.Context, watches []*Watch) error {
+	keeper, can := t.room.Recoverer.(ports.StandbyKeeper)
+	if !can {
+		return nil
+	}
+	list := t.replicasOf(watches)
+	for i, r := range list {
+		if r.restored == nil {
+			continue
+		}
+		if err := t.Locks.MayAct(); err != nil {
+			return err
+		}
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "filling the standbys of PostgreSQL from their primaries"})
+		list[i].failure = keeper.RefillStandby(ctx, t.room.task(*r.restored).dataRestore(), r.Name)
+	}
+	for _, r := range list {
+		if !errors.Is(r.failure, ports.ErrNoServer) { // one that could not be filled may follow by itself
+			unfilled := r.failure
+			r.failure = errors.Join(scaling.EachNode(t.EngineNodes(), func(_ int, node string) error { return keeper.CheckStandby(ctx, node, r.Name) })...)
+			if r.failure != nil {
+				r.failure = cmp.Or(unfilled, r.failure)
+			}
+		}
+		if r.failure == nil {
+			continue
+		}
+		remedy := "To set its data aside, and fill it from the primary"
+		if r.restored != nil {
+			remedy = "Once that is fixed"
+		}
+		command := strings.Join(lists.Map(r.backup.RestoreArguments(r.Source), words.Argument), " ")
+		text := "PostgreSQL of " + r.Name + " does not follow its primary: " + words.Clause(runerr.OneText(r.failure)) + ". " + remedy + ": requeen " + command
+		if err := errors.Join(ctx.Err(), t.Complain(text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replicasOf returns the replicas of the restored servers among the watches, but for groups of which one does not run.
+func (t *awaitTask) replicasOf(watches []*Watch) (list []replica) {
+	for _, s := range t.Plan.Steps {
+		if !t.room.hasRestored(s) {
+			continue
+		}
+		held, b := t.room.heldSource(s.DataRestore.Backup, Source(s)), t.listedBackup(s.DataRestore.Backup)
+		group := b.Replicas(held)
+		watched := lists.Filter(watches, func(w *Watch) bool {
+			return slices.ContainsFunc(group, func(r state.Replica) bool { return r.Name == w.Name })
+		})
+		if len(watched) == 0 || slices.ContainsFunc(watched, func(w *Watch) bool { return !w.Runs }) {
+			continue
+		}
+		for _, member := range group {
+			at := slices.IndexFunc(list, func(r replica) bool { return r.Replica == member })
+			if at < 0 {
+				at, list = len(list), append(list, replica{Replica: member, backup: b})
+			}
+			isWatched := slices.ContainsFunc(watched, func(w *Watch) bool { return w.Name == member.Name })
+			isJustRestored := member.Source == held.ID() && !t.Journal.Outcomes[s.ID].Skipped
+			if isJustRestored && isWatched && !t.restoresOlder(group, s) {
+				list[at].restored = &s
+			}
+		}
+	}
+	return list
+}
+
+// restoresOlder reports whether a server of a group comes from an older backup than a step's. The step's copy has newer rows then.
+func (t *awaitTask) restoresOlder(group []state.Replica, step plan.Step) bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		isOlder := s.Kind == plan.RestoreVolume && s.DataRestore.Backup < step.DataRestore.Backup
+		return isOlder && slices.ContainsFunc(group, func(r state.Replica) bool { return r.Source == Source(s) })
+	})
+}
+
+// listedBackup returns a backup of any repository, or an empty one.
+func (t *awaitTask) listedBackup(id string) *state.Backup {
+	for _, r := range t.Seen.Repositories {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id }); b != nil {
+			return b
+		}
+	}
+	return &state.Backup{ID: id}
+}
+
+// wrongImages returns, by the names of services, why their tasks do not count: they run another image than in the backup.
+func (t *awaitTask) wrongImages(ctx context.Context) map[string]string {
+	stager, canList := t.room.Applications.(ports.ImageStager)
+	known := lists.Filter(t.Plan.Images, func(image plan.ServiceImage) bool { return len(image.IDs) > 0 })
+	if !canList || len(known) == 0 {
+		return nil
+	}
+	wrong := map[string]string{}
+	for _, node := range t.EngineNodes() {
+		storage, err := stager.Storage(ctx, node)
+		if err != nil {
+			t.Note(t.Step, "the images of the tasks on %s are not compared with the backup: %s", node, runerr.OneText(err))
+		}
+		for _, image := range known {
+			for _, id := range storage.RunningImages(image.Service) {
+				if t.isWrongImage(image, id, node, &storage) {
+					wrong[image.Service] = fmt.Sprintf("its task on %s has the image %s, not %s as in backup %s. Its tag has moved, so roll its application back to that backup with a new plan",
+						node, state.ShortDigest(id), state.ShortDigest(image.IDs[0]), image.Backup)
+				}
+			}
+		}
+	}
+	return wrong
+}
+
+// isWrongImage reports whether the image id of a node is known not to be the one that a service ran.
+func (t *awaitTask) isWrongImage(image plan.ServiceImage, id, node string, storage *state.Storage) bool {
+	isIt := func(reference string) bool {
+		found := storage.Resolve(reference)
+		return found != nil && found.ID == id
+	}
+	if isIt(image.Pin) || slices.ContainsFunc(image.IDs, func(known string) bool { return known == id || isIt(image.Reference+"@"+known) }) {
+		return false
+	}
+	if loaded := t.room.loadedImages; slices.ContainsFunc(loaded, func(l loadedImage) bool { return l.node == node && l.reference == image.Reference }) {
+		return !slices.Contains(loaded, loadedImage{node, image.Reference, id})
+	}
+	isOtherStore := image.Store != "" && (image.Store == state.StoreContainerd) != t.Host(node).Engine.ContainerdImages
+	return !isOtherStore
+}

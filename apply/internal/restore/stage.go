@@ -1,0 +1,239 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// StageData stages the data before any service is stopped for them. What a recovery
+// restores its prepare step proves, where applications run until then.
+func (r *Room) StageData(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		restoresIntoLivingSwarm := s.RestoresData() && s.Kind == plan.RestoreVolume && r.Plan.Recovery == nil && r.Plan.Move == nil
+		if !restoresIntoLivingSwarm || r.hasRestoreBegun(s) || r.isGivenUp(s) {
+			continue
+		}
+		err := r.task(s).stageData(ctx)
+		if r.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		if err != nil {
+			if err := r.StageFailed(ctx, s, r.outOfAnother(s, dataNotReady(s, err))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// stageData lays a step's data beside their place. A dump has no place, and one inside another restored directory is
+// there only after that: those are only checked.
+func (t *task) stageData(ctx context.Context) error {
+	source := Source(t.Step)
+	when := " of backup " + t.Step.DataRestore.Backup + " before anything is stopped"
+	stager, canStage := t.room.Recoverer.(ports.Stager)
+	if !canStage || t.Step.DataRestore.Dump != nil || t.room.mayLieInAnother(t.Step) {
+		t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("checks " + source + when), Routine: t.Routine})
+		return t.room.Recoverer.ReadyData(ctx, t.dataRestore())
+	}
+	if err := t.Locks.MayAct(); err != nil {
+		return err
+	}
+	t.Run.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("prepares " + source + when), Routine: t.Routine})
+	_, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (struct{}, error) {
+		call, cancel := context.WithCancel(call)
+		defer cancel()
+		reportedAt := t.Clock.Now()
+		report := func(p ports.StoreProgress) {
+			if moved(); t.StopAsked() { // the host keeps what it has fetched
+				cancel()
+			}
+			if now := t.Clock.Now(); now.Sub(reportedAt) >= runstate.ProgressEvery {
+				reportedAt = now
+				t.Emit(ports.Event{Type: ports.StepProgress, Text: "prepares " + source + ", " + words.RoundSize(p.Bytes) + " compared or fetched", Overall: t.room.restoringMeter().Overall()})
+			}
+		}
+		t.unpackAhead(ctx)
+		if w := t.room.unpacking.waves[t.Step.ID]; w != nil {
+			if err := t.awaitUnpacked(call, w, report); err != nil {
+				return struct{}{}, err
+			}
+		}
+		transfer := t.room.restoringMeter().Transfer(source, restoredPart(t.Step, t.Step.Node))
+		defer transfer.End()
+		return struct{}{}, stager.StageData(call, t.dataRestore(), transfer.Counting(report))
+	})
+	return err
+}
+
+// withheldFor tells whether services are down for a restore already, as after a cut: to read
+// the archives once more than their steps do would keep them down for as long again.
+func (r *Room) withheldFor(restore string) bool {
+	return r.Seen.Swarm != nil && slices.ContainsFunc(r.Seen.Swarm.Restores, func(o state.RestoreRecord) bool { return o.ID == restore && !o.WithheldAt.IsZero() })
+}
+
+// dataNotReady says of data that can't be put back why, before a service was stopped for
+// them.
+func dataNotReady(s plan.Step, err error) error {
+	id := s.DataRestore.Kind + "." + s.DataRestore.Name
+	d, ok := runerr.DiagnosticOf(err)
+	var used *ports.DataUsedError
+	switch {
+	case errors.As(err, &used):
+		d, _ = runerr.DiagnosticOf(dataUsed(used))
+	case !ok:
+		d = diag.Diagnostic{Summary: fmt.Sprintf("%s can't be restored on %s", id, s.Node), Detail: words.Sentence(err.Error()),
+			Remedy: "Fix what the message names, then run requeen apply again. To restore without it, plan with -exclude=" + id + "."}
+	}
+	d.Severity, d.Node = diag.Error, s.Node
+	d.Detail = strings.TrimSpace(words.Sentence(d.Detail) + " No service was stopped for it.")
+	return &runerr.RunError{Step: s.ID, Err: err, Diag: d}
+}
+
+// outOfAnother adds to the error of a damaged archive how the data of its application come
+// out of another backup.
+func (r *Room) outOfAnother(damaged plan.Step, err error) error {
+	var run *runerr.RunError
+	if !errors.As(err, &run) || !r.DamagedData(run) || strings.Contains(run.Diag.Remedy, "requeen apply -restore=") { // it offers a copy already
+		return err
+	}
+	own := r.applicationOf(damaged)
+	if r.Plan.Rollback != nil {
+		run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + " To roll back to another backup: requeen apply -restore=ID " + strings.Join(lists.Map(own.Flags(r.Plan), words.Argument), " ")
+		return err
+	}
+	var left []string
+	for _, s := range r.Plan.Steps {
+		if s.Kind == plan.RestoreVolume && own.Has(Source(s)) {
+			left = append(left, Source(s))
+		}
+	}
+	run.Diag.Remedy = words.Sentence(words.Capital(run.Diag.Remedy)) + fmt.Sprintf(" Out of an older backup, which requeen backup list names: requeen plan -restore=ID -only=%s -out older.plan, then requeen apply older.plan. Without %s: requeen plan -exclude=%s -out now.plan, then requeen apply now.plan.",
+		strings.Join(left, ","), Source(damaged), Source(damaged))
+	return err
+}
+
+// hasRestoreBegun reports whether this run or an earlier one has begun a step's restore.
+func (r *Room) hasRestoreBegun(s plan.Step) bool {
+	isJournalled := slices.ContainsFunc(r.Plan.Steps[:s.ID], func(o plan.Step) bool {
+		return o.DataRestore != nil && o.DataRestore.ID == s.DataRestore.ID && r.Journal.Intended(o.ID)
+	})
+	isRecorded := r.withheldFor(s.DataRestore.ID) || r.isRestored(s)
+	return r.Progress.ByStep[s.ID].Met || isJournalled || isRecorded
+}
+
+// StageImages brings images to their nodes and makes the swarm's networks, before a restore into a living swarm stops
+// anything. The steps then only give tags.
+func (r *Room) StageImages(ctx context.Context) error {
+	stager, canStage := r.Applications.(ports.ImageStager)
+	if !canStage || r.Plan.Recovery != nil || len(r.Plan.Steps) == 0 {
+		return nil
+	}
+	stop := slices.IndexFunc(r.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Quiesce && s.RestoresData() })
+	if stop >= 0 && r.withheldFor(r.Plan.Steps[stop].DataRestore.ID) {
+		return nil
+	}
+	if err := r.pullImages(ctx, stager); err != nil || stop < 0 {
+		return err
+	}
+	for _, s := range r.Plan.Steps[stop:] {
+		if r.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		if err := r.task(s).stage(ctx, stager); err != nil {
+			if err := r.StageFailed(ctx, s, err, r.stagedParts(s)...); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// stagedParts returns a step's image with the services that are to run it. Their current specs may name another one.
+func (r *Room) stagedParts(s plan.Step) []string {
+	parts := Parts(s)
+	for _, image := range r.Plan.Images {
+		if s.Kind == plan.LoadImage && state.LocalTag(image.Reference) == state.LocalTag(state.SourceSubject(s.DataRestore.Name)) {
+			parts = append(parts, ServicePrefix+image.Service)
+		}
+	}
+	return parts
+}
+
+// stage does the part of a step that can fail and changes no application.
+func (t *task) stage(ctx context.Context, stager ports.ImageStager) error {
+	switch s := t.Step; {
+	case t.Journal.Intended(s.ID) || t.Journal.Done(s.ID) || t.room.isGivenUp(s):
+	case s.Kind == plan.LoadImage && !state.NamedBy(t.Request.LeaveOut, Source(s)):
+		t.Emit(ports.Event{Type: ports.Note, Text: t.Routine.Mark("loads " + Source(s) + " before anything is stopped"), Routine: t.Routine})
+		if err := t.loadOnNodes(ctx, stager.StageImage); err != nil {
+			return notStaged(Source(s)+" can't be loaded", "Fix that, then run the same command again. To go on without the image, add: -exclude="+Source(s), err)
+		}
+	case s.Kind == plan.CreateObjects && s.Objects.Kind == "network":
+		if err := t.room.Objects.BringBack(ctx, ports.ObjectsBack{Shape: t.Shape(), Repository: s.Repository, ObjectsBack: *s.Objects}, func(int) {}); err != nil {
+			return notStaged("A network can't be made", "Fix that, then run the same command again.", err)
+		}
+	}
+	return nil
+}
+
+func notStaged(summary, remedy string, err error) error {
+	return &runerr.RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Code: diag.NotStaged, Summary: summary,
+		Detail: words.Sentence(diag.Hide(runerr.WhatHappened(err))) + " Nothing was stopped or replaced for it.", Remedy: remedy}}
+}
+
+// pullImages pulls the images of the services that work now. The swarm pulls those of the others.
+func (r *Room) pullImages(ctx context.Context, stager ports.ImageStager) error {
+	for _, image := range lists.Filter(r.Plan.Images, func(image plan.ServiceImage) bool {
+		return image.Required && !r.Failures().HasService(image.Service)
+	}) {
+		if r.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		r.Emit(ports.Event{Type: ports.Note, Text: "pulls " + image.Pull + " before anything is stopped"})
+		failed := scaling.EachNode(image.Nodes, func(_ int, node string) error {
+			pull := ports.RegistryImage{Node: node, Reference: image.Pull, Service: image.Service, Repository: image.Repository, Backup: image.Backup}
+			err := stager.PullImage(ctx, pull)
+			if pull.Backup = r.newestBackupIn(image.Repository); err != nil && pull.Backup > image.Backup { // the old login may have expired
+				err = stager.PullImage(ctx, pull)
+			}
+			return err
+		})
+		if len(failed) == 0 {
+			continue
+		}
+		remedy := fmt.Sprintf("Pull it on %s, after docker login if need be, then run the same command again: docker pull %s", words.List(image.Nodes), image.Pull)
+		if r.Plan.Rollback != nil && image.Pin != "" {
+			remedy += ". To keep the current image, add: -exclude=" + state.DataImage + "." + state.SourceName(image.Reference, "")
+		}
+		err := notStaged("The image of service "+image.Service+" can't be pulled", remedy, failed[0])
+		if err := r.StageFailed(ctx, r.Plan.Steps[0], err, ServicePrefix+image.Service); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// newestBackupIn returns the ID of a repository's newest backup, or "".
+func (r *Room) newestBackupIn(repository string) (id string) {
+	if repo := r.Seen.Repository(repository); repo != nil {
+		for _, b := range repo.Backups {
+			id = max(id, b.ID)
+		}
+	}
+	return id
+}

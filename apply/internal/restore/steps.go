@@ -1,0 +1,258 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Room is the state that this package keeps during a run.
+type Room struct {
+	*step.Shared
+	Services     *scaling.Services
+	Recoverer    ports.Recoverer
+	Applications ports.Applications
+	Containers   ports.Containers
+	Objects      ports.Objects
+	// StageFailed returns nil if the run continues without the parts of a step that can't be staged.
+	StageFailed func(ctx context.Context, s plan.Step, failure error, parts ...string) error
+
+	meter     *meter.Meter // nil until the first transfer
+	unpacking *unpacking
+	filled    map[int]ports.DataRestored // by step: data that are in their place
+
+	loaded         map[meter.Part]ports.ImageLoaded // by prefetchImages
+	lastPrefetched int                              // the last step whose image prefetchImages has tried
+	loadsObserved  time.Time                        // when the guard of an image's step observed last
+	loadedImages   []loadedImage                    // by any step
+	stopSending    func()                           // ends SendHelpers
+}
+
+type task struct {
+	*step.Task
+	room     *Room
+	services *scaling.Task
+
+	restored ports.DataRestored  // what came of a restore-volume step
+	files    ports.FilesRestored // what came of a restore-files step
+}
+
+type kind = step.Kind[*task]
+
+func (r *Room) newTask(t *step.Task) *task {
+	return &task{Task: t, room: r, services: r.Services.For(t)}
+}
+
+func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+
+// AddKinds adds the steps that bring data and objects back to the table. All of them can be begun anew: the
+// services carry what they wait for, and the host keeps what was restored.
+func (r *Room) AddKinds(table step.Table) {
+	step.Add(table, plan.ForData, r.newTask, map[plan.Kind]kind{
+		plan.Quiesce:           {Payload: DataPayload, Guard: guardDataRestore, Act: withholdServices, Wait: waitWithheld},
+		plan.RestoreVolume:     {Payload: DataPayload, Guard: guardRestoreVolume, Act: restoreVolume, Wait: waitRestored, Announces: true},
+		plan.RestoreFiles:      {Payload: DataPayload, Guard: guardRestoreFiles, Act: restoreFiles, Wait: waitFiles, Announces: true},
+		plan.LoadImage:         {Payload: DataPayload, Guard: guardLoad, Act: loadImage},
+		plan.Adapt:             {Payload: DataPayload, Guard: guardDataRestore, Act: adaptServices},
+		plan.MakeMounts:        {Payload: DataPayload, Guard: guardDataRestore, Act: makeMounts},
+		plan.StopContainers:    {Payload: DataPayload, Guard: guardDataRestore, Act: stopContainers},
+		plan.RestoreContainers: {Payload: DataPayload, Guard: guardDataRestore, Act: restoreContainers},
+		plan.AwaitServices:     {Payload: DataPayload, Wait: awaitAll},
+		plan.Resume:            {Payload: DataPayload, Guard: guardDataRestore, Act: releaseServices, Wait: waitReleased, Finishes: true},
+	})
+	step.Add(table, plan.ForObjects, r.newTask, map[plan.Kind]kind{
+		plan.CreateObjects: {Payload: objectsPayload, Guard: guardObjects, Act: bringBack, Wait: broughtBack},
+		plan.UpdateService: {Payload: objectsPayload, Guard: guardObjects, Act: bringBack, Wait: broughtBack},
+		plan.AwaitServices: {Payload: objectsPayload, Wait: awaitAll},
+	})
+}
+
+// DataRestore and Guard are for the steps of a move, which is a restore on other nodes.
+func (r *Room) DataRestore(t *step.Task) ports.DataRestore { return r.newTask(t).dataRestore() }
+
+func (r *Room) Guard(ctx context.Context, t *step.Task) error {
+	return guardDataRestore(ctx, r.newTask(t))
+}
+
+// dataRestore is what the port is told of the step.
+func (t *task) dataRestore() ports.DataRestore {
+	r := t.Step.DataRestore
+	record := t.room.Failures().Record(t.Plan, r.ID)
+	return ports.DataRestore{Shape: t.Shape(), RestoreID: r.ID, Label: record.Waits(), Record: record, InPlaceOf: r.InPlaceOf, TakesOver: r.TakesOver, Services: r.Services, Homes: t.room.Services.Homes, Repository: t.Step.Repository, Backup: r.Backup,
+		Kind: r.Kind, Name: r.Name, Volume: r.Volume, Path: r.Path, Inside: r.Inside, ObjectSHA256: r.ObjectSHA256, Replace: r.Replace,
+		Replacing: t.replaces, Incomplete: t.allowIncomplete, Dump: r.Dump, Gone: r.Gone, Routes: r.Routes, Stopping: t.containersToStop()}
+}
+
+// replaces journals that the step begins to replace what is there: until then its run can be given up.
+func (t *task) replaces() error { return t.Record(journal.Record{Type: journal.Replaces}) }
+
+// answerPatience is how long a restore waits for the swarm and for the host of the data.
+// The services that use them are down meanwhile.
+const answerPatience = 10 * time.Minute
+
+// guardDataRestore looks again, and waits until the swarm answers and the host of the
+// data can be reached: it may have joined just now.
+func guardDataRestore(ctx context.Context, t *task) error {
+	defer t.BoundWaits(min(answerPatience, t.Step.Timeout()))()
+	return t.Guarded(ctx, func() []plan.Change {
+		switch {
+		case t.Step.Kind == plan.Resume || t.Step.Kind == plan.Adapt:
+			return nil
+		case t.Step.Kind == plan.RestoreVolume && t.endedMeanwhile():
+			return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node, "The restore %s was ended or given up meanwhile: its services are to run on what is there", t.Step.DataRestore.ID)}
+		}
+		return t.letRunAgain()
+	})
+}
+
+// guardRestoreVolume guards a step that has still something to do.
+func guardRestoreVolume(ctx context.Context, t *task) error {
+	if t.isFilled() {
+		return nil
+	}
+	return guardDataRestore(ctx, t)
+}
+
+// endedMeanwhile tells whether services were withheld for the restore, by a step or in the swarm
+// that a recovery has made, and neither the swarm nor any of them knows of it any more; or whether
+// somebody has said so by their labels.
+func (t *task) endedMeanwhile() bool {
+	id, sw := t.Step.DataRestore.ID, t.Seen.Swarm
+	if plan.Declined(t.Seen, id) {
+		return true
+	}
+	withheld := t.Opens(id) || slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		return s.Kind == plan.Quiesce && s.DataRestore != nil && s.DataRestore.ID == id && s.ID < t.Step.ID
+	})
+	return withheld && !slices.ContainsFunc(sw.Restores, func(r state.RestoreRecord) bool { return r.ID == id }) &&
+		!slices.ContainsFunc(sw.Services, func(s state.ServiceScale) bool {
+			waits, _ := state.ParsePendingRestore(s.Waits)
+			return waits.ID == id
+		})
+}
+
+// letRunAgain tells of services that run although the restore keeps them from it: they may
+// have written what is not to be set aside without a word.
+func (t *task) letRunAgain() []plan.Change {
+	names := runAgain(t.Seen, t.Step.DataRestore.ID)
+	if len(names) == 0 {
+		return nil
+	}
+	return []plan.Change{runerr.Change(plan.ServicesBack, t.Step.Node, "Somebody has let %s run again, as docker stack deploy does, and the restore is not at its end", strings.Join(names, ", "))}
+}
+
+func runAgain(st *state.State, id string) []string {
+	if st.Swarm == nil {
+		return nil
+	}
+	for _, r := range st.Swarm.Restores {
+		if r.ID == id {
+			return st.Swarm.RunAgain(r)
+		}
+	}
+	return nil
+}
+
+// dataTell has an effect through those managers that may take it.
+func (t *task) dataTell(ctx context.Context, doing string, tell func(context.Context, ports.DataRestore) error) error {
+	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(ctx, t.dataRestore()) })
+}
+
+func (t *task) dataPoll(ctx context.Context, what string, has func(context.Context, ports.DataRestore) (bool, string, error)) (string, error) {
+	question := func(ctx context.Context) (bool, string, error) { return has(ctx, t.dataRestore()) }
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return t.NoteSeen(t.AskSwarm(ctx, question)) })
+}
+
+// DataPayload refuses a step that does not say what it is to do.
+func DataPayload(s plan.Step) error {
+	r := s.DataRestore
+	hasPlace := r.Volume+r.Path != "" || r.Dump.HasCommands()
+	lacksSource := (s.Kind == plan.RestoreVolume || s.Kind == plan.RestoreFiles) && (slices.Contains([]string{r.Kind, r.Name, s.Repository}, "") || !hasPlace)
+	if slices.Contains([]string{s.Node, r.ID, r.Backup}, "") || lacksSource {
+		return fmt.Errorf("step %d (%s %s) does not say what it restores, or where", s.ID, s.Kind, s.Node)
+	}
+	return ApplicationsPayload(s)
+}
+
+// ApplicationsPayload refuses a step on images or services that does not say what it is to do.
+func ApplicationsPayload(s plan.Step) error {
+	namesImage := s.DataRestore != nil && s.DataRestore.Name != "" && s.Repository != ""
+	loadsNothing := s.Kind == plan.LoadImage && !namesImage
+	adaptsNothing := s.Kind == plan.Adapt && s.Adapt == nil
+	awaitsNothing := s.Kind == plan.AwaitServices && s.Await == nil
+	if loadsNothing || adaptsNothing || awaitsNothing {
+		return fmt.Errorf("step %d (%s %s) does not say what it is to do", s.ID, s.Kind, s.Node)
+	}
+	return nil
+}
+
+// LeaveOut ends the steps that restore what is not wanted any more, and begins those again that are wanted after all. It is
+// journalled before anything else, so that a later try does not restore it either.
+func (r *Room) LeaveOut(context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if !s.RestoresSource() {
+			continue
+		}
+		t, part := r.task(s), Source(s)
+		if r.Journal.Outcomes[s.ID].LeftOut && slices.Contains(r.Request.Wanted, part) && !r.isGivenUp(s) {
+			if err := t.Record(journal.Record{Type: journal.Restart, Steps: []int{s.ID}}); err != nil {
+				return t.Failed(err)
+			}
+		}
+		isIrrevocable := r.Journal.Done(s.ID) || s.Kind == plan.RestoreVolume && r.Journal.Effective(s.ID)
+		if !slices.Contains(r.Request.LeaveOut, part) || isIrrevocable {
+			continue
+		}
+		if err := t.leaveUndone("left out: what is there stays"); err != nil {
+			return err
+		}
+	}
+	return r.omitGivenUp()
+}
+
+// leaveUndone journals that a step of a restore is left out.
+func (t *task) leaveUndone(text string) error {
+	if err := t.Record(journal.Record{Type: journal.Outcome, Text: text, Skipped: true, LeftOut: true}); err != nil {
+		return t.Failed(err)
+	}
+	t.Result.Skipped = append(t.Result.Skipped, t.Step.ID)
+	t.Emit(ports.Event{Type: ports.StepSkipped, Text: text, Omitted: true})
+	return nil
+}
+
+// restoringMeter returns the meter of all that the run has still to restore.
+func (r *Room) restoringMeter() *meter.Meter {
+	if r.meter != nil {
+		return r.meter
+	}
+	m := r.AddMeter()
+	for _, s := range r.Plan.Steps {
+		if transfers := s.RestoresSource() || s.Kind == plan.RestoreFiles; !transfers || !r.IsToCome(s) {
+			continue
+		}
+		for _, node := range append([]string{s.Node}, s.With...) {
+			m.Expect(restoredPart(s, node), s.DataRestore.Bytes)
+		}
+		// Of files that restic has stored, only what is read from the repository can be counted.
+		if s.Kind == plan.RestoreFiles || r.heldSource(s.DataRestore.Backup, Source(s)).Estimated {
+			m.Estimated, m.Compressed = true, true
+		}
+	}
+	r.meter = m
+	return m
+}
+
+func restoredPart(s plan.Step, node string) meter.Part {
+	return meter.Part{Step: s.ID, Source: Source(s), Node: node}
+}

@@ -1,0 +1,107 @@
+package restore
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Withheld is what a prepared swarm directory must not run before its data are back.
+func (r *Room) Withheld() ports.Withheld {
+	record := Record(r.Plan, r.Plan.Recovery.ID)
+	w := ports.Withheld{Label: record.Waits(), Record: record}
+	for _, s := range r.Plan.Steps {
+		d := s.DataRestore
+		if d == nil || !s.RestoresSource() {
+			continue
+		}
+		if d.Volume != "" {
+			w.Volumes = append(w.Volumes, d.Volume)
+		}
+		if d.Path != "" {
+			w.Paths, w.On = append(w.Paths, d.Path), append(w.On, r.Host(s.Node))
+		}
+		w.Services = append(w.Services, d.Services...)
+	}
+	for _, image := range r.Plan.Images {
+		if image.Pin != "" && len(record.Sources) > 0 { // without sources no step releases a service
+			w.Services = append(w.Services, image.Service)
+		}
+	}
+	for _, tie := range r.Plan.Recovery.Ties {
+		if w.Tied == nil {
+			w.Tied = map[string]state.Home{}
+		}
+		w.Tied[tie.Service] = tie.Home
+	}
+	slices.Sort(w.Services)
+	w.Services = slices.Compact(w.Services)
+	return w
+}
+
+func withholdServices(ctx context.Context, t *task) error {
+	if err := t.services.PrepareStop(ctx, t.Step.DataRestore.Services); err != nil {
+		return err
+	}
+	all := ports.Workloads{Services: t.Step.DataRestore.Services, Containers: map[string][]string{}}
+	var steps []plan.Step
+	for _, s := range t.Plan.Steps[t.Step.ID:] { // a container of the next steps may be a service's client, or its database
+		if s.Kind != plan.StopContainers || len(all.Services) == 0 {
+			break
+		}
+		steps = append(steps, s)
+		all.Containers[s.Node] = lists.AppendNew(all.Containers[s.Node], ContainerNames(t.room.Failures().Narrow(s).Containers)...)
+	}
+	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+		err := t.dataTell(ctx, "Scaling the services to 0", func(ctx context.Context, d ports.DataRestore) error {
+			d.StopsLater = lists.Filter(d.Services, func(name string) bool { return !slices.Contains(some.Services, name) })
+			return t.room.Recoverer.Withhold(ctx, d)
+		})
+		for _, s := range steps {
+			if names := some.Containers[s.Node]; err == nil && len(names) > 0 {
+				_ = t.room.Containers.StopContainers(ctx, t.room.task(s).Shape(), names) // their own step tries again, and reports a failure
+			}
+		}
+		return err
+	})
+}
+
+// waitWithheld waits until the tasks have ended, and observes for the next steps meanwhile.
+func waitWithheld(ctx context.Context, t *task) (string, error) {
+	if err := t.Observe(ctx); err != nil {
+		return "", err
+	}
+	t.ReuseObservation(t.Seen)
+	return t.dataPoll(ctx, "no task of "+strings.Join(t.Step.DataRestore.Services, ", ")+" is left", t.room.Recoverer.Withheld)
+}
+
+func stopContainers(ctx context.Context, t *task) error {
+	node := t.Step.Node
+	all := ports.Workloads{Containers: map[string][]string{node: ContainerNames(t.Step.Containers)}}
+	return t.services.Stop(ctx, all, func(ctx context.Context, some ports.Workloads) error {
+		return t.Acted(ctx, "Stopping containers on "+node, t.room.Containers.StopContainers(ctx, t.Shape(), some.Containers[node]))
+	})
+}
+
+// containersToStop returns the containers that the step's restore stops on its node.
+func (t *task) containersToStop() (names []string) {
+	for _, s := range t.Plan.Steps {
+		if s.Kind == plan.StopContainers && s.Node == t.Step.Node && s.DataRestore.ID == t.Step.DataRestore.ID {
+			names = append(names, ContainerNames(s.Containers)...)
+		}
+	}
+	return names
+}
+
+// stopAgain stops those users of a place that the restore has stopped before. An engine starts them when it starts itself.
+func (t *task) stopAgain(ctx context.Context, users []string) error {
+	if names := lists.Filter(t.containersToStop(), func(name string) bool { return slices.Contains(users, name) }); len(names) > 0 {
+		return t.room.Containers.StopContainers(ctx, t.Shape(), names)
+	}
+	return nil
+}

@@ -1,0 +1,296 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// usedPatience is how long the tasks of services that were withheld may take to end.
+const usedPatience = 3 * time.Minute
+
+// restoreVolume puts one volume or directory back, once no task uses it any more.
+func restoreVolume(ctx context.Context, t *task) (err error) {
+	what := t.Step.DataRestore.Kind + "." + t.Step.DataRestore.Name
+	if t.isFilled() {
+		t.restored = t.room.filled[t.Step.ID]
+		return nil
+	}
+	if err := t.startEarly(ctx); err != nil {
+		return err
+	}
+	t.restored, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.DataRestored, error) {
+		reporter := func(what string) func(ports.StoreProgress) {
+			tell := t.RestoreProgress(what, t.room.restoringMeter())
+			return func(p ports.StoreProgress) {
+				moved()
+				tell(p)
+			}
+		}
+		transfer := t.room.restoringMeter().Transfer(what, restoredPart(t.Step, t.Step.Node))
+		defer transfer.End()
+		if t.Step.DataRestore.Dump != nil {
+			return t.feedDump(call, transfer.Counting(reporter(what)))
+		}
+		t.unpackAhead(ctx)
+		if err := t.fillWave(call, reporter("the data")); err != nil || t.isFilled() {
+			return t.room.filled[t.Step.ID], err
+		}
+		return t.restoreUnused(call, transfer.Counting(reporter(what)))
+	})
+	return t.room.outOfAnother(t.Step, t.Acted(ctx, "Restoring "+what, err))
+}
+
+func (t *task) restoreUnused(ctx context.Context, tell func(ports.StoreProgress)) (ports.DataRestored, error) {
+	late := t.Clock.Now().Add(usedPatience)
+	for told := false; ; told = true {
+		restored, err := t.room.Recoverer.RestoreData(ctx, t.dataRestore(), tell)
+		var used *ports.DataUsedError
+		if !errors.As(err, &used) {
+			return restored, err
+		}
+		if t.room.isRestored(t.Step) { // its containers have been started since
+			return ports.DataRestored{Before: true}, nil
+		}
+		if len(used.Strangers) > 0 || !t.Clock.Now().Before(late) {
+			return restored, dataUsed(used)
+		}
+		if err := t.stopAgain(ctx, used.Containers); err != nil {
+			return restored, err
+		}
+		if !told {
+			if err := t.Observe(ctx); err != nil {
+				return restored, err
+			}
+			if again := t.letRunAgain(); len(again) > 0 {
+				return restored, t.Stale(again)
+			}
+			t.Note(t.Step, "%s; they are waited for until %s", used.Error(), step.TimeOfDay(late))
+		}
+		if err := t.Sleep(ctx, t.Request.PollEvery); err != nil {
+			return restored, err
+		}
+		if err := t.Locks.MayAct(); err != nil {
+			return restored, err
+		}
+	}
+}
+
+// dataUsed is the refusal to replace what a container works on.
+func dataUsed(e *ports.DataUsedError) error {
+	row, _ := diag.Lookup(diag.DataUsed)
+	names := e.Containers
+	if len(e.Strangers) > 0 {
+		names = e.Strangers
+	}
+	return diag.Diagnostic{Severity: diag.Error, Code: diag.DataUsed, Node: e.Node, Summary: row.Title,
+		Detail: fmt.Sprintf("%s on %s is in use by %s. Nothing of it was changed", e.Source, e.Node, strings.Join(names, ", ")), Remedy: row.Remedy}
+}
+
+func waitRestored(_ context.Context, t *task) (string, error) {
+	r, d := t.restored, t.Step.DataRestore
+	aside := asideWords(r, d.Dump != nil)
+	t.Kept = r.Kept
+	if t.Plan.Rollback != nil { // the last lines have the undo, and status has the paths
+		t.Routine.Mark(strings.TrimPrefix(aside, "; "))
+	}
+	switch {
+	case r.Kept && t.room.cameWithAnother(t.Step, t.room.heldSource(d.Backup, Source(t.Step))):
+		return t.Routine.Mark("it came with the directory that it lies in"), nil
+	case r.Kept:
+		return fmt.Sprintf("kept as it is, for %s holds something; to replace it: requeen plan -restore=%s -only=%s.%s", r.Place, d.Backup, d.Kind, d.Name), nil
+	case r.Before:
+		return t.Routine.Mark("it was restored before") + aside, nil
+	case len(t.Journal.Complaints[t.Step.ID]) > 0 && d.Dump == nil:
+		return "the readable files are in " + r.Place + aside, nil
+	case d.Dump != nil:
+		return d.Dump.Service + " has taken the dump" + aside, nil
+	}
+	return t.Routine.Mark(fmt.Sprintf("%d files are in %s", r.Files, r.Place)) + aside, nil
+}
+
+// asideWords names the data that were set aside. Files that equal the backup's may be missing there.
+func asideWords(r ports.DataRestored, isWhole bool) string {
+	switch {
+	case len(r.Asides) == 0:
+		return ""
+	case !isWhole:
+		return "; the former files that differed are in " + strings.Join(r.Asides, ", ")
+	}
+	return "; what was there is in " + strings.Join(r.Asides, ", ")
+}
+
+// startPatience is how long a server that has just been started may take to accept a dump.
+const startPatience = 3 * time.Minute
+
+// feedDump lets a database's service run if it waits for this restore, and feeds its dump to it.
+func (t *task) feedDump(ctx context.Context, report func(ports.StoreProgress)) (ports.DataRestored, error) {
+	service := t.Step.DataRestore.Dump.Service
+	t.room.Services.Homes = t.restoredHomes(t.Step.DataRestore.ID)
+	if err := t.dataTell(ctx, "Starting "+service, t.room.Recoverer.Release); err != nil {
+		return ports.DataRestored{}, err
+	}
+	t.room.Services.Tied = lists.AppendNew(t.room.Services.Tied, service)
+	var late time.Time
+	for {
+		d := t.dataRestore()
+		var err error
+		if d.RunsOn, err = t.awaitServer(ctx, service); err != nil {
+			return ports.DataRestored{}, err
+		}
+		restored, err := t.room.Recoverer.RestoreData(ctx, d, report)
+		var starting *ports.StartingError
+		if !errors.As(err, &starting) {
+			return restored, err
+		}
+		if late.IsZero() {
+			late = t.Clock.Now().Add(startPatience)
+			t.Note(t.Step, "%s may still be starting, and is tried until %s: %s", service, step.TimeOfDay(late), runerr.WhatHappened(starting.Err))
+		}
+		if !t.Clock.Now().Before(late) {
+			return restored, starting.Err
+		}
+		if t.StopAsked() {
+			return restored, runerr.ErrInterrupted
+		}
+		if err := errors.Join(t.Sleep(ctx, 2*time.Second), t.Locks.MayAct()); err != nil {
+			return restored, err
+		}
+	}
+}
+
+// awaitServer returns the declared node on which the only task of a service runs.
+func (t *task) awaitServer(ctx context.Context, service string) (node string, err error) {
+	defer t.BoundWaits(t.Request.ServiceTimeout)()
+	err = t.Poll(ctx, service+" runs one task on a declared node", func(ctx context.Context) (bool, error) {
+		if err := t.Observe(ctx); err != nil || t.Seen.Swarm == nil {
+			return false, err
+		}
+		if again := t.letRunAgain(); len(again) > 0 {
+			return false, step.Final(t.Stale(again))
+		}
+		a := t.Seen.Swarm.Application(service)
+		if a == nil {
+			return false, step.Final(fmt.Errorf("the swarm has no service %s", service))
+		}
+		for _, h := range t.Seen.Hosts {
+			if a.OnlyNode() != "" && h.IsNode(a.OnlyNode()) {
+				node, t.LastSeen = h.Name, ""
+				return true, nil
+			}
+		}
+		t.LastSeen = a.Failure
+		return false, nil
+	})
+	return node, err
+}
+
+// isHalfFed reports whether the last restore that has changed a step's database has not ended, whichever that was.
+func (r *Room) isHalfFed(s plan.Step) bool {
+	var last state.HostRestore
+	for _, h := range r.Seen.Hosts {
+		for _, was := range h.DataRestores {
+			hasChanged := was.Phase == state.RestoreSwapping || was.Phase == state.RestoreDone
+			if hasChanged && was.ID > last.ID && strings.HasSuffix(was.ID, "."+state.SourceKey(Source(s))) {
+				last = was
+			}
+		}
+	}
+	return s.DataRestore.Dump != nil && last.Phase == state.RestoreSwapping
+}
+
+// allowIncomplete decides whether the step's source is restored without its lost files, and records the loss.
+// No plan shows the loss, so a plan's digest or a typed name does not approve it.
+func (t *task) allowIncomplete(loss string, replacesData bool) error {
+	source := Source(t.Step)
+	text := "The copy of " + source + " is incomplete. " + loss
+	refusal := diag.Diagnostic{Severity: diag.Error, Code: diag.IncompleteCopy, Node: t.Step.Node,
+		Summary: "An incomplete copy would replace " + source, Detail: words.Sentence(loss),
+		Remedy: "Use another backup. Or, to restore it without these files, repeat the command with -approve=" + strings.Join(append(runstate.NeedsApproval(t.Plan), diag.IncompleteCopy), ",")}
+	switch {
+	case slices.ContainsFunc(t.Journal.Complaints[t.Step.ID], func(c journal.Record) bool { return c.Text == text }):
+		return nil
+	case t.Plan.Move != nil:
+		refusal.Remedy = "The old server still has the files. Make a new backup there, then move again."
+		return refusal
+	case replacesData && !slices.Contains(t.Request.Approval.Codes, diag.IncompleteCopy):
+		return refusal
+	}
+	t.Note(t.Step, "%s", text)
+	return t.Complain(text)
+}
+
+// guardRestoreFiles refuses a source that another run has begun to restore as a whole: it would set the files aside.
+func guardRestoreFiles(ctx context.Context, t *task) error {
+	defer t.BoundWaits(min(answerPatience, t.Step.Timeout()))()
+	return t.Guarded(ctx, func() []plan.Change {
+		for _, r := range t.Seen.Swarm.Restores {
+			if plan.NamedBy(r.Sources, Source(t.Step)) {
+				return []plan.Change{runerr.Change(plan.RunBegun, t.Step.Node, "A restore of all of %s has begun since the plan was made", Source(t.Step))}
+			}
+		}
+		return nil
+	})
+}
+
+// restoreFiles puts single files back. A failure ends the run: nothing waits for it, and the same command repeats it.
+func restoreFiles(ctx context.Context, t *task) (err error) {
+	restorer, can := t.room.Recoverer.(ports.FilesRestorer)
+	if !can {
+		return errors.New("nothing here can put single files back")
+	}
+	transfer := t.room.restoringMeter().Transfer("files of "+Source(t.Step), restoredPart(t.Step, t.Step.Node))
+	defer transfer.End()
+	r, report := t.Step.DataRestore, transfer.Counting(t.RestoreProgress(transfer.Name, transfer.Meter))
+	t.files, err = step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.FilesRestored, error) {
+		return restorer.RestoreFiles(call, t.dataRestore(), r.Paths, r.Bytes, func(p ports.StoreProgress) {
+			moved()
+			report(p)
+		})
+	})
+	cause, _ := runerr.DiagnosticOf(err)
+	err = t.Acted(ctx, "Putting files back into "+Source(t.Step), err)
+	if failure := new(runerr.RunError); errors.As(err, &failure) {
+		runerr.TraitsOf(failure).PlansAnew = true
+		if cause.Remedy == "" {
+			failure.Diag.Remedy = "Fix what the message names, then repeat the command."
+		}
+		if t.files.Added+t.files.Replaced+len(t.files.Asides) > 0 {
+			failure.Diag.Detail += " Until then: " + words.Sentence(filesWords(t.files))
+		}
+	}
+	return err
+}
+
+func waitFiles(_ context.Context, t *task) (string, error) {
+	if len(t.Step.DataRestore.Routes) > 0 && t.files.Added+t.files.Replaced == 0 {
+		return "no redirect or login is missing", nil
+	}
+	return filesWords(t.files), nil
+}
+
+// filesWords says how many files are back, and where the replaced ones are.
+func filesWords(f ports.FilesRestored) string {
+	text := words.Count(f.Added+f.Replaced, "file is", "files are") + " back"
+	if f.Unchanged > 0 {
+		text += fmt.Sprintf(", and %d %s as in the backup already", f.Unchanged, words.Plural(f.Unchanged, "was", "were"))
+	}
+	if len(f.Asides) > 0 {
+		text += "; what was there is in " + strings.Join(f.Asides, ", ")
+	}
+	return text
+}

@@ -1,0 +1,215 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/restoring"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// unpacksAtOnce is on how many nodes data are unpacked side by side.
+const unpacksAtOnce = 16
+
+var errOnlyUnpacked = errors.New("the data are unpacked, and their step puts them in place")
+
+// unpacking is the data of a restore on their way to all nodes at once. It only lays them beside their places. The
+// first step of each wave moves the wave's data there; the other steps meet any error again.
+type unpacking struct {
+	restore      string
+	meter        *meter.Meter
+	waves        map[int]*wave // by step
+	bytes, moves atomic.Int64
+	cancel       context.CancelFunc
+	transferred  sync.WaitGroup
+}
+
+// wave is the sources of one node that are restored together.
+type wave struct {
+	steps    []plan.Step
+	requests []ports.DataRestore
+	unpacked []ports.Unpacked // by request, once done is closed
+	done     chan struct{}
+}
+
+// unpackAhead begins to unpack the data that the step's restore has still to bring, unless they replace others.
+func (t *task) unpackAhead(ctx context.Context) {
+	id := t.Step.DataRestore.ID
+	if u := t.room.unpacking; u != nil && u.restore == id {
+		return
+	}
+	t.room.stopUnpacking()
+	u := &unpacking{restore: id, meter: t.room.restoringMeter(), waves: map[int]*wave{}}
+	ctx, u.cancel = context.WithCancel(context.WithoutCancel(ctx)) // it outlasts the step
+	steps := slices.DeleteFunc(slices.Clone(t.Plan.Steps[t.Step.ID-1:]), func(s plan.Step) bool { return !t.canUnpackAhead(s) })
+	free := make(chan struct{}, unpacksAtOnce)
+	for _, ofNode := range restoring.Waves(steps) {
+		var waves []*wave
+		for _, steps := range ofNode {
+			w := &wave{steps: steps, done: make(chan struct{}), requests: lists.Map(steps, func(s plan.Step) ports.DataRestore { return t.room.task(s).dataRestore() })}
+			for _, s := range steps {
+				u.waves[s.ID] = w
+			}
+			waves = append(waves, w)
+		}
+		u.transferred.Go(func() {
+			for _, w := range waves {
+				free <- struct{}{}
+				u.unpack(ctx, t.room.Recoverer, w)
+				<-free
+			}
+		})
+	}
+	t.room.unpacking = u
+}
+
+func (t *task) canUnpackAhead(s plan.Step) bool {
+	if s.Kind != plan.RestoreVolume || s.DataRestore.ID != t.Step.DataRestore.ID || s.DataRestore.Dump != nil {
+		return false
+	}
+	isSkipped := t.Journal.Done(s.ID) || t.Progress.ByStep[s.ID].Met || t.Progress.LeftBehind(s) || t.Unreached(s.Node)
+	replacesLivingData := s.DataRestore.Replace && t.Plan.Recovery == nil
+	return !isSkipped && !replacesLivingData && !t.room.mayBeNested(s)
+}
+
+// mayBeNested reports whether a step's place may lie in that of another step, which would then look filled.
+// A place behind links is known only once its step has made them.
+func (r *Room) mayBeNested(s plan.Step) bool {
+	return len(r.heldSource(s.DataRestore.Backup, Source(s)).Links()) > 0 || r.mayLieInAnother(s)
+}
+
+func (r *Room) mayLieInAnother(s plan.Step) bool {
+	held := r.heldSource(s.DataRestore.Backup, Source(s))
+	return slices.ContainsFunc(r.Plan.Steps, func(o plan.Step) bool {
+		isDirectory := o.Kind == plan.RestoreVolume && o.DataRestore.Path != ""
+		if !isDirectory || o.ID == s.ID || o.Node != s.Node {
+			return false
+		}
+		targetLiesIn := held.Kind == state.DataDirectory && held.LiesIn(r.heldSource(o.DataRestore.Backup, Source(o)))
+		// A volume with options may lie anywhere. In living data that are replaced, its stage is at worst set aside.
+		replacesBoth := o.DataRestore.Replace && s.DataRestore.Replace && r.Plan.Recovery == nil
+		mayFill := held.Mounted && !replacesBoth
+		return mayFill || state.Within(s.DataRestore.Path, o.DataRestore.Path) || targetLiesIn
+	})
+}
+
+// unpack unpacks a wave. Large sources that can't go with the others are unpacked one by one.
+func (u *unpacking) unpack(ctx context.Context, to ports.Recoverer, w *wave) {
+	defer close(w.done)
+	parts := lists.Map(w.steps, func(s plan.Step) meter.Part { return restoredPart(s, s.Node) })
+	if together, can := to.(ports.TogetherRestorer); can && ctx.Err() == nil {
+		transfer := u.meter.Transfer(meter.TransferName(parts), parts...)
+		w.unpacked, _ = together.UnpackTogether(ctx, w.requests, transfer.Counting(u.counter()))
+		transfer.End(lists.Filter(parts, func(p meter.Part) bool { return !w.isUnpacked(slices.Index(parts, p)) })...)
+	}
+	for i, d := range w.requests {
+		if ctx.Err() == nil && !w.isUnpacked(i) && w.steps[i].DataRestore.Bytes >= restoring.WorthUnpacking {
+			d.OnlyStage, d.Replacing = true, func() error { return errOnlyUnpacked }
+			d.Incomplete = nil // only its step may write the journal
+			transfer := u.meter.Transfer(Source(w.steps[i]), parts[i])
+			_, _ = to.RestoreData(ctx, d, transfer.Counting(u.counter()))
+			transfer.End()
+		}
+	}
+}
+
+func (w *wave) isUnpacked(i int) bool { return i < len(w.unpacked) && w.unpacked[i].Place != "" }
+
+// counter returns the function that takes the progress of one transfer.
+func (u *unpacking) counter() func(ports.StoreProgress) {
+	var counted atomic.Int64
+	return func(p ports.StoreProgress) {
+		u.bytes.Add(p.Bytes - counted.Swap(p.Bytes))
+		u.moves.Add(1)
+	}
+}
+
+// fillWave waits until the step's wave is unpacked, and moves its data into their places.
+func (t *task) fillWave(ctx context.Context, report func(ports.StoreProgress)) error {
+	u := t.room.unpacking
+	w := u.waves[t.Step.ID]
+	if w == nil {
+		return nil
+	}
+	if err := t.awaitUnpacked(ctx, w, report); err != nil {
+		return err
+	}
+	if t.StopAsked() {
+		return runerr.ErrInterrupted
+	}
+	var (
+		tasks    []*task
+		unpacked []ports.Unpacked
+	)
+	for i, s := range w.steps {
+		delete(u.waves, s.ID)
+		if w.isUnpacked(i) && !t.Journal.Done(s.ID) {
+			tasks, unpacked = append(tasks, t.room.task(s)), append(unpacked, w.unpacked[i])
+		}
+	}
+	together, can := t.room.Recoverer.(ports.TogetherRestorer)
+	if !can || len(tasks) == 0 {
+		return nil
+	}
+	for _, other := range tasks {
+		if err := other.RecordIntent(true); err != nil {
+			return err
+		}
+	}
+	if err := t.Locks.MayAct(); err != nil {
+		return err
+	}
+	isFilled, _ := together.FillTogether(ctx, lists.Map(tasks, (*task).dataRestore), unpacked)
+	for i, is := range isFilled {
+		if is {
+			t.room.filled[tasks[i].Step.ID] = ports.DataRestored{Place: unpacked[i].Place, Files: unpacked[i].Files, Bytes: unpacked[i].Bytes}
+		}
+	}
+	return nil
+}
+
+func (t *task) awaitUnpacked(ctx context.Context, w *wave, report func(ports.StoreProgress)) error {
+	u := t.room.unpacking
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for reported := u.moves.Load(); ; {
+		select {
+		case <-w.done:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+		if t.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		if moves := u.moves.Load(); moves != reported {
+			reported = moves
+			report(ports.StoreProgress{Bytes: u.bytes.Load()})
+		}
+	}
+}
+
+// isFilled reports whether the data of the step are in their place since the first step of its wave.
+func (t *task) isFilled() bool {
+	_, is := t.room.filled[t.Step.ID]
+	return is
+}
+
+// stopUnpacking ends the transfers that no step has waited for.
+func (r *Room) stopUnpacking() {
+	if r.unpacking != nil {
+		r.unpacking.cancel()
+		r.unpacking.transferred.Wait()
+	}
+	r.filled = map[int]ports.DataRestored{}
+}

@@ -1,0 +1,246 @@
+// Package runstate holds what all parts of a run know: its request, its journal and its newest observation.
+package runstate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// Run is one try of a plan.
+type Run struct {
+	Observer ports.Observer
+	Clock    ports.Clock
+	Sink     ports.Sink
+
+	Request  Request
+	Plan     *plan.Plan
+	Journal  *journal.File
+	Progress *progress.Tracker
+	Result   Result
+
+	Seen     *state.State  // the newest observation
+	Answered *state.Swarm  // as a manager reported it last
+	Changes  []plan.Change // the plan is stale; only what is begun is finished
+
+	GivesUp     bool // what the run has done is undone
+	Interrupted bool // the operator has asked to stop
+	ranBefore   bool // the plan came to its end before
+}
+
+// OpenJournal opens the plan's journal. forget returns the steps that begin again with one.
+func (r *Run) OpenJournal(sequences *progress.Sequences, forget func(first int) []int) (err error) {
+	if r.Journal, err = journal.Open(r.Request.JournalRoot, r.Plan.Cluster, r.Request.Digest, r.Request.PlanBytes, forget); err != nil {
+		return runerr.JournalFailed(err)
+	}
+	r.Progress = progress.Track(r.Plan, sequences, r.Journal)
+	r.Journal.Fault = r.Request.fault
+	r.ranBefore = !r.Journal.FinishedAt.IsZero()
+	r.Result.Journal = r.Journal.Dir
+	return nil
+}
+
+// Observe observes the world again.
+func (r *Run) Observe(ctx context.Context) error { return r.ObserveBy(ctx, r.Observer.Observe) }
+
+func (r *Run) ObserveBy(ctx context.Context, observe func(context.Context) (*state.State, error)) error {
+	st, err := observe(ctx)
+	if err != nil {
+		return err
+	}
+	r.Seen = st
+	if st.Swarm != nil {
+		r.Answered = st.Swarm
+	}
+	return nil
+}
+
+// Host returns a node's host as it was observed last, or an empty one.
+func (r *Run) Host(node string) state.Host {
+	if h := r.Seen.Host(node); h != nil {
+		return *h
+	}
+	return state.Host{}
+}
+
+// Listed is the swarm's entry of a node as it was last seen, nil where it has none.
+func (r *Run) Listed(nodeID string) *state.SwarmNode { return ListedIn(r.Seen, nodeID) }
+
+func ListedIn(st *state.State, nodeID string) *state.SwarmNode {
+	if st.Swarm == nil || nodeID == "" {
+		return nil
+	}
+	return lists.Pointer(st.Swarm.Nodes, func(n *state.SwarmNode) bool { return n.ID == nodeID })
+}
+
+// Unreached tells whether a host could not be looked at.
+func (r *Run) Unreached(name string) bool {
+	h := r.Seen.Host(name)
+	return h == nil || h.Looked != state.Present
+}
+
+// EngineNodes returns the nodes whose engines answered when they were last observed.
+func (r *Run) EngineNodes() (nodes []string) {
+	for _, h := range r.Seen.Hosts {
+		if h.Engine.Answered == state.Present {
+			nodes = append(nodes, h.Name)
+		}
+	}
+	return nodes
+}
+
+// Opens tells whether an epoch is the one that this plan's own recovery opens.
+func (r *Run) Opens(epoch string) bool {
+	return r.Plan.Recovery != nil && epoch != "" && r.Plan.Recovery.ID == epoch
+}
+
+func (r *Run) Record(rec journal.Record) error {
+	rec.At = r.Clock.Now().UTC()
+	return runerr.JournalFailed(r.Journal.Append(rec))
+}
+
+func (r *Run) Emit(e ports.Event) {
+	e.At = r.Clock.Now().UTC()
+	r.Sink.Event(e)
+}
+
+func (r *Run) Note(s plan.Step, format string, args ...any) {
+	r.Emit(ports.Event{Type: ports.Note, Step: s.ID, Kind: string(s.Kind), Node: s.Node, Text: fmt.Sprintf(format, args...)})
+}
+
+// Mention only says it.
+func (r *Run) Mention(text string) error {
+	r.Emit(ports.Event{Type: ports.Note, Text: text})
+	return nil
+}
+
+// StopAsked tells whether the operator asked to stop, now or earlier.
+func (r *Run) StopAsked() bool {
+	if r.Interrupted || r.Request.Interrupt == nil {
+		return r.Interrupted
+	}
+	select {
+	case <-r.Request.Interrupt:
+		r.Interrupted = true
+	default:
+	}
+	return r.Interrupted
+}
+
+// Sleep lets d pass, or the context end.
+func (r *Run) Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-r.Clock.After(d):
+		return ctx.Err()
+	}
+}
+
+// RecheckBy sets the function behind Result.CheckStillRunning.
+func (r *Run) RecheckBy(recheck func(context.Context) error) { r.Result.recheck = recheck }
+
+// Afresh tells that the plan came to its end before, and that this try has begun
+// nothing.
+func (r *Run) Afresh() bool { return r.ranBefore && !r.Journal.EverActed }
+
+func (r *Run) CarriedOut() plan.Change {
+	return runerr.Change(plan.RunGone, "", "This plan was carried out already, at %s", r.Journal.FinishedAt.UTC().Format(time.RFC3339))
+}
+
+// BegunNow tells whether the run was begun within the last hour. A clock that was days ahead then, and
+// is right now, lets nobody wait for days.
+func (r *Run) BegunNow() bool {
+	return r.Clock.Now().Sub(r.Journal.BeganAt).Abs() < DataPatience
+}
+
+// DataPatience is how old the data of a backup may be when its manager is stopped: what
+// a try has read that was cut before that is read anew.
+const DataPatience = time.Hour
+
+// ElectionPatience is how long a swarm may be without a leader until that counts as
+// lost (safety rule 27).
+const ElectionPatience = 120 * time.Second
+
+// Through are the managers by which a swarm is asked and told, the leader first.
+func Through(st *state.State) []ports.Manager {
+	return ThroughWithLast(st, func(*state.Host) bool { return false })
+}
+
+func ThroughWithLast(st *state.State, last func(*state.Host) bool) []ports.Manager {
+	type candidate struct {
+		ports.Manager
+		rank int
+	}
+	var list []candidate
+	for i := range st.Hosts {
+		h := &st.Hosts[i]
+		if h.Looked != state.Present || !h.Engine.ControlAvailable {
+			continue
+		}
+		c := candidate{ports.Manager{Name: h.Name, NodeID: h.Engine.NodeID, MachineID: h.MachineID}, 2}
+		if n := ListedIn(st, h.Engine.NodeID); n != nil {
+			c.Address = n.ManagerAddr
+			switch {
+			case n.Leader:
+				c.rank = 0
+			case n.Reachable():
+				c.rank = 1
+			}
+		}
+		if last(h) {
+			c.rank = 3
+		}
+		list = append(list, c)
+	}
+	slices.SortStableFunc(list, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Name, b.Name)) })
+	managers := make([]ports.Manager, len(list))
+	for i, c := range list {
+		managers[i] = c.Manager
+	}
+	return managers
+}
+
+// RestoresData tells whether the plan puts the applications' data back.
+func RestoresData(p *plan.Plan) bool {
+	return slices.ContainsFunc(p.Steps, plan.Step.RestoresData)
+}
+
+const (
+	// CallTimeout bounds one look at a host, so that a connection that hangs
+	// does not take the whole step's time.
+	CallTimeout = 30 * time.Second
+	// ProgressEvery is how often a wait tells that it is one.
+	ProgressEvery = time.Second
+	// QuickPollsFor is how long a restore polls more often: applications are down, and most tasks end within it.
+	QuickPollsFor = 2 * time.Second
+	// DeadAfter is for how long a unit must be seen ended before that is
+	// believed: systemd tells it a moment before it is so or after.
+	DeadAfter = 5 * time.Second
+)
+
+// SwarmLost tells whether no manager answers for the swarm of a run that was cut, which neither
+// caused that nor mends it: one that stops no manager, or one of several at a time. It can't be
+// finished before the swarm is back.
+func (r *Run) SwarmLost() bool {
+	managers := len(r.Plan.Fingerprint.Managers)
+	if !r.Result.Resumed || r.Seen.Swarm != nil || managers == 0 || managers == 1 && len(r.Progress.Backups) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(r.Plan.Steps, func(s plan.Step) bool { return s.OfRecovery() || s.Shapes() })
+}
+
+// StaleOnly leaves out what somebody else has done already.
+func StaleOnly(changes []plan.Change) []plan.Change {
+	return slices.DeleteFunc(changes, func(c plan.Change) bool { return c.Kind == plan.AlreadyDone })
+}

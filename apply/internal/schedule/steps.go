@@ -1,0 +1,225 @@
+package schedule
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// Room is the state that this package keeps during a run.
+type Room struct {
+	*step.Shared
+	Scheduler ports.Scheduler
+}
+
+type task struct {
+	*step.Task
+	room      *Room
+	rehearsed string // what the rehearsal adds to the step's outcome
+}
+
+type kind = step.Kind[*task]
+
+func (r *Room) newTask(t *step.Task) *task { return &task{Task: t, room: r} }
+
+func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+
+func (r *Room) AddKinds(table step.Table) {
+	step.Add(table, plan.ForSchedule, r.newTask, map[plan.Kind]kind{
+		plan.PutSchedule:  {Payload: schedulePayload, Probe: isScheduled, Guard: guardSchedule, Act: putSchedule, Wait: waitScheduled},
+		plan.TakeSchedule: {Payload: schedulePayload, Probe: isUnscheduled, Guard: guardSchedule, Act: takeSchedule, Wait: waitUnscheduled},
+		// These effects may be repeated and check their own outcome, so they need neither a probe nor a wait.
+		plan.Authorize: {Payload: schedulePayload, Guard: guardAccess, Act: authorize},
+		plan.Revoke:    {Payload: schedulePayload, Guard: guardAccess, Act: revoke},
+	})
+}
+
+// schedulePayload refuses a step that does not say what it is to do.
+func schedulePayload(s plan.Step) error {
+	if s.Schedule == nil || s.Schedule.Backup == "" || s.Node == "" {
+		return fmt.Errorf("step %d (%s) does not say which schedule on which node it is for", s.ID, s.Kind)
+	}
+	return nil
+}
+
+// Ready lets the port find what schedules need before the first effect.
+func (r *Room) Ready(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if s.Kind != plan.PutSchedule || r.Journal.Done(s.ID) || len(r.Changes) > 0 {
+			continue
+		}
+		if err := r.Scheduler.ReadySchedule(ctx, r.task(s).scheduleAt()); err != nil {
+			return runerr.OfStep(s, runerr.CodeOf(err, diag.ScheduleUnplaced), "What the schedule on "+s.Node+" needs is not at hand",
+				words.Sentence(err.Error())+" No step was begun.", runerr.FixAndApply, err)
+		}
+	}
+	return nil
+}
+
+// guardSchedule refuses another machine than was planned for: keys are put there.
+func guardSchedule(ctx context.Context, t *task) error {
+	err := t.PollHost(ctx, func(ctx context.Context) error {
+		_, err := t.scheduleThere(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if list := t.OtherMachine(); len(list) > 0 {
+		return t.Stale(list)
+	}
+	return t.Locks.StillHolds(ctx)
+}
+
+// scheduleThere is the step's schedule as its host has it; nil where it has none.
+func (t *task) scheduleThere(ctx context.Context) (*state.HostSchedule, error) {
+	if err := t.Observe(ctx); err != nil {
+		return nil, err
+	}
+	h := t.Seen.Host(t.Step.Node)
+	if h == nil || h.Looked != state.Present {
+		return nil, fmt.Errorf("%s can't be looked at", t.Step.Node)
+	}
+	return h.Schedule(t.Plan.Cluster, t.Step.Schedule.Backup), nil
+}
+
+// putSchedule puts the step's schedule on its host, with a rehearsal where the port can make one.
+func putSchedule(ctx context.Context, t *task) error {
+	var findings diag.Diagnostics
+	err := t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be put on "+t.Step.Node, func(s ports.Scheduler, ctx context.Context, at ports.ScheduleAt) (err error) {
+		rehearser, rehearses := s.(ports.Rehearser)
+		if !rehearses {
+			return s.PutSchedule(ctx, at)
+		}
+		t.rehearsed = ", and its rehearsal passed"
+		untried, err := rehearser.PutRehearsed(ctx, at)
+		if len(untried) > 0 {
+			t.rehearsed += "; not tried: " + words.List(untried) + ", which this machine can't reach now"
+		}
+		if errors.As(err, &findings) {
+			return nil
+		}
+		return err
+	})
+	if len(findings) == 0 {
+		return err
+	}
+	// The findings are the cause, so that each is shown with its own remedy.
+	failure := runerr.OfStep(t.Step, diag.ScheduleUnrehearsed, "The schedule is installed on "+t.Step.Node+", but its rehearsal failed",
+		strings.Join(lists.Map(findings, func(d diag.Diagnostic) string { return words.Sentence(d.Summary) }), " "), "", findings)
+	runerr.TraitsOf(failure).PlansAnew = true
+	return failure
+}
+
+func isScheduled(ctx context.Context, t *task) (bool, string, error) {
+	s, err := t.scheduleThere(ctx)
+	isCurrent := s != nil && s.Declared == t.Step.Schedule.Declared && len(s.Stale) == 0 && carries(s, t.Step.Schedule.Helpers)
+	done := isCurrent && s.Sound() && s.Rehearsal == ""
+	return done, "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node + t.rehearsed, err
+}
+
+// carries reports whether a schedule has the programs for all of the systems.
+func carries(s *state.HostSchedule, systems []string) bool {
+	return !slices.ContainsFunc(systems, func(system string) bool { return !slices.Contains(s.Helpers, system) })
+}
+
+// waitScheduled waits until the schedule is there, whole and rehearsed, and its timer runs.
+func waitScheduled(ctx context.Context, t *task) (string, error) {
+	what := "the timer of " + t.Step.Schedule.Backup + " runs on " + t.Step.Node
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isScheduled(ctx, t) })
+}
+
+// takeSchedule takes a schedule away from its host. A run of it that is under way has
+// no lock, since this one has it, and ends before its files go.
+func takeSchedule(ctx context.Context, t *task) error {
+	return t.schedules(ctx, "The schedule of "+t.Step.Schedule.Backup+" could not be taken from "+t.Step.Node, ports.Scheduler.TakeSchedule)
+}
+
+func isUnscheduled(ctx context.Context, t *task) (bool, string, error) {
+	s, err := t.scheduleThere(ctx)
+	return err == nil && s == nil, "no schedule of " + t.Step.Schedule.Backup + " is on " + t.Step.Node, err
+}
+
+func waitUnscheduled(ctx context.Context, t *task) (string, error) {
+	what := "the schedule of " + t.Step.Schedule.Backup + " is gone from " + t.Step.Node
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) { return isUnscheduled(ctx, t) })
+}
+
+// schedules has the effect. An error of a lost connection may come after it was had: so
+// the step is begun again by the next apply, which sees what is there.
+func (t *task) schedules(ctx context.Context, what string, act func(ports.Scheduler, context.Context, ports.ScheduleAt) error) error {
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	err := act(t.room.Scheduler, call, t.scheduleAt())
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), what, words.Sentence(err.Error()),
+		"Fix what the message names, then continue: requeen apply", err)
+}
+
+// scheduleAt is what a port is told of the step.
+func (t *task) scheduleAt() ports.ScheduleAt {
+	d := t.Step.Schedule
+	return ports.ScheduleAt{Cluster: t.Plan.Cluster, Backup: d.Backup, Repository: t.Step.Repository, Node: t.Step.Node, At: d.At, TimeZone: d.TimeZone, Helpers: d.Helpers,
+		EverySeconds: d.EverySeconds, FreshSeconds: d.FreshSeconds, Exported: d.Exported, Textfile: d.Textfile, Declared: d.Declared,
+		Version: t.Request.ToolVersion, Token: t.Locks.HighestLock(), Host: t.Host(t.Step.Node)}
+}
+
+func authorize(ctx context.Context, t *task) error {
+	remedy := fixAndContinue
+	if a := t.Step.Schedule.Access; a.On != t.Step.Node {
+		remedy = fmt.Sprintf("Check that %s reaches port %d of %s from the address %s, and that sshd there reads ~%s/.ssh/authorized_keys. "+
+			"If it can't, remove authorize and give root on %[1]s its own ssh key. Then continue: requeen apply", a.On, a.Port, a.Address, a.From, a.User)
+	}
+	return t.changeAccess(ctx, "authorized", remedy, ports.Authorizer.Authorize)
+}
+
+func revoke(ctx context.Context, t *task) error {
+	return t.changeAccess(ctx, "revoked", fixAndContinue, ports.Authorizer.Revoke)
+}
+
+const fixAndContinue = "Fix what the message names, then continue: requeen apply"
+
+// guardAccess refuses other machines than were planned for, at both ends of the login.
+func guardAccess(ctx context.Context, t *task) error {
+	a := t.Step.Schedule.Access
+	if a == nil {
+		return fmt.Errorf("step %d (%s) does not say which login it is for", t.Step.ID, t.Step.Kind)
+	}
+	if err := guardSchedule(ctx, t); err != nil {
+		return err
+	}
+	if list := t.OtherMachineOf(a.On); len(list) > 0 {
+		return t.Stale(list)
+	}
+	return nil
+}
+
+func (t *task) changeAccess(ctx context.Context, done, remedy string, act func(ports.Authorizer, context.Context, ports.AccessAt) error) error {
+	port, ok := t.room.Scheduler.(ports.Authorizer)
+	if !ok {
+		return errors.New("nothing here can change the logins of a schedule")
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	s := t.Step.Schedule
+	err := act(port, call, ports.AccessAt{Access: *s.Access, Cluster: t.Plan.Cluster, Backup: s.Backup, Node: t.Step.Node,
+		MachineID: t.Host(t.Step.Node).MachineID, OnMachineID: t.Host(s.Access.On).MachineID, Token: t.Locks.HighestLock()})
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	what := fmt.Sprintf("The key of the schedule of %s could not be %s on %s", s.Backup, done, t.Step.Node)
+	return runerr.OfStep(t.Step, runerr.CodeOf(err, diag.HostUnreachable), what, words.Sentence(err.Error()), remedy, err)
+}

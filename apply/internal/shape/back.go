@@ -1,0 +1,138 @@
+package shape
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// startAgain starts the engine of a node that the swarm lists.
+func startAgain(ctx context.Context, t *task) error {
+	return t.Acts(ctx, "Starting the engine", func(ctx context.Context) error { return t.room.Hosts.StartEngine(ctx, t.comingBack()) })
+}
+
+func probeComeBack(ctx context.Context, t *task) (bool, string, error) {
+	if t.Step.Kind == plan.Start && t.unlockComes() {
+		return t.waitsForKey(ctx)
+	}
+	return t.ask(ctx, comeBack)
+}
+
+// comeBack tells whether a node takes part. An engine that has just started says of a
+// swarm that it is in none, and is in it a moment later.
+func comeBack(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
+	ready, seen, err := p.NodeReady(ctx, s)
+	var none *ports.NotJoinedError
+	if errors.As(err, &none) {
+		return false, none.Error(), nil
+	}
+	return ready, seen, err
+}
+
+// unlockComes tells whether a later step unlocks the node.
+func (t *task) unlockComes() bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		return s.ID > t.Step.ID && s.Kind == plan.Unlock && s.BringsBack() && s.Node == t.Step.Node
+	})
+}
+
+// waitsForKey tells whether the engine runs, and is locked or takes part already.
+func (t *task) waitsForKey(ctx context.Context) (bool, string, error) {
+	if err := t.Reached(ctx); err != nil {
+		return false, "", err
+	}
+	switch e := t.Seen.Host(t.Step.Node).Engine; {
+	case e.Locked():
+		return true, t.Step.Node + "'s engine runs, and waits for the unlock key", nil
+	case e.Active():
+		return true, t.Step.Node + "'s engine runs, and needs no key", nil
+	}
+	return false, "", nil
+}
+
+// guardComeBack refuses a host that is not the plan's, and a manager's state that the
+// swarm knows nothing of any more: started, it would not be what the plan says.
+func guardComeBack(ctx context.Context, t *task) error {
+	return t.Guarded(ctx, func() []plan.Change {
+		h, n := t.Seen.Host(t.Step.Node), t.Listed(t.Step.NodeID)
+		holds := slices.ContainsFunc(h.Recoveries, func(r state.HostRecovery) bool { return r.Held })
+		switch id := h.NodeID(); {
+		case n == nil:
+			return t.Mine(plan.EntryGone, "The swarm has no node %s any more", t.Step.NodeID)
+		case id != t.Step.NodeID || h.SwarmID() != "" && h.SwarmID() != t.Plan.SwarmID:
+			return t.Mine(plan.HostChanged, "%s is the node %q of the swarm %q; it was %s of %s", t.Step.Node, id, h.SwarmID(), t.Step.NodeID, t.Plan.SwarmID)
+		case holds:
+			return t.Mine(plan.HostChanged, "A recovery holds the engine of %s", t.Step.Node)
+		case h.SwarmDir.HasRaft && !n.Votes():
+			return t.Mine(plan.VotersChanged, "%s holds a manager's state, and the swarm has it as no manager any more", t.Step.Node)
+		}
+		return nil
+	})
+}
+
+// comingBack is what the hosts' port is told. An engine that has forgotten its swarm, or gave
+// it up, is restarted: it remembers only when it starts.
+func (t *task) comingBack() ports.Run {
+	run := t.PortRun(t.Step)
+	run.Token, run.SetAside = t.Locks.HighestLock(), t.DamagedFile(t.Step.Node)
+	run.Restart = run.Host.Engine.Answered == state.Present && (run.Host.Engine.Swarmless() || run.Host.Engine.Failed())
+	return run
+}
+
+// waitComeBack waits until the node takes part, and unlocks it once it waits for the key.
+func waitComeBack(ctx context.Context, t *task) (seen string, err error) {
+	what := t.Step.Node + " takes part in the swarm"
+	err = t.Poll(ctx, what, func(ctx context.Context) (done bool, err error) {
+		if done, seen, err = probeComeBack(ctx, t); done || t.Step.Kind != plan.Unlock || t.unlocked {
+			return done, err
+		}
+		return false, t.unlockAgain(ctx)
+	})
+	return seen, err
+}
+
+// unlockAgain gives the key, once, to an engine that waits for it while the others are a
+// quorum: an unlock without one hangs it.
+func (t *task) unlockAgain(ctx context.Context) error {
+	if err := t.Reached(ctx); err != nil {
+		return err
+	}
+	switch h := t.Seen.Host(t.Step.Node); {
+	case !h.Engine.Locked():
+		return nil // it is on its way up
+	case !t.QuorumWith():
+		return step.ErrNoQuorum
+	}
+	if err := t.Locks.MayAct(); err != nil {
+		return step.Final(err)
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	if err := t.room.Hosts.Unlock(call, t.comingBack()); err != nil {
+		return err
+	}
+	t.unlocked = true
+	return nil
+}
+
+// ReadyUnlocks lets the ports find the unlock key before the first effect: a manager that
+// is started without it is locked.
+func (r *Room) ReadyUnlocks(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if s.Kind != plan.Unlock || !s.BringsBack() || r.Journal.Done(s.ID) {
+			continue
+		}
+		if r.Unreached(s.Node) {
+			continue // the guard tells of that
+		}
+		if err := r.Hosts.Ready(ctx, r.PortRun(s)); err != nil {
+			return shapeNotReady(s, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,217 @@
+package shape
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// addingManager is a kind whose steps may make a manager: its port is checked before, and the node is put back
+// where the step fails.
+func addingManager(k kind) kind {
+	guard, act, wait := k.Guard, k.Act, k.Wait
+	k.Guard = func(ctx context.Context, t *task) error {
+		if err := guard(ctx, t); err != nil || !t.addsManager() {
+			return err
+		}
+		t.unchanged = t.Seen
+		return t.guardPort(ctx)
+	}
+	k.Act = func(ctx context.Context, t *task) error {
+		err := act(ctx, t)
+		if err == nil || !t.hasGivenUpJoin(ctx) {
+			return err // the change may be under way all the same, and the next run waits for it
+		}
+		return t.orPutBack(ctx, err)
+	}
+	k.Wait = func(ctx context.Context, t *task) (string, error) {
+		seen, err := wait(ctx, t)
+		if err == nil && t.Step.Kind == plan.Promote { // a worker is ready already, and is listed as reachable without a write
+			err = t.Poll(ctx, "the swarm commits writes", func(ctx context.Context) (bool, error) {
+				err := t.Observe(ctx)
+				return err == nil && t.Seen.Swarm != nil, err
+			})
+		}
+		return seen, t.orPutBack(ctx, err)
+	}
+	return k
+}
+
+func (t *task) addsManager() bool { return t.Shape().Role == state.RoleManager }
+
+// hasGivenUpJoin reports whether the engine that was to join as a manager is in no swarm.
+func (t *task) hasGivenUpJoin(ctx context.Context) bool {
+	if t.Step.Kind != plan.Join || !t.addsManager() || t.Observe(ctx) != nil {
+		return false
+	}
+	h := t.Seen.Host(t.Step.Node)
+	return h != nil && h.Engine.Swarmless()
+}
+
+// guardPort refuses a node whose swarm port the leader does not reach. An engine that is becoming a manager
+// needs the port itself, and is only waited for.
+func (t *task) guardPort(ctx context.Context) error {
+	if n := t.Listed(t.ownEntry()); n != nil && n.Role == state.RoleManager {
+		return nil
+	}
+	var closed *ports.PortClosedError
+	switch err := t.checkPort(ctx); {
+	case errors.As(err, &closed):
+		e := runerr.OfStep(t.Step, diag.PortClosed, closed.Error(), "The managers must reach each other at that port. "+t.Name()+" was not changed.", openPort(closed), err)
+		runerr.TraitsOf(e).PlansAnew = true
+		return e
+	case err != nil && ctx.Err() == nil:
+		t.Note(t.Step, "%v", err)
+	}
+	return ctx.Err()
+}
+
+func (t *task) checkPort(ctx context.Context) error {
+	checker, ok := t.room.Shaper.(ports.PortChecker)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, runstate.CallTimeout)
+	defer cancel()
+	return checker.CheckPort(ctx, t.Shape())
+}
+
+func openPort(e *ports.PortClosedError) string {
+	return fmt.Sprintf("Open TCP port %s on %s for the other managers, then run: requeen apply", e.Port, e.Node)
+}
+
+// ownEntry is the ID of the node's entry, "" for a host that has none yet.
+func (t *task) ownEntry() string {
+	if h := t.Seen.Host(t.Step.Node); h != nil && t.Step.Kind == plan.Join {
+		return h.NodeID()
+	}
+	return t.Entry()
+}
+
+// orPutBack takes back a step that has failed to make a manager, and adds to its error how the node is left. What
+// was interrupted, or has lost its lock or its host, is left for the next run to continue.
+func (t *task) orPutBack(ctx context.Context, err error) error {
+	var e *runerr.RunError
+	hasFailed := errors.As(err, &e) && !t.StopAsked() && ctx.Err() == nil
+	if !hasFailed || !t.addsManager() || t.Observe(ctx) != nil {
+		return err
+	}
+	if t.Seen.Stall != nil {
+		e.Diag.Code, runerr.TraitsOf(e).PlansAnew = diag.Stalled, true
+		e.Diag.Detail = fmt.Sprintf("%s So %s can't be put back.", words.Sentence(runerr.ProblemText(t.Seen.SwarmProblem, "the swarm commits no writes")), t.Name())
+		e.Diag.Remedy = "To see the way back to one manager: requeen plan"
+		return err
+	}
+	n := t.halfManager()
+	if n == nil {
+		return err
+	}
+	h := t.Seen.Host(t.Step.Node)
+	if h.Engine.SwarmError != "" && !strings.Contains(e.Diag.Detail, h.Engine.SwarmError) {
+		e.Diag.Detail += fmt.Sprintf(" Its engine says %q.", h.Engine.SwarmError)
+	}
+	t.Note(t.Step, "%s did not become a manager, and is put back", t.Name())
+	left, failed := t.putBack(ctx, *n)
+	if failed != nil {
+		e.Diag.Detail += fmt.Sprintf(" %s could not be put back: %s.", t.Name(), words.Clause(runerr.OneText(failed)))
+		e.Diag.Remedy, runerr.TraitsOf(e).PlansAnew = "To see what it needs: requeen plan", true
+		return err
+	}
+	e.Diag.Detail += " " + left
+	e.Diag.Remedy, runerr.TraitsOf(e).PlansAnew = fmt.Sprintf("Find the cause (on %s: journalctl -u %s) and fix it, then run: requeen apply", t.Name(), h.Service.Typed()), true
+	var closed *ports.PortClosedError
+	if errors.As(t.checkPort(ctx), &closed) {
+		e.Diag.Code, e.Diag.Detail, e.Diag.Remedy = diag.PortClosed, closed.Error()+". "+left, openPort(closed)
+	}
+	return err
+}
+
+// halfManager is the entry that the step has given the role of a manager and that does not work as one. It is nil
+// where there is none, or where the swarm or the node's engine does not answer.
+func (t *task) halfManager() *state.SwarmNode {
+	h := t.Seen.Host(t.Step.Node)
+	if t.Seen.Swarm == nil || h == nil || h.Engine.Answered != state.Present {
+		return nil
+	}
+	if t.Step.Kind == plan.Promote && h.SwarmDir.Role == state.RoleWorker {
+		return nil // it waits for its certificate, and runs its tasks meanwhile
+	}
+	at := slices.IndexFunc(t.Seen.Swarm.Nodes, func(n state.SwarmNode) bool {
+		if id := t.ownEntry(); id != "" {
+			return n.ID == id
+		}
+		// An engine that gives up a join forgets its ID, and its entry stays.
+		isNew := runstate.ListedIn(t.unchanged, n.ID) == nil && !n.Votes()
+		return isNew && (n.Addr == "" || n.Addr == h.Address)
+	})
+	if at < 0 {
+		return nil
+	}
+	if n := &t.Seen.Swarm.Nodes[at]; n.Role == state.RoleManager && !n.Manages() {
+		return n
+	}
+	return nil
+}
+
+// putBack makes a promoted node a worker again and takes a joined one out, and says which. A swarm demotes only
+// a member of its raft: a promoted node that never became one has to join anew. Its old entry goes last, so
+// that a plan after an interruption finds its labels.
+func (t *task) putBack(ctx context.Context, n state.SwarmNode) (string, error) {
+	demote := plan.Step{Kind: plan.Demote, Entry: n.ID}
+	leave := plan.Step{Kind: plan.Leave, Entry: n.ID}
+	remove := plan.Step{Kind: plan.RemoveNode, Entry: n.ID}
+	steps, left := []plan.Step{leave, remove}, "%s was put back: it is in no swarm."
+	switch promoted := t.Step.Kind == plan.Promote; {
+	case promoted && n.Votes():
+		steps, left = []plan.Step{demote}, "%s was put back: it is a worker again."
+	case promoted:
+		steps = []plan.Step{leave, {Kind: plan.Join, Join: &plan.JoinAs{Role: state.RoleWorker}},
+			{Kind: plan.UpdateNode, Change: &plan.NodeChange{Availability: n.Availability, Labels: n.Labels}}, remove}
+		left = "%s was put back: it is a worker again, with its labels. It has a new node ID, because a swarm can't demote a node that never had a vote."
+	case n.Votes():
+		steps = []plan.Step{demote, leave, remove}
+	}
+	for _, s := range steps {
+		s.ID, s.Node, s.TimeoutSeconds = t.Step.ID, t.Step.Node, t.Step.TimeoutSeconds
+		if err := t.room.task(s).unjournalled(ctx); err != nil {
+			return "", err
+		}
+	}
+	return fmt.Sprintf(left, t.Name()), nil
+}
+
+// undoingKinds are those by which a node is put back.
+var undoingKinds = map[plan.Kind]kind{
+	plan.Demote: demoteKind, plan.Leave: leaveKind, plan.Join: joinNodeKind, plan.UpdateNode: updateNodeKind, plan.RemoveNode: removeNodeKind,
+}
+
+// unjournalled has the effect of a step that no plan holds, and waits for it. No guard of a plan applies: the
+// engines refuse a demotion that loses the quorum, and the leaving or removal of a manager.
+func (t *task) unjournalled(ctx context.Context) error {
+	k := undoingKinds[t.Step.Kind]
+	if err := errors.Join(t.Locks.MayAct(), t.Observe(ctx)); err != nil {
+		return err
+	}
+	err := k.Act(ctx, t)
+	// An engine that asks for a vote calls itself a manager, and leaves only between two tries.
+	for err != nil && t.Step.Kind == plan.Leave && t.Clock.Now().Before(t.Deadline) {
+		if over := errors.Join(t.Sleep(ctx, t.Request.PollEvery), t.Locks.MayAct()); over != nil {
+			return over
+		}
+		err = k.Act(ctx, t)
+	}
+	if err == nil {
+		_, err = k.Wait(ctx, t)
+	}
+	return err
+}

@@ -1,0 +1,82 @@
+package shape
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// copyAhead brings the copies on the new node of a move to the state of a backup.
+func copyAhead(ctx context.Context, t *task) error {
+	copier, canCopy := t.room.Recoverer.(ports.AheadCopier)
+	if !canCopy || t.Step.Ahead == nil {
+		return fmt.Errorf("step %d: nothing can be copied ahead", t.Step.ID)
+	}
+	for _, digest := range t.Step.Ahead.Pulls {
+		if t.StopAsked() {
+			return runerr.ErrInterrupted
+		}
+		t.Emit(ports.Event{Type: ports.StepProgress, Text: "pulls " + digest})
+		if err := copier.PullAhead(ctx, t.Step.Node, digest); err != nil {
+			t.Note(t.Step, "%s could not be pulled ahead (%s). The swarm pulls it when the service starts", digest, runerr.OneText(err))
+		}
+	}
+	var list []ports.DataRestore
+	for _, c := range t.Step.Ahead.Copies {
+		d := t.room.Restores.DataRestore(t.Task)
+		d.Kind, d.Name, d.Volume, d.Path = c.Kind, c.Name, c.Volume, c.Path
+		list = append(list, d)
+	}
+	copied, err := step.UnlessStill(ctx, t.Step.Timeout(), func(call context.Context, moved func()) (ports.CopiedAhead, error) {
+		call, cancel := context.WithCancelCause(call)
+		defer cancel(nil)
+		m, copies := meter.New(), meter.Part{Step: t.Step.ID}
+		m.Estimated = true
+		m.Expect(copies, meter.UnknownSize) // until the differences are known
+		transfer := m.Transfer("the copies on "+t.Step.Node, copies)
+		report := transfer.Counting(t.RestoreProgress("the copies", m))
+		copied, err := copier.CopyAhead(call, list, func(p ports.StoreProgress) {
+			moved()
+			transfer.Measure(p.Total)
+			if report(p); t.StopAsked() {
+				cancel(runerr.ErrInterrupted)
+			}
+		})
+		return copied, errors.Join(context.Cause(call), err)
+	})
+	if errors.Is(err, runerr.ErrInterrupted) {
+		return runerr.ErrInterrupted
+	}
+	if err != nil {
+		return t.Acted(ctx, "Copying ahead to "+t.Step.Node, err)
+	}
+	t.Note(t.Step, "%s has copies of %s; %s in %s were transferred", t.Step.Node, words.Count(copied.Sources, "source", "sources"),
+		words.DecimalSize(copied.Bytes), words.Count(int(copied.Files), "file", "files"))
+	if len(copied.LeftOut) > 0 {
+		t.Note(t.Step, "the cut-over transfers these whole: %s", words.Few(copied.LeftOut, 8))
+	}
+	return nil
+}
+
+// StopForMove stops the applications in the last backup of a move, once the swarm is copied.
+func (r *Room) StopForMove(ctx context.Context, s plan.Step) error {
+	isLastBackup := r.Plan.Move != nil && r.Plan.Move.Stage == plan.StageLast
+	followsSwarmCopy := s.ID > 1 && r.Plan.Steps[s.ID-2].BeginsBackup()
+	if !isLastBackup || !followsSwarmCopy {
+		return nil
+	}
+	if r.Request.StopForMove == nil || r.Result.Resumed {
+		return errors.New("the last backup of a move can't be continued")
+	}
+	if r.StopAsked() {
+		return runerr.ErrInterrupted
+	}
+	return r.Request.StopForMove(ctx)
+}

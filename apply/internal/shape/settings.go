@@ -1,0 +1,151 @@
+package shape
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+// updateSwarmKind gives the swarm its settings. Where auto-lock is turned on, the
+// new unlock key is delivered at once, for until then nobody but the live managers
+// knows it; and every manager is waited for until it has sealed its key: one that is
+// stopped before would come back as if there were no auto-lock.
+var updateSwarmKind = kind{
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, t.swarmHas) },
+	Guard: func(ctx context.Context, t *task) error { return t.Locks.StillHolds(ctx) },
+	Act:   changeSwarm,
+	Wait: func(ctx context.Context, t *task) (string, error) {
+		return t.awaitChange(ctx, "the swarm is as declared", t.swarmHas)
+	},
+}
+
+func changeSwarm(ctx context.Context, t *task) error {
+	if err := t.tell(ctx, "Updating the swarm", ports.Shaper.ChangeSwarm); err != nil || !t.autolocks() {
+		return err
+	}
+	if t.Step.KeyTo == nil {
+		t.Note(t.Step, "auto-lock is on, and the unlock key is in no place yet but the managers' memory: docker swarm unlock-key on one of them tells it; keep it")
+		return nil
+	}
+	call, cancel := t.Within(ctx)
+	defer cancel()
+	seen, err := t.room.Shaper.DeliverKey(call, t.Shape())
+	if err == nil {
+		t.Note(t.Step, "%s", seen)
+	}
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return runerr.NotDelivered(t.Step, err)
+}
+
+// autolocks tells whether the step turns auto-lock on.
+func (t *task) autolocks() bool { return t.Step.Settings.Autolock != nil && *t.Step.Settings.Autolock }
+
+func (t *task) swarmHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
+	has, err := p.SwarmHas(ctx, s)
+	if err != nil || !has || !t.autolocks() {
+		return has, s.Routine.Mark("the swarm is as declared"), err
+	}
+	hosts := lists.Filter(t.Seen.Hosts, func(h state.Host) bool { return h.Looked == state.Present })
+	return p.Sealed(ctx, s, hosts)
+}
+
+// ReadyKeyDelivery lets the ports find out before the first effect whether an unlock key
+// that will be made can be delivered.
+func (r *Room) ReadyKeyDelivery(ctx context.Context) error {
+	for _, s := range r.Plan.Steps {
+		if !s.Shapes() || s.KeyTo == nil || r.Journal.Done(s.ID) {
+			continue
+		}
+		if err := r.Shaper.ReadyShape(ctx, r.task(s).Shape()); err != nil {
+			return shapeNotReady(s, err)
+		}
+	}
+	return nil
+}
+
+// updateNodeKind gives an entry its labels and availability. One that is drained is
+// waited for until its tasks have ended: what is removed next would run on unseen.
+var updateNodeKind = kind{
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, nodeHas) },
+	Guard: guardPlacement,
+	Act: func(ctx context.Context, t *task) error {
+		return t.tell(ctx, "Updating the node", ports.Shaper.ChangeNode)
+	},
+	Wait: waitNode,
+}
+
+func nodeHas(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
+	has, tasks, err := p.NodeHas(ctx, s)
+	switch {
+	case err != nil || !has:
+		return false, "", err
+	case tasks > 0:
+		return false, fmt.Sprintf("tasks that have not ended there: %d", tasks), nil
+	}
+	return true, s.Routine.Mark("it is as declared"), nil
+}
+
+func waitNode(ctx context.Context, t *task) (seen string, err error) {
+	err = t.Poll(ctx, t.Name()+" is as declared", func(ctx context.Context) (done bool, err error) {
+		done, seen, err = t.ask(ctx, nodeHas)
+		if over := !t.Clock.Now().Add(t.Request.PollEvery).Before(t.Deadline); over && err == nil && seen != "" && !done {
+			t.Note(t.Step, "%s is drained, and not empty yet: %s", t.Name(), seen)
+			return true, nil
+		}
+		return done, err
+	})
+	return seen, err
+}
+
+// rebalanceKind updates a service with force, once for the step: the swarm keeps by
+// which step it was.
+var rebalanceKind = kind{
+	Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, converged) },
+	Guard: guardPlacement,
+	Act: func(ctx context.Context, t *task) error {
+		return t.tell(ctx, "Updating the service "+t.Step.Service+" with force", ports.Shaper.ForceService)
+	},
+	Wait: func(ctx context.Context, t *task) (string, error) {
+		return t.awaitChange(ctx, "the update of "+t.Step.Service+" is over", converged)
+	},
+}
+
+// converged passes over a service that is not there: it has nothing to spread, and
+// the rest of the plan rests on nothing of it.
+func converged(p ports.Shaper, ctx context.Context, s ports.Shape) (bool, string, error) {
+	done, seen, err := p.Converged(ctx, s)
+	if runerr.IsA[*ports.NoServiceError](err) {
+		return true, "the swarm has no service " + s.Service + ", which cluster.rebalance names: there is nothing to spread", nil
+	}
+	return done, seen, err
+}
+
+// tieService keeps a service on the node with its data while nodes change.
+func tieService(ctx context.Context, t *task) error {
+	_, err := t.services.AdaptService(ctx, "Changing the constraints of", t.Step.Tie.Service, ports.Adaptation{Tie: &t.Step.Tie.Home})
+	return err
+}
+
+// awaitPlaced waits for the services that the changes of nodes have started, and unties those that run.
+func awaitPlaced(ctx context.Context, t *task) (string, error) {
+	tally, err := t.room.Restores.AwaitServices(ctx, t.Task)
+	if err != nil {
+		return "", err
+	}
+	return tally, t.services.Untie(ctx, t.Step.Await.Services, t.Mention)
+}
+
+// guardPlacement is the guard of a step that needs an observation only for otherPlacement.
+func guardPlacement(ctx context.Context, t *task) error {
+	if !t.BeginsPlacement() {
+		return t.Locks.StillHolds(ctx)
+	}
+	return t.Guarded(ctx, func() []plan.Change { return nil })
+}

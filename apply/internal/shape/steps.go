@@ -1,0 +1,241 @@
+package shape
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// Room is the state that this package keeps during a run.
+type Room struct {
+	*step.Shared
+	Services  *scaling.Services
+	Restores  *restore.Room
+	Shaper    ports.Shaper
+	Hosts     ports.Hosts
+	Recoverer ports.Recoverer // copies ahead
+}
+
+type task struct {
+	*step.Task
+	room     *Room
+	services *scaling.Task
+
+	deadSince time.Time    // the engine was first seen to join no swarm
+	unlocked  bool         // Unlock was called
+	unchanged *state.State // what the guard of a step that makes a manager saw
+}
+
+type kind = step.Kind[*task]
+
+func (r *Room) newTask(t *step.Task) *task {
+	return &task{Task: t, room: r, services: r.Services.For(t)}
+}
+
+func (r *Room) task(s plan.Step) *task { return r.newTask(r.NewTask(s)) }
+
+// AddKinds adds the steps that change a cluster's shape to the table. All of them
+// can be begun anew, and the probe of each sees its effect, so that a run that was
+// cut anywhere is gone on with by what is there.
+func (r *Room) AddKinds(table step.Table) {
+	step.Add(table, plan.ForShape, r.newTask, map[plan.Kind]kind{
+		plan.Join:          shapeKind(saysRole, addingManager(joinNodeKind)),
+		plan.Promote:       shapeKind(saysEntry, addingManager(promoteKind)),
+		plan.Demote:        shapeKind(saysEntry, demoteKind),
+		plan.Leave:         shapeKind(saysLeaving, leaveKind),
+		plan.RemoveNode:    shapeKind(saysEntry, removeNodeKind),
+		plan.UpdateNode:    shapeKind(saysChange, updateNodeKind),
+		plan.UpdateSwarm:   shapeKind(saysSetting, updateSwarmKind),
+		plan.Rebalance:     shapeKind(saysService, rebalanceKind),
+		plan.TieService:    shapeKind(saysTie, kind{Guard: guardPlacement, Act: tieService}),
+		plan.AwaitServices: shapeKind(saysWait, kind{Wait: awaitPlaced}),
+		plan.Start:         shapeKind(saysComing, kind{Probe: probeComeBack, Guard: guardComeBack, Act: startAgain, Wait: waitComeBack}),
+		plan.Unlock:        shapeKind(saysComing, kind{Probe: probeComeBack, Guard: guardComeBack, Wait: waitComeBack}),
+	})
+	step.Add(table, plan.ForData, r.newTask, map[plan.Kind]kind{
+		plan.CopyAhead: {Payload: restore.DataPayload, Guard: func(ctx context.Context, t *task) error { return r.Restores.Guard(ctx, t.Task) }, Act: copyAhead},
+	})
+}
+
+// shapeKind completes a kind with its payload, and with what the probes of all kinds have in common: a plan that was
+// carried out is not carried out again.
+func shapeKind(needs payload, k kind) kind {
+	probe := k.Probe
+	k.Payload = needs.check
+	k.Probe = func(ctx context.Context, t *task) (bool, string, error) {
+		if probe != nil {
+			// What can't be probed is found out by doing it.
+			if done, seen, err := probe(ctx, t); err == nil && done || err != nil && ctx.Err() != nil {
+				return done, seen, err
+			}
+		}
+		switch {
+		case !t.Afresh():
+			return false, "", nil
+		case t.overtaken():
+			return true, "it was carried out, and a later step of this plan has undone it", nil
+		}
+		return false, "", t.Stale([]plan.Change{t.CarriedOut()})
+	}
+	return k
+}
+
+var (
+	joinNodeKind   = shaping{"Joining the swarm", "%s is in the swarm", guardJoin, ports.Shaper.JoinNode, ports.Shaper.NodeReady}.kind()
+	promoteKind    = shaping{"Promoting the node", "%s is a reachable manager", guardPromote, ports.Shaper.SetRole, ports.Shaper.HasRole}.kind()
+	removeNodeKind = shaping{"Removing the entry", "the entry of %s is gone", guardRemove, ports.Shaper.RemoveNode, ports.Shaper.IsRemoved}.kind()
+	demoteKind     = shaping{"Demoting the manager", "%s is no manager any more", guardDemote, ports.Shaper.SetRole, ports.Shaper.HasRole}.kind()
+	leaveKind      = shaping{"Leaving the swarm", "%s has left the swarm", guardLeave, ports.Shaper.LeaveSwarm, ports.Shaper.HasLeft}.kind()
+)
+
+// shaping is a change that is told once and then waited for.
+type shaping struct {
+	doing string // as the subject of "failed"
+	until string // what is waited for, of the node
+	guard func(context.Context, *task) error
+	tell  func(ports.Shaper, context.Context, ports.Shape) error
+	has   func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)
+}
+
+func (s shaping) kind() kind {
+	return kind{
+		Guard: s.guard,
+		Probe: func(ctx context.Context, t *task) (bool, string, error) { return t.ask(ctx, s.has) },
+		Act:   func(ctx context.Context, t *task) error { return t.tell(ctx, s.doing, s.tell) },
+		Wait: func(ctx context.Context, t *task) (string, error) {
+			return t.awaitChange(ctx, fmt.Sprintf(s.until, t.Name()), s.has)
+		},
+	}
+}
+
+// awaitChange waits until the step's change is there, or the swarm has given it up.
+func (t *task) awaitChange(ctx context.Context, what string, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (string, error) {
+	return t.PollSeen(ctx, what, func(ctx context.Context) (bool, string, error) {
+		done, seen, err := t.ask(ctx, has)
+		return done, seen, t.gaveUp(err)
+	})
+}
+
+// asWorker is how long an engine that runs has, from its demotion on, to get the certificate of a
+// worker. It takes 6 s, and nobody but that engine tells (docs/background/engine-versions.md).
+const asWorker = 30 * time.Second
+
+// awaitWorker waits until a manager that this plan has demoted is a worker by its certificate, too.
+// Removed before that, it joins the raft again as a member that no list has: the swarm then needs a
+// larger quorum, and loses it with nobody knowing why.
+func (t *task) awaitWorker(ctx context.Context) error {
+	at := slices.IndexFunc(t.Plan.Steps, func(s plan.Step) bool { return s.Kind == plan.Demote && t.room.task(s).Entry() == t.Entry() })
+	if n := t.Listed(t.Entry()); at < 0 || n != nil && n.Down() { // unlisted while the others elect a leader
+		return nil
+	}
+	until := t.Journal.Outcomes[t.Plan.Steps[at].ID].At.Add(asWorker)
+	return t.Poll(ctx, t.Name()+" has the certificate of a worker", func(context.Context) (bool, error) {
+		return !t.Clock.Now().Before(until), nil
+	})
+}
+
+// ask looks once whether the step's change is there.
+func (t *task) ask(ctx context.Context, has func(ports.Shaper, context.Context, ports.Shape) (bool, string, error)) (bool, string, error) {
+	return t.NoteSeen(t.AskSwarm(ctx, func(ctx context.Context) (bool, string, error) { return has(t.room.Shaper, ctx, t.Shape()) }))
+}
+
+// tell has the step's effect.
+func (t *task) tell(ctx context.Context, doing string, tell func(ports.Shaper, context.Context, ports.Shape) error) error {
+	return t.TellSwarm(ctx, doing, func(ctx context.Context) error { return tell(t.room.Shaper, ctx, t.Shape()) })
+}
+
+// gaveUp makes an error final that no waiting mends: an engine that has been seen
+// for a while to join no swarm, and an update that the swarm has stopped.
+func (t *task) gaveUp(err error) error {
+	var stopped *ports.UpdateStoppedError
+	if errors.As(err, &stopped) {
+		return step.Final(runerr.OfStep(t.Step, "", "The swarm does not finish the update of the service "+stopped.Service, words.Sentence(words.Capital(stopped.Error())),
+			"Look at its tasks (docker service ps "+stopped.Service+"), fix what they say, then docker service update --force "+stopped.Service+" and run requeen apply again.", err))
+	}
+	var left *ports.NotJoinedError
+	if !errors.As(err, &left) {
+		t.deadSince = time.Time{}
+		return err
+	}
+	if t.deadSince.IsZero() {
+		t.deadSince = t.Clock.Now()
+	}
+	if t.Clock.Now().Sub(t.deadSince) < runstate.DeadAfter {
+		return nil
+	}
+	return step.Final(runerr.OfStep(t.Step, "", t.Step.Node+" did not get into the swarm", words.Sentence(words.Capital(left.Error()))+" A join that fails leaves nothing of a swarm on the host.",
+		"Fix what the engine says (journalctl -u "+t.Host(t.Step.Node).Service.Typed()+" on "+t.Step.Node+" says more), then run requeen apply again: it joins it anew.", err))
+}
+
+// overtaken tells whether a later step of the plan removes the entry that the step is
+// on, or gives it other labels: of what the step has made, once the plan was carried
+// out, nothing is there to be seen.
+func (t *task) overtaken() bool {
+	return slices.ContainsFunc(t.Plan.Steps, func(s plan.Step) bool {
+		switch entry := t.room.task(s).Entry(); {
+		case s.ID <= t.Step.ID || !s.Shapes():
+			return false
+		case s.Kind == plan.UpdateNode && t.Step.Kind == plan.UpdateNode:
+			return s.Node == t.Step.Node && entry == t.Entry() && s.Change.Labels != nil && t.Step.Change.Labels != nil
+		default:
+			return s.Kind == plan.RemoveNode && t.Entry() != "" && entry == t.Entry()
+		}
+	})
+}
+
+// payload is what a step has to say of what it is to do, and whether one says it.
+type payload struct {
+	what string
+	said func(plan.Step) bool
+}
+
+var (
+	saysEntry   = payload{"which entry it is for", func(s plan.Step) bool { return s.Entry != "" || s.NodeID != "" }}
+	saysLeaving = payload{"which host leaves", func(s plan.Step) bool { return s.Node != "" && saysEntry.said(s) }}
+	saysComing  = payload{"which node comes back", func(s plan.Step) bool { return s.Node != "" && s.NodeID != "" }}
+	saysChange  = payload{"what is to change of which node", func(s plan.Step) bool { return s.Change != nil && (s.Entry != "" || s.Node != "") }}
+	saysSetting = payload{"what is to change", func(s plan.Step) bool { return s.Settings != nil }}
+	saysService = payload{"which service it is for", func(s plan.Step) bool { return s.Service != "" }}
+	saysTie     = payload{"which service it ties", func(s plan.Step) bool { return s.Tie != nil && s.Tie.Service != "" }}
+	saysWait    = payload{"which services it waits for", func(s plan.Step) bool { return s.Await != nil }}
+	saysRole    = payload{"which host joins, in which role", func(s plan.Step) bool {
+		return s.Node != "" && s.Join != nil && (s.Join.Role == state.RoleManager || s.Join.Role == state.RoleWorker)
+	}}
+)
+
+// check refuses a step that does not say what it is to do.
+func (needs payload) check(s plan.Step) error {
+	switch {
+	case !needs.said(s):
+		return fmt.Errorf("step %d (%s %s) does not say %s", s.ID, s.Kind, s.Node, needs.what)
+	case s.Join != nil && s.Join.Keep:
+		return fmt.Errorf("step %d (%s %s): only a recovery joins a host with the certificates that it has", s.ID, s.Kind, s.Node)
+	}
+	return nil
+}
+
+// shapeNotReady is unready for a change of the cluster's shape.
+func shapeNotReady(s plan.Step, err error) error {
+	return runerr.Unready(s, err, fmt.Sprintf("Step %d, %s, can't be made ready", s.ID, s.Kind), runerr.FixAndApply, "Nothing was changed by this try.")
+}
+
+// OtherShape tells of a run that would go on towards a shape that is not the declared
+// one any more: nothing of it is half done that a new plan does not see.
+func (r *Room) OtherShape() []plan.Change {
+	if r.Request.ConfigSHA256 == "" || r.Request.ConfigSHA256 == r.Plan.ConfigSHA256 || !r.Progress.Shapes() {
+		return nil
+	}
+	return []plan.Change{runerr.Change(plan.ConfigurationChanged, "", "The configuration was changed since the plan was made, which brings the cluster into the shape that it declares")}
+}

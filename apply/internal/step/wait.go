@@ -1,0 +1,328 @@
+package step
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/meter"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan"
+)
+
+// Final marks an error as one that a wait does not sit out.
+func Final(err error) error { return finalError{err} }
+
+type finalError struct{ error }
+
+func (f finalError) Unwrap() error { return f.error }
+
+// Poll looks until done, a final error, or the end of the step's time. A host
+// that can't be reached is waited for: its own unit goes on meanwhile.
+func (t *Task) Poll(ctx context.Context, what string, look func(context.Context) (bool, error)) error {
+	began := t.Clock.Now()
+	told, diagnosed := began, began
+	for {
+		done, err := t.once(ctx, look)
+		if done || err != nil {
+			return err
+		}
+		if !t.Watching {
+			if err := t.Locks.MayAct(); err != nil {
+				return err
+			}
+		}
+		t.HeedInterrupt()
+		if t.Clock.Now().Sub(diagnosed) >= diagnoseEvery {
+			if crash := t.crash(ctx); crash != nil {
+				return crash
+			}
+			diagnosed = t.Clock.Now()
+		}
+		now := t.Clock.Now()
+		if !now.Before(t.Deadline) {
+			return t.timedOut(what)
+		}
+		if now.Sub(told) >= runstate.ProgressEvery {
+			told = now
+			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("waits until %s: %s of at most %s",
+				what, now.Sub(began).Round(time.Second), t.patience())})
+		}
+		pause := t.Request.PollEvery
+		if t.Step.RestoresData() && now.Sub(began) < runstate.QuickPollsFor {
+			pause /= 5
+		}
+		if err := t.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// PollSeen is poll for a condition that says what it has observed, and returns the last of that.
+func (t *Task) PollSeen(ctx context.Context, what string, observe func(context.Context) (bool, string, error)) (seen string, err error) {
+	err = t.Poll(ctx, what, func(ctx context.Context) (done bool, err error) {
+		done, seen, err = observe(ctx)
+		return done, err
+	})
+	return seen, err
+}
+
+// PollHost waits until observe succeeds for the step's host.
+func (t *Task) PollHost(ctx context.Context, observe func(context.Context) error) error {
+	return t.Poll(ctx, t.Step.Node+" can be looked at", func(ctx context.Context) (bool, error) {
+		err := observe(ctx)
+		return err == nil, err
+	})
+}
+
+// once is one look; an error that may pass is noted and swallowed.
+func (t *Task) once(ctx context.Context, look func(context.Context) (bool, error)) (bool, error) {
+	done, err := look(ctx)
+	if err == nil {
+		if t.LastErr != nil {
+			t.Note(t.Step, "%s answers again", t.who(t.LastErr))
+		}
+		t.LastErr = nil
+		return done, nil
+	}
+	if ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+	var f finalError
+	if errors.As(err, &f) {
+		return false, f.error
+	}
+	if runerr.Permanent(err) {
+		return false, err
+	}
+	if t.LastErr == nil {
+		what := t.itself()
+		if what == "" {
+			what = "it is asked again until " + TimeOfDay(t.Deadline)
+		}
+		t.Run.Emit(ports.Event{Type: ports.Note, Step: t.Step.ID, Kind: string(t.Step.Kind), Node: t.Step.Node, Error: err.Error(),
+			Text: t.who(err) + " gives no answer now; " + what})
+	}
+	t.LastErr = err
+	return false, nil
+}
+
+// who gave no answer.
+func (t *Task) who(err error) string {
+	if errors.Is(err, ports.ErrNoManager) || t.Step.Node == "" {
+		return "the swarm"
+	}
+	return t.Step.Node
+}
+
+// HeedInterrupt tells once that the wait goes on all the same.
+func (t *Task) HeedInterrupt() {
+	if t.Interrupted || !t.StopAsked() {
+		return
+	}
+	if t.Sequence.OnData {
+		t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this first and gives the services their scale back; a second interrupt leaves at once, " +
+			"and the next apply or plan gives it back"})
+		return
+	}
+	if p := t.Step.Purpose(); p != plan.ForBackup && p != plan.ForRecovery {
+		t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this step first; a second interrupt leaves at once, and requeen apply goes on from there"})
+		return
+	}
+	t.Emit(ports.Event{Type: ports.Interrupted, Text: "finishes this first, so that no manager stays stopped; " +
+		"a second interrupt leaves at once, and the host goes on by itself"})
+}
+
+// NoteSeen passes an answer on, and keeps what it says is missing for the message of a timeout.
+func (t *Task) NoteSeen(done bool, seen string, err error) (bool, string, error) {
+	if t.LastSeen = seen; done {
+		t.LastSeen = ""
+	}
+	return done, seen, err
+}
+
+// Within bounds an effect by what is left of the step's time.
+func (t *Task) Within(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, max(runstate.CallTimeout, t.Deadline.Sub(t.Clock.Now())))
+}
+
+// patience is how long the step waits now.
+func (t *Task) patience() time.Duration {
+	if t.limit > 0 {
+		return t.limit
+	}
+	return t.Step.Timeout()
+}
+
+// timedOut is the error of a step whose time has passed.
+func (t *Task) timedOut(what string) error {
+	code, detail, saysRescue := "", "It was not so after "+t.patience().String()+".", false
+	remedy := "Run requeen apply again: it goes on from here."
+	if t.LastErr != nil {
+		code = diag.HostUnreachable
+		detail = fmt.Sprintf("It gave no answer in the last part of %s: %v.", t.patience(), t.LastErr)
+		if by := t.itself(); by != "" {
+			detail += " " + words.Capital(by) + "."
+			saysRescue = true
+		}
+	} else if t.Unit != nil && t.Unit.Phase() != "" {
+		detail += " The host's run says: " + string(t.Unit.Phase()) + "."
+	}
+	if t.LastErr == nil && t.LastSeen != "" {
+		detail += " " + words.Capital(t.LastSeen) + "."
+	}
+	if t.Sequence.Purpose == plan.ForData && t.Step.Kind == plan.Quiesce && t.LastErr == nil {
+		remedy = "docker service ps " + strings.Join(t.Step.DataRestore.Services, " ") + " shows the tasks that do not end. Once they have, run requeen apply again: it goes on from here."
+	}
+	if t.LastErr == nil && t.LastSeen != "" && t.Sequence.Purpose != plan.ForShape && !t.Sequence.OnData && t.Sequence.Purpose != plan.ForData {
+		remedy += " If that stays so while the engine runs, restart it: systemctl restart " + t.Host(t.Step.Node).Service.Typed() + " on " + t.Step.Node + "."
+	}
+	if t.Step.BringsBack() {
+		remedy += t.leaveDown()
+	}
+	if t.Step.Kind == plan.Unlock {
+		code = diag.ManagerLeftLocked
+		remedy = "Run requeen apply again, or docker swarm unlock on " + t.Step.Node + "."
+	}
+	e := runerr.OfStep(t.Step, code, "Gave up waiting until "+what, detail, remedy, t.LastErr)
+	runerr.TraitsOf(e).TimedOut, runerr.TraitsOf(e).SaysRescue = true, saysRescue
+	return e
+}
+
+// BoundWaits lets the waits of a step end after a time of their own, until what it gives is
+// called.
+func (t *Task) BoundWaits(limit time.Duration) (restore func()) {
+	deadline, was := t.Deadline, t.limit
+	t.Deadline, t.limit = t.Clock.Now().Add(limit), limit
+	return func() { t.Deadline, t.limit = deadline, was }
+}
+
+// UnlessStill lets something go on for as long as anything of it moves. How long all of it takes
+// is for the size of the data and the line to say, and what was ended before its end would begin
+// anew for ever: so the limit is of the time in which nothing moves.
+func UnlessStill[T any](ctx context.Context, limit time.Duration, move func(call context.Context, moved func()) (T, error)) (T, error) {
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	still := time.AfterFunc(limit, cancel)
+	done, err := move(call, func() { still.Reset(limit) })
+	if !still.Stop() && err != nil && ctx.Err() == nil {
+		err = fmt.Errorf("nothing of it moved for %s", limit)
+	}
+	return done, err
+}
+
+// StoreProgress tells how far a store has come, each stage's begin and then at
+// most once a second. It may be called from more than one goroutine.
+func (t *Task) StoreProgress(cancel func()) func(ports.StoreProgress) {
+	var mu sync.Mutex
+	told, stage := t.Clock.Now(), ""
+	return func(p ports.StoreProgress) {
+		mu.Lock()
+		defer mu.Unlock()
+		if t.Locks.MayAct() != nil {
+			cancel()
+			return
+		}
+		t.HeedInterrupt()
+		if now := t.Clock.Now(); p.Stage != stage || now.Sub(told) >= runstate.ProgressEvery {
+			told, stage = now, p.Stage
+			t.Emit(ports.Event{Type: ports.StepProgress, Stage: p.Stage, Bytes: p.Bytes, Total: p.Total})
+		}
+	}
+}
+
+// RestoreProgress tells every so often how far the data have come.
+func (t *Task) RestoreProgress(what string, m *meter.Meter) func(ports.StoreProgress) {
+	told := t.Clock.Now()
+	return func(p ports.StoreProgress) {
+		t.HeedInterrupt()
+		if now := t.Clock.Now(); now.Sub(told) >= runstate.ProgressEvery {
+			told = now
+			total := " read" // restic's stored size is not known beforehand
+			if p.Total > 0 {
+				total = " of " + words.RoundSize(p.Total)
+			}
+			t.Emit(ports.Event{Type: ports.StepProgress, Text: fmt.Sprintf("restores %s, %s%s", what, words.RoundSize(p.Bytes), total), Overall: m.Overall()})
+		}
+	}
+}
+
+// diagnoseEvery is how often a wait for an engine observes whether it has crashed.
+const diagnoseEvery = 5 * time.Second
+
+// crash observes the hosts, and returns the error of a start or an unlock whose engines have failed for
+// a cause that lasts. It returns nil where none has, or where the others are a quorum without them.
+func (t *Task) crash(ctx context.Context) *runerr.RunError {
+	hasTriedEngine := t.Step.Kind.StartsEngine() && (t.Unit == nil || t.Unit.HasTriedEngine())
+	if !hasTriedEngine || t.Observe(ctx) != nil {
+		return nil
+	}
+	var names, details, remedies []string
+	for _, name := range append([]string{t.Step.Node}, t.Step.With...) {
+		h := t.Seen.Host(name)
+		if h == nil {
+			continue
+		}
+		// An engine that reports an unknown error may yet find its swarm.
+		d := cluster.Diagnose(h)
+		if !d.Lasts() || !d.Crashed && d.Repair == cluster.FixByHand {
+			continue
+		}
+		remedy := "requeen plan shows how " + name + " comes back."
+		if d.Repair == cluster.FixByHand || !t.isPlannedAnew() {
+			remedy = words.Sentence(d.Remedy(h.Service))
+		}
+		detail := d.Text()
+		if len(t.Step.With) > 0 {
+			detail = name + ": " + detail
+		}
+		names, details, remedies = append(names, name), append(details, detail), append(remedies, remedy)
+	}
+	if len(names) == 0 || len(t.Step.With) > 0 && len(names) <= t.Step.Margin.Spare {
+		return nil
+	}
+	e := runerr.OfStep(t.Step, "", "Docker does not come up on "+words.List(names), strings.Join(details, " "), strings.Join(slices.Compact(remedies), " "), nil)
+	e.Diag.Node, runerr.TraitsOf(e).Crashed = names[0], true
+	if t.Step.BringsBack() {
+		e.Diag.Remedy += t.leaveDown()
+	}
+	return e
+}
+
+// isPlannedAnew reports whether a run ends for good when the step's engine crashes: nothing is half done.
+func (t *Task) isPlannedAnew() bool {
+	return t.Step.BringsBack() || t.Step.OfRecovery() && t.Plan.Recovery.Rung == plan.RungStart
+}
+
+// DamagedFile returns the file that the step sets aside on a node, while that is still what its engine
+// fails on. A step that is run again must not move the new one.
+func (t *Task) DamagedFile(node string) string {
+	h := t.Seen.Host(node)
+	if file := t.Step.SetAside[node]; h != nil && file == cluster.Diagnose(h).File {
+		return file
+	}
+	return ""
+}
+
+// leaveDown says how the rest is had without a node that does not come back.
+func (t *Task) leaveDown() string {
+	return " To have the rest without it: systemctl mask " + t.Host(t.Step.Node).Service.Name() + " on " + t.Step.Node + ", then plan again."
+}
+
+func TimeOfDay(t time.Time) string { return t.Local().Format("15:04:05") }
+
+func (t *Task) itself() string {
+	if t.Unit == nil {
+		return ""
+	}
+	return t.Unit.Itself()
+}

@@ -1,0 +1,292 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/requeen/requeen/apply/internal/backup"
+	"github.com/requeen/requeen/apply/internal/locks"
+	"github.com/requeen/requeen/apply/internal/recovery"
+	"github.com/requeen/requeen/apply/internal/restore"
+	"github.com/requeen/requeen/apply/internal/runerr"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/apply/internal/scaling"
+	"github.com/requeen/requeen/apply/internal/schedule"
+	"github.com/requeen/requeen/apply/internal/shape"
+	"github.com/requeen/requeen/apply/internal/step"
+	"github.com/requeen/requeen/apply/journal"
+	"github.com/requeen/requeen/apply/ports"
+	"github.com/requeen/requeen/apply/progress"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/plan"
+)
+
+func newRunner(p Ports, req Request) *runner {
+	run := &runstate.Run{Observer: p.Observer, Clock: p.Clock, Sink: p.Sink, Request: req, Plan: req.Plan, Seen: &state.State{}}
+	shared := &step.Shared{Run: run, Locks: locks.New(run, p)}
+	r := &runner{rooms: &rooms{Shared: shared, ports: p}, kinds: step.Table{}}
+	r.onFailure = &failurePolicy{rooms: r.rooms, runStep: r.runStep}
+	r.services = &scaling.Services{Shared: shared, Data: p.Data, Applications: p.Applications, ImageHolders: p.ImageHolders, Homes: map[string]state.Home{}}
+
+	r.backups = &backup.Room{Shared: shared, Services: r.services, Hosts: p.Hosts, Archive: p.Archive, Data: p.Data, Applications: p.Applications}
+	r.restores = &restore.Room{Shared: shared, Services: r.services, Recoverer: p.Recoverer, Applications: p.Applications,
+		Containers: p.Containers, Objects: p.Objects, StageFailed: r.onFailure.afterStaging}
+	r.recoveries = &recovery.Room{Shared: shared, Restores: r.restores, Recoverer: p.Recoverer}
+	r.shapes = &shape.Room{Shared: shared, Services: r.services, Restores: r.restores, Shaper: p.Shaper, Hosts: p.Hosts, Recoverer: p.Recoverer}
+	r.schedules = &schedule.Room{Shared: shared, Scheduler: p.Scheduler}
+	r.Locks.CheckHolds = r.recoveries.StillStopped
+
+	for _, addKinds := range []func(step.Table){r.backups.AddKinds, r.recoveries.AddKinds, r.shapes.AddKinds, r.restores.AddKinds, r.schedules.AddKinds} {
+		addKinds(r.kinds)
+	}
+	return r
+}
+
+// open checks a request and opens its journal.
+func open(ports Ports, req Request) (*runner, error) {
+	req, err := runstate.Complete(req)
+	if err != nil {
+		return nil, err
+	}
+	r := newRunner(ports, req)
+	var sequences *progress.Sequences
+	if err = r.refuse(); err == nil {
+		sequences, err = progress.Group(req.Plan)
+	}
+	if err != nil {
+		return nil, &RunError{Err: err, Diag: diag.Diagnostic{Severity: diag.Error, Summary: "requeen can't run this plan",
+			Detail: fmt.Sprintf("%v. Nothing was changed.", err), Remedy: "Make a new plan with this version: requeen plan"}}
+	}
+	return r, r.OpenJournal(sequences, func(stop int) []int { return append(sequences.StepsFrom(stop), restore.StepIDs(r.Plan, stop)...) })
+}
+
+// openApproved is open for a plan that the request approves.
+func openApproved(ports Ports, req Request) (*runner, error) {
+	if req.Plan != nil && !req.Approval.AtWork {
+		if err := Check(req.Plan, req.Digest, req.Approval); err != nil {
+			return nil, err
+		}
+	}
+	r, err := open(ports, req)
+	if err != nil {
+		return nil, err
+	}
+	if _, replaces := r.Progress.Replacing(); req.Approval.AtWork && !replaces {
+		if err = Check(req.Plan, req.Digest, Approval{}); err != nil {
+			r.Journal.Close()
+		}
+	}
+	return r, err
+}
+
+// refuse returns the error of a plan with a step that this version can't run, or that does not say what it is to do.
+func (r *runner) refuse() error {
+	for _, s := range r.Plan.Steps {
+		k := r.kinds.Find(s)
+		ofRecovery := r.Plan.Recovery != nil && r.Plan.Recovery.ID == s.Recovery
+		if k.Run == nil || !ofRecovery && (s.OfRecovery() || s.Purpose() == plan.ForRecovery) {
+			return fmt.Errorf("step %d: this version of requeen can't run a step of kind %q", s.ID, s.Kind)
+		}
+		if k.Payload != nil {
+			if err := k.Payload(s); err != nil {
+				return err
+			}
+		}
+	}
+	return carriesOut(r.ports, r.Plan)
+}
+
+// carriesOut refuses a plan that there are no ports for.
+func carriesOut(p Ports, pl *plan.Plan) error {
+	if pl.Recovery != nil && p.Recoverer == nil {
+		return errors.New("nothing here can carry a recovery out")
+	}
+	if runstate.RestoresData(pl) && p.Recoverer == nil {
+		return errors.New("nothing here can restore data")
+	}
+	for _, s := range pl.Steps {
+		if s.Shapes() && p.Shaper == nil {
+			return errors.New("nothing here can change a cluster's shape")
+		}
+		if s.BringsObjects() && p.Objects == nil {
+			return errors.New("nothing here can bring objects back")
+		}
+		needsApplications := s.Kind == plan.LoadImage || s.Kind == plan.Adapt || s.Tie != nil
+		if needsApplications && p.Applications == nil {
+			return errors.New("nothing here can load images or adapt services")
+		}
+		hasContainers := len(s.Containers) > 0 || s.Await != nil && len(s.Await.Containers) > 0
+		if hasContainers && p.Containers == nil {
+			return restore.ErrNoContainers
+		}
+		if s.Schedules() && p.Scheduler == nil {
+			return errors.New("nothing here can put a schedule on a host")
+		}
+	}
+	return nil
+}
+
+// begin journals the try.
+func (r *runner) begin(context.Context) error {
+	rec := journal.Record{Type: journal.Begin, Cluster: r.Plan.Cluster, PlanDigest: r.Request.Digest,
+		Owner: r.Request.Owner, ToolVersion: r.Request.ToolVersion, Format: journal.Format}
+	if r.Journal.Unfinished {
+		rec.Type = journal.Resume
+		r.Result.Resumed = r.Journal.EverActed
+	}
+	r.Progress.RecallIDs()
+	if err := r.Record(rec); err != nil {
+		return err
+	}
+	event := Event{Type: RunStarted, Digest: r.Request.Digest, Text: r.Plan.Summary}
+	if r.Result.Resumed {
+		event.Type = RunResumed
+		event.Text = fmt.Sprintf("goes on after %d of %d steps", len(r.Journal.Outcomes), len(r.Plan.Steps))
+		if r.GivesUp {
+			event.Text = fmt.Sprintf("is given up after %d of %d steps", len(r.Journal.Outcomes), len(r.Plan.Steps))
+		}
+	}
+	r.Emit(event)
+	return nil
+}
+
+// observeFirst is the observation that a try begins with. It waits for an election that an earlier try has caused.
+func (r *runner) observeFirst(ctx context.Context) error {
+	if err := r.Observe(ctx); err != nil {
+		return err
+	}
+	if err := r.outOfSight(); err != nil {
+		return err
+	}
+	return r.awaitLeader(ctx)
+}
+
+// awaitLeader waits, where a run is gone on with that changes the cluster's shape or backs
+// it up, until a manager answers: the leader may have been demoted right before the cut, and
+// another be elected only now.
+func (r *runner) awaitLeader(ctx context.Context) error {
+	if !r.Result.Resumed || !r.Progress.Shapes() && !r.SwarmLost() || r.Seen.Swarm != nil {
+		return nil
+	}
+	r.Emit(Event{Type: Note, Text: "no manager answers for the swarm now; another may be about to lead it, so an election is waited for"})
+	from := r.Clock.Now()
+	if first := r.Seen.FirstLookedAt; !first.IsZero() && first.Before(from) {
+		from = first // this command has waited before
+	}
+	for late := from.Add(runstate.ElectionPatience); r.Seen.Swarm == nil && r.Clock.Now().Before(late); {
+		if r.StopAsked() {
+			return ErrInterrupted
+		}
+		if err := r.Sleep(ctx, max(r.Request.PollEvery, time.Second)); err != nil {
+			return err
+		}
+		if err := r.Observe(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lockless refuses to do without the lock what could meet another run in the
+// repository, or in the quorum. What such a run has stopped is brought back all the same.
+func (r *runner) lockless() error {
+	if !r.Request.NoLock {
+		return nil
+	}
+	for _, s := range r.Plan.Steps {
+		if s.Shapes() && !s.BringsBack() && len(r.Seen.Repositories) > 0 && !r.Journal.Done(s.ID) {
+			return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
+				Summary: fmt.Sprintf("Step %d, %s %s, needs the repositories' lock", s.ID, s.Kind, r.NewTask(s).Name()),
+				Detail:  "It changes the nodes of the swarm. Without the lock (-lock=false), two runs at once could demote two managers. No step was started.",
+				Remedy:  "Run it without -lock=false. If a repository is gone for good, remove its block from the configuration and plan again."}}
+		}
+		if !s.Writes() || !r.Progress.Remains(s) {
+			continue
+		}
+		return &LockNeededError{diag.Diagnostic{Severity: diag.Error, Code: diag.LockNeeded,
+			Summary: fmt.Sprintf("Step %d, %s %s, needs the lock of repository %s", s.ID, s.Kind, s.Where(), s.Repository),
+			Detail:  "It stores or deletes backups there, which needs the lock (-lock=false was set). No step was started.",
+			Remedy:  "Run it without -lock=false. If the repository can't be locked, use a plan that makes no backup: requeen plan -lock=false -out FILE, then requeen apply -lock=false FILE"}}
+	}
+	return nil
+}
+
+// LockNeededError says that steps which are still to do need a repository's lock,
+// and that none is to be taken. Nothing was begun by this try.
+type LockNeededError struct {
+	Diag diag.Diagnostic
+}
+
+func (e *LockNeededError) Error() string { return e.Diag.Error() }
+
+// Diagnostic is the error with its remedy.
+func (e *LockNeededError) Diagnostic() diag.Diagnostic { return e.Diag }
+
+// Unwrap gives the diagnostic.
+func (e *LockNeededError) Unwrap() error { return e.Diag }
+
+// readyRestic ends a run before its first effect if restic can't run where services would wait for it. A plan
+// can't know that: it may be applied on another machine, and a copied program may lack its libraries. Any other
+// trouble with a host is left to the step that meets it.
+func (r *runner) readyRestic(ctx context.Context) error {
+	keeper, ok := r.ports.Data.(ports.ResticKeeper)
+	if !ok || len(r.Changes) > 0 {
+		return nil
+	}
+	for _, s := range r.Plan.Steps {
+		if r.Journal.Done(s.ID) {
+			continue
+		}
+		for _, node := range resticNodes(s, r.Seen) {
+			if err := keeper.ReadyRestic(ctx, node); err != nil && runerr.CodeOf(err, "") == diag.ResticMissing {
+				return err
+			}
+		}
+	}
+	r.backups.ReadShares(ctx)
+	return nil
+}
+
+// resticNodes returns the nodes whose restic a step can't do without; "" stands for requeen's machine alone.
+func resticNodes(s plan.Step, seen *state.State) (nodes []string) {
+	if s.Kind == plan.Quiesce && s.Data != nil {
+		for _, d := range s.Data.Sources {
+			if d.Incremental && !d.Continue {
+				nodes = append(nodes, d.Node)
+			}
+		}
+	}
+	if s.DataRestore == nil || seen == nil {
+		return nodes
+	}
+	switch o := restoredObject(s, seen); {
+	case o.Snapshot.Stream:
+		return []string{""}
+	case o.InRestic() && s.Kind != plan.RestoreFiles && s.DataRestore.Inside == nil: // requeen reads those files itself
+		return []string{s.Node}
+	}
+	return nil
+}
+
+// restoredObject returns the object that a step restores, the zero value for none.
+func restoredObject(s plan.Step, seen *state.State) state.StoredObject {
+	r := seen.Repository(s.Repository)
+	if r == nil {
+		return state.StoredObject{}
+	}
+	source, _ := state.SplitRenamed(restore.Source(s))
+	for i := range r.Backups {
+		for _, o := range r.Backups[i].Stored {
+			if r.Backups[i].ID == s.DataRestore.Backup && o.SHA256 == s.DataRestore.ObjectSHA256 {
+				if held := r.Backups[i].Source(source); held != nil {
+					o.Snapshot = o.Snapshot.Of(*held)
+				}
+				return o
+			}
+		}
+	}
+	return state.StoredObject{}
+}
