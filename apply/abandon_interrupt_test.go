@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -16,8 +17,8 @@ import (
 // without the lock nothing is taken from the run that is at work.
 func TestAnInterruptEndsGivingUp(t *testing.T) {
 	w, q := asked(t)
-	killAfter(w, "Hold")
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "Hold")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("no manager is held")
 	}
 	w.Hook = nil
@@ -42,7 +43,7 @@ func TestAnInterruptEndsGivingUp(t *testing.T) {
 		t.Fatalf("told of the lock: %v, %d engines were held", told, before)
 	}
 	if !errors.Is(err, apply.ErrInterrupted) || held() != before {
-		t.Errorf("interrupted while it waits for a living run's lock: %v, and of %d engines that this run holds %d are held still\n%s", err, before, held(), texts(p, apply.Note))
+		t.Errorf("interrupted while it waits for a living run's lock: %v, and of %d engines that this run holds %d are held still\n%s", err, before, held(), runtest.Texts(p, apply.Note))
 	}
 }
 
@@ -56,13 +57,13 @@ func TestWithoutTheLockIsNamedWhereItHelps(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var d diag.Diagnostic
 	if !errors.As(err, &d) || d.Code != diag.RepositoryUnusable {
 		t.Fatal(err)
 	}
 	w.Hook = nil
-	p, err := plan.Build(plan.Input{Config: recoveryConfig(w), State: w.State(), Now: w.Clock.Now(), Restore: "latest", NoLock: true})
+	p, err := plan.Build(plan.Input{Config: runtest.RecoveryConfig(w), State: w.State(), Now: w.Clock.Now(), Restore: "latest", NoLock: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -17,8 +18,8 @@ import (
 // up one.
 func TestApproval(t *testing.T) {
 	w := applytest.New(3)
-	safe := thePlan(w)
-	p := thePlan(w)
+	safe := runtest.ThePlan(w)
+	p := runtest.ThePlan(w)
 	p.Steps[0].Risk, p.Steps[2].Risk = plan.Destructive, plan.Destructive
 	p.Hazards = []plan.Hazard{{Code: diag.TasksOnManager, Step: 1}, {Code: diag.SingleManager}}
 	need := apply.NeedsApproval(p)
@@ -36,19 +37,19 @@ func TestApproval(t *testing.T) {
 		{"one of two", p, apply.Approval{Codes: []string{diag.TasksOnManager}}, false},
 		{"both", p, apply.Approval{Codes: []string{"step:3", diag.TasksOnManager}}, true},
 		{"typed", p, apply.Approval{Typed: true}, true},
-		{"digest", p, apply.Approval{Digest: digest}, true},
+		{"digest", p, apply.Approval{Digest: runtest.Digest}, true},
 		{"another digest", p, apply.Approval{Digest: "sha256:00", Typed: true}, false},
 		{"another digest of a safe plan", safe, apply.Approval{Digest: "sha256:00"}, false},
 	} {
-		err := apply.Check(c.p, digest, c.a)
+		err := apply.Check(c.p, runtest.Digest, c.a)
 		var told *apply.NotApprovedError
 		if (err == nil) != c.ok || err != nil && !errors.As(err, &told) {
 			t.Errorf("%s: %v", c.name, err)
 		}
 		if !c.ok {
-			q := request(c.p, t.TempDir())
+			q := runtest.Request(c.p, t.TempDir())
 			q.Approval = c.a
-			if _, err, _ := start(w.Process(), q); !errors.As(err, &told) || w.Stops() > 0 {
+			if _, err, _ := runtest.Start(w.Process(), q); !errors.As(err, &told) || w.Stops() > 0 {
 				t.Errorf("%s: run: %v", c.name, err)
 			}
 		}
@@ -61,19 +62,19 @@ func TestASwarmThatWasEmptied(t *testing.T) {
 	w := applytest.New(3)
 	w.Faults.Emptied = true
 	for _, codes := range [][]string{nil, nil, {diag.SuspectBackup}} {
-		q := request(build(t, w), t.TempDir())
+		q := runtest.Request(runtest.Build(t, w), t.TempDir())
 		q.Approval.Codes = codes
 		run := w.Process()
-		res, err, _ := start(run, q)
+		res, err, _ := runtest.Start(run, q)
 		if err != nil || len(res.Backups) != 1 || (len(res.Backups[0].Suspect) == 0) != (codes != nil) {
 			t.Fatalf("%v: %v, %+v", codes, err, res.Backups)
 		}
-		if noted := strings.Contains(texts(run, apply.Note), "requeen apply -backup -approve=RQ106"); noted != (codes == nil) {
-			t.Errorf("%v: noted is\n%s", codes, texts(run, apply.Note))
+		if noted := strings.Contains(runtest.Texts(run, apply.Note), "requeen apply -backup -approve=RQ106"); noted != (codes == nil) {
+			t.Errorf("%v: noted is\n%s", codes, runtest.Texts(run, apply.Note))
 		}
 		w.Clock.Advance(time.Minute)
 	}
-	if p := build(t, w); len(p.Steps) > 0 {
+	if p := runtest.Build(t, w); len(p.Steps) > 0 {
 		t.Errorf("then planned is %s", p.Summary)
 	}
 }

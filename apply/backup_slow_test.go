@@ -13,6 +13,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -23,10 +24,10 @@ func TestCutAnywhereWithTheJournal(t *testing.T) {
 	for _, c := range cutWorlds {
 		t.Run(c.String(), func(t *testing.T) {
 			for at := 1; ; at++ {
-				w := c.make()
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(thePlan(w), t.TempDir()))
-				_, err, killed := start(w.Process(), q)
+				w := c.Make()
+				cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+				q := cut.Attach(w, runtest.Request(runtest.ThePlan(w), t.TempDir()))
+				_, err, killed := runtest.Start(w.Process(), q)
 				if !killed {
 					if err != nil {
 						t.Fatal(err)
@@ -36,10 +37,10 @@ func TestCutAnywhereWithTheJournal(t *testing.T) {
 					}
 					return
 				}
-				if c.down {
+				if c.Down {
 					w.KillUnits()
 				}
-				w.Clock.Advance(c.away)
+				w.Clock.Advance(c.Away)
 				finishAfterCut(t, w, q, cut)
 			}
 		})
@@ -51,17 +52,17 @@ func TestCutAnywhereWithTheJournal(t *testing.T) {
 func TestErrorAnywhere(t *testing.T) {
 	for _, autolock := range []bool{false, true} {
 		for at := 1; ; at++ {
-			w := cutWorld{autolock: autolock}.make()
-			fault := &points{at: at, do: func() error { return errors.New("input/output error") }}
-			q := fault.attach(w, request(thePlan(w), t.TempDir()))
+			w := runtest.CutWorld{Autolock: autolock}.Make()
+			fault := &runtest.Points{At: at, Do: func() error { return errors.New("input/output error") }}
+			q := fault.Attach(w, runtest.Request(runtest.ThePlan(w), t.TempDir()))
 			p := w.Process()
-			_, err, _ := start(p, q)
-			if fault.n < at {
+			_, err, _ := runtest.Start(p, q)
+			if fault.N < at {
 				break
 			}
 			p.Kill()
-			where := fmt.Sprintf("autolock=%v, error %d (%s)", autolock, at, fault.where)
-			if st := w.State(); len(st.Swarm.Nodes) != 3 || !allUp(w) {
+			where := fmt.Sprintf("autolock=%v, error %d (%s)", autolock, at, fault.Where)
+			if st := w.State(); len(st.Swarm.Nodes) != 3 || !runtest.AllUp(w) {
 				t.Errorf("%s: the manager is not back: %v", where, err)
 			}
 			if err == nil {
@@ -70,7 +71,7 @@ func TestErrorAnywhere(t *testing.T) {
 				}
 				continue
 			}
-			if _, _, err := resume(t, w, q); err != nil {
+			if _, _, err := runtest.Resume(t, w, q); err != nil {
 				t.Errorf("%s: apply again: %v", where, err)
 				continue
 			}
@@ -87,10 +88,10 @@ func TestGiveUpABackupAnywhere(t *testing.T) {
 	for _, away := range []string{"", "it is not mounted"} {
 		given := 0
 		for at := 1; ; at++ {
-			w, p := withData(nil)
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			q := cut.attach(w, request(p, t.TempDir()))
-			if _, _, killed := start(w.Process(), q); !killed {
+			w, p := runtest.WithData(nil)
+			cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+			q := cut.Attach(w, runtest.Request(p, t.TempDir()))
+			if _, _, killed := runtest.Start(w.Process(), q); !killed {
 				break
 			}
 			if w.Hook = nil; at%2 == 0 {
@@ -98,15 +99,15 @@ func TestGiveUpABackupAnywhere(t *testing.T) {
 			}
 			w.Clock.Advance(2 * time.Minute)
 			w.SetAway("offsite", away)
-			q = apply.WithFault(q, nil)
+			q = runtest.WithFault(q, nil)
 			if _, found, err := apply.Resume(q.JournalRoot, p.Cluster); err != nil || !found {
 				continue
 			}
 			given++
 			process := w.Process()
 			err := apply.GiveUp(t.Context(), process.Ports(), q)
-			if _, still, _ := apply.Resume(q.JournalRoot, p.Cluster); err != nil || still || len(w.AtScale()) > 0 || !allUp(w) || len(w.Violations()) > 0 {
-				t.Errorf("cut %d (%s), repository %q: %v, open %v, %v, all up %v, %v\n%s", at, cut.where, away, err, still, w.AtScale(), allUp(w), w.Violations(), texts(process, apply.Note))
+			if _, still, _ := apply.Resume(q.JournalRoot, p.Cluster); err != nil || still || len(w.AtScale()) > 0 || !runtest.AllUp(w) || len(w.Violations()) > 0 {
+				t.Errorf("cut %d (%s), repository %q: %v, open %v, %v, all up %v, %v\n%s", at, cut.Where, away, err, still, w.AtScale(), runtest.AllUp(w), w.Violations(), runtest.Texts(process, apply.Note))
 			}
 		}
 		if given < 50 {
@@ -119,7 +120,7 @@ func TestGiveUpABackupAnywhere(t *testing.T) {
 // is put on a third. What is begun is finished, and nothing new waits.
 func TestNoRunWaitsForAnyManagerThatIsGone(t *testing.T) {
 	planned := func(w *applytest.World) *plan.Plan {
-		cfg := config(w)
+		cfg := runtest.Config(w)
 		second := cfg.Backups[0]
 		cfg.Backups[0].From, second.Name, second.From = "m2", "weekly", "m3"
 		cfg.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: "m4"}
@@ -134,25 +135,25 @@ func TestNoRunWaitsForAnyManagerThatIsGone(t *testing.T) {
 		t.Run(victim, func(t *testing.T) {
 			for at := 1; ; at++ {
 				w := applytest.New(5)
-				cut := &points{at: at, do: func() error {
+				cut := &runtest.Points{At: at, Do: func() error {
 					w.Crash(victim)
 					if victim == "m1" {
 						w.MakeLeader("m5")
 					}
-					panic(kill{})
+					panic(runtest.Kill{})
 				}}
-				q := cut.attach(w, request(planned(w), t.TempDir()))
-				if _, _, killed := start(w.Process(), q); !killed {
+				q := cut.Attach(w, runtest.Request(planned(w), t.TempDir()))
+				if _, _, killed := runtest.Start(w.Process(), q); !killed {
 					return
 				}
 				w.Hook = nil
 				w.Clock.Advance(10 * time.Minute)
 				err := goesOn(t, w, q)
 				if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); err != nil || len(open) > 0 {
-					t.Errorf("cut %d (%s): %v, open %d", at, cut.where, err, len(open))
+					t.Errorf("cut %d (%s): %v, open %d", at, cut.Where, err, len(open))
 				}
 				for _, wrong := range w.Violations() {
-					t.Errorf("cut %d (%s): %s", at, cut.where, wrong)
+					t.Errorf("cut %d (%s): %s", at, cut.Where, wrong)
 				}
 			}
 		})
@@ -165,18 +166,18 @@ func TestInterruptAnywhere(t *testing.T) {
 	for _, autolock := range []bool{false, true} {
 		stopped, whole := 0, 0
 		for at := 1; ; at++ {
-			w := cutWorld{autolock: autolock}.make()
+			w := runtest.CutWorld{Autolock: autolock}.Make()
 			ask := make(chan struct{})
-			when := &points{at: at, do: func() error { close(ask); return nil }}
-			q := when.attach(w, request(thePlan(w), t.TempDir()))
+			when := &runtest.Points{At: at, Do: func() error { close(ask); return nil }}
+			q := when.Attach(w, runtest.Request(runtest.ThePlan(w), t.TempDir()))
 			q.Interrupt = ask
 			p := w.Process()
-			_, err, _ := start(p, q)
-			if when.n < at {
+			_, err, _ := runtest.Start(p, q)
+			if when.N < at {
 				break
 			}
-			where := fmt.Sprintf("autolock=%v, interrupt %d (%s)", autolock, at, when.where)
-			if !allUp(w) {
+			where := fmt.Sprintf("autolock=%v, interrupt %d (%s)", autolock, at, when.Where)
+			if !runtest.AllUp(w) {
 				t.Errorf("%s: the manager is not back", where)
 			}
 			if st := w.State(); st.Repositories[0].Lock != nil {
@@ -192,7 +193,7 @@ func TestInterruptAnywhere(t *testing.T) {
 				t.Errorf("%s: %v", where, err)
 			}
 			q.Interrupt = nil
-			if _, _, err := resume(t, w, q); err != nil {
+			if _, _, err := runtest.Resume(t, w, q); err != nil {
 				t.Errorf("%s: apply again: %v", where, err)
 			}
 			for _, wrong := range w.End(1) {
@@ -214,11 +215,11 @@ func TestLockLostAnywhere(t *testing.T) {
 	effects := []string{"BeginBackup", "StartEngine", "Unlock", "RemoveRun", "Store.fetch", "Store.prove", "Store.store", "Store.manifest"}
 	lost := 0
 	for at := 1; ; at++ {
-		w := cutWorld{autolock: true}.make()
+		w := runtest.CutWorld{Autolock: true}.Make()
 		p := w.Process()
 		gone := false
-		when := &points{at: at, do: func() error { p.LoseLocks(); gone = p.Locks() > 0; return nil }}
-		q := when.attach(w, request(thePlan(w), t.TempDir()))
+		when := &runtest.Points{At: at, Do: func() error { p.LoseLocks(); gone = p.Locks() > 0; return nil }}
+		q := when.Attach(w, runtest.Request(runtest.ThePlan(w), t.TempDir()))
 		inner := w.Hook
 		var after []string
 		w.Hook = func(c applytest.Call) error {
@@ -227,12 +228,12 @@ func TestLockLostAnywhere(t *testing.T) {
 			}
 			return inner(c)
 		}
-		_, err, _ := start(p, q)
-		if when.n < at {
+		_, err, _ := runtest.Start(p, q)
+		if when.N < at {
 			break
 		}
-		where := fmt.Sprintf("lost at %d (%s)", at, when.where)
-		if !allUp(w) {
+		where := fmt.Sprintf("lost at %d (%s)", at, when.Where)
+		if !runtest.AllUp(w) {
 			t.Errorf("%s: the manager is not back", where)
 		}
 		if err == nil {
@@ -248,7 +249,7 @@ func TestLockLostAnywhere(t *testing.T) {
 			t.Errorf("%s: afterwards %v", where, after)
 		}
 		p.Kill()
-		if _, _, err := resume(t, w, q); err != nil {
+		if _, _, err := runtest.Resume(t, w, q); err != nil {
 			t.Errorf("%s: apply again: %v", where, err)
 		}
 		for _, wrong := range w.End(1) {
@@ -266,23 +267,23 @@ func TestLiveBackupCutAnywhere(t *testing.T) {
 	for _, c := range cutWorlds {
 		t.Run(c.String(), func(t *testing.T) {
 			for at := 1; ; at++ {
-				w := c.make()
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(livePlan(w), t.TempDir()))
-				_, err, killed := start(w.Process(), q)
+				w := c.Make()
+				cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+				q := cut.Attach(w, runtest.Request(runtest.LivePlan(w), t.TempDir()))
+				_, err, killed := runtest.Start(w.Process(), q)
 				if !killed {
 					if err != nil || at < 30 {
 						t.Errorf("%d points, %v", at, err)
 					}
-					ranOn(t, w)
+					runtest.RanOn(t, w)
 					return
 				}
-				if c.down {
+				if c.Down {
 					w.KillUnits()
 				}
-				w.Clock.Advance(c.away)
+				w.Clock.Advance(c.Away)
 				finishAfterCut(t, w, q, cut)
-				ranOn(t, w)
+				runtest.RanOn(t, w)
 			}
 		})
 	}
@@ -296,15 +297,15 @@ func TestStartOverCut(t *testing.T) {
 		func(f *applytest.Faults) { f.Unreadable = true },
 	} {
 		for at := 1; ; at++ {
-			w := cutWorld{autolock: true}.make()
+			w := runtest.CutWorld{Autolock: true}.Make()
 			set(&w.Faults)
-			q := request(thePlan(w), t.TempDir())
-			if _, err, _ := start(w.Process(), q); err == nil {
+			q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+			if _, err, _ := runtest.Start(w.Process(), q); err == nil {
 				t.Fatal("no error")
 			}
 			w.Faults = applytest.Faults{}
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			_, err, killed := start(w.Process(), cut.attach(w, q))
+			cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+			_, err, killed := runtest.Start(w.Process(), cut.Attach(w, q))
 			if !killed {
 				if err != nil {
 					t.Fatal(err)
@@ -326,21 +327,21 @@ func TestCutAnywhereWithoutTheJournal(t *testing.T) {
 		}
 		t.Run(c.String(), func(t *testing.T) {
 			for at := 1; ; at += stride {
-				w := c.make()
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(build(t, w), t.TempDir()))
-				if _, err, killed := start(w.Process(), q); !killed {
+				w := c.Make()
+				cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+				q := cut.Attach(w, runtest.Request(runtest.Build(t, w), t.TempDir()))
+				if _, err, killed := runtest.Start(w.Process(), q); !killed {
 					if err != nil {
 						t.Fatal(err)
 					}
 					return
 				}
-				if c.down {
+				if c.Down {
 					w.KillUnits()
 				}
-				w.Clock.Advance(c.away)
+				w.Clock.Advance(c.Away)
 				w.Hook = nil
-				where := fmt.Sprintf("cut %d (%s)", at, cut.where)
+				where := fmt.Sprintf("cut %d (%s)", at, cut.Where)
 				planAndApply(t, w, where)
 				if w.Stops() > 2 {
 					t.Errorf("%s: %d stops", where, w.Stops())
@@ -357,32 +358,32 @@ func TestCutAnywhereWithoutTheJournal(t *testing.T) {
 // TestLeftoverPlanCut kills the run of a plan that finishes an earlier run, at
 // every point, and applies again from its journal.
 func TestLeftoverPlanCut(t *testing.T) {
-	for _, c := range []cutWorld{{}, {autolock: true, lockLife: time.Minute}} {
+	for _, c := range []runtest.CutWorld{{}, {Autolock: true, LockLife: time.Minute}} {
 		for _, port := range []string{"BeginBackup", "Store.fetch", "Store.manifest"} {
 			for at := 1; ; at++ {
-				w := c.make()
-				killAfter(w, port)
-				_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+				w := c.Make()
+				runtest.KillAfter(w, port)
+				_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 				w.Hook = nil
 				w.Clock.Advance(2 * time.Second)
 				w.KillUnits() // the engine is down, the copy not whole, or all is done but the store
-				w.Clock.Advance(c.lockLife)
-				p := build(t, w)
+				w.Clock.Advance(c.LockLife)
+				p := runtest.Build(t, w)
 				if len(p.Steps) == 0 || p.Steps[0].Run == "" {
 					t.Fatalf("after %s the plan finishes nothing: %+v", port, p.Steps)
 				}
-				cut := &points{at: at, do: func() error { panic(kill{}) }}
-				q := cut.attach(w, request(p, t.TempDir()))
-				_, err, killed := start(w.Process(), q)
+				cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+				q := cut.Attach(w, runtest.Request(p, t.TempDir()))
+				_, err, killed := runtest.Start(w.Process(), q)
 				if !killed && err != nil {
 					t.Fatalf("%s %s: %v", c, port, err)
 				}
 				if killed {
-					cut.where = port + ", then " + cut.where
+					cut.Where = port + ", then " + cut.Where
 					finishAfterCut(t, w, q, cut)
 					continue
 				}
-				mustEnd(t, w, 1)
+				runtest.MustEnd(t, w, 1)
 				break
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // crashing is a world whose engine ends as soon as it runs.
@@ -27,7 +28,7 @@ func TestAWaitEndsWhenTheEngineHasCrashed(t *testing.T) {
 	w := applytest.New(1)
 	w.SetEngine("m1", false)
 	w.Elect(24 * time.Hour)
-	q, p, began := approved(recoveryPlan(t, w), t.TempDir()), w.Process(), w.Clock.Now()
+	q, p, began := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir()), w.Process(), w.Clock.Now()
 	ports := p.Ports()
 	ports.Observer = crashing{p}
 	_, err := apply.Start(context.Background(), ports, q)
@@ -43,7 +44,7 @@ func TestAFailedStartNamesItsNodeOnce(t *testing.T) {
 	w := applytest.New(1)
 	w.SetEngine("m1", false)
 	w.Faults.Broken = map[string]bool{"m1": true}
-	if _, err, _ := start(w.Process(), approved(recoveryPlan(t, w), t.TempDir())); err == nil || strings.Contains(err.Error(), "m1: m1") {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())); err == nil || strings.Contains(err.Error(), "m1: m1") {
 		t.Error(err)
 	}
 }

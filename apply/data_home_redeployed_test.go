@@ -8,6 +8,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // redeployed is a swarm in which db works on the node on.
@@ -41,10 +42,10 @@ func (r redeployed) Observe(ctx context.Context) (*state.State, error) {
 // started it on m3, on an empty volume. requeen apply goes on, and db comes back to m2, of which the
 // plan reads pgdata. Nothing says that its data are on m3.
 func TestNobodyIsSentAwayFromHisData(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	root, on := t.TempDir(), "node2"
-	killAfter(w, "StoreData")
-	if _, _, killed := start(w.Process(), request(p, root)); !killed {
+	runtest.KillAfter(w, "StoreData")
+	if _, _, killed := runtest.Start(w.Process(), runtest.Request(p, root)); !killed {
 		t.Fatal("it was not cut")
 	}
 	w.Hook = nil
@@ -52,7 +53,7 @@ func TestNobodyIsSentAwayFromHisData(t *testing.T) {
 	ports := w.Process().Ports()
 	r := redeployed{ports.Data, ports.Observer, &on}
 	ports.Data, ports.Observer = r, r
-	_, err := apply.Start(t.Context(), ports, request(p, root))
+	_, err := apply.Start(t.Context(), ports, runtest.Request(p, root))
 	var failed *apply.RunError
 	if on != "node2" || errors.As(err, &failed) && strings.Contains(failed.Diag.Detail, "without its data") {
 		t.Errorf("pgdata is read on m2, and db works there; the run ends with: %v", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -40,12 +41,12 @@ func (a *startsAway) Observe(ctx context.Context) (*state.State, error) {
 func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
 	for name, world := range map[string]func() (w *applytest.World, p *plan.Plan, home string){
 		"after a backup": func() (*applytest.World, *plan.Plan, string) {
-			w, p := withData(nil)
+			w, p := runtest.WithData(nil)
 			return w, p, "node2"
 		},
 		"after a restore": func() (*applytest.World, *plan.Plan, string) {
-			w := withPlaces()
-			return w, restorePlan(w, true), "node1"
+			w := runtest.WithPlaces()
+			return w, runtest.RestorePlan(w, true), "node1"
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -58,27 +59,16 @@ func TestNoRunEndsWellWithAServiceAwayFromItsData(t *testing.T) {
 				away.back = away.back || c.Port == "ServiceResumed" || c.Port == "Released"
 				return nil
 			}
-			_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
+			_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 			if !away.back {
 				t.Fatal("db was never scaled back: ", err)
 			}
 			var failed *apply.RunError
 			if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "m3") {
-				t.Errorf("db works on m3 with an empty volume, its data are on %s, and the run ends with: %v\n%s", home, err, texts(process, apply.Note))
+				t.Errorf("db works on m3 with an empty volume, its data are on %s, and the run ends with: %v\n%s", home, err, runtest.Texts(process, apply.Note))
 			}
 		})
 	}
-}
-
-// homed keeps what a release is told of the nodes that have the data.
-type homed struct {
-	apply.Recoverer
-	homes map[string]state.Home
-}
-
-func (h *homed) Release(ctx context.Context, d apply.DataRestore) error {
-	h.homes = d.Homes
-	return h.Recoverer.Release(ctx, d)
 }
 
 // uploads is a swarm in which proxy, that rests while pgdata is restored, works on m2 with a volume of its own there.
@@ -100,16 +90,16 @@ func (u uploads) Observe(ctx context.Context) (*state.State, error) {
 // TestARestoredServiceIsToldWhereItsDataAre: pgdata comes back on m1, and db is to start there. proxy rests as well, and has a
 // volume of its own on m2: where its owner has tied it to that, it would start nowhere.
 func TestARestoredServiceIsToldWhereItsDataAre(t *testing.T) {
-	w := withPlaces()
-	p := restorePlan(w, true)
+	w := runtest.WithPlaces()
+	p := runtest.RestorePlan(w, true)
 	p.Steps[1].DataRestore.Services = []string{"db", "proxy"}
 	ports := w.Process().Ports()
-	told := &homed{Recoverer: ports.Recoverer}
+	told := &runtest.Homed{Recoverer: ports.Recoverer}
 	ports.Recoverer, ports.Observer = told, uploads{ports.Observer}
-	if _, err := apply.Start(t.Context(), ports, request(p, t.TempDir())); err != nil {
+	if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
-	if d := cmp.Diff(map[string]state.Home{"db": state.Home(w.State().Host("m1").Engine.NodeID)}, told.homes); d != "" {
+	if d := cmp.Diff(map[string]state.Home{"db": state.Home(w.State().Host("m1").Engine.NodeID)}, told.Homes); d != "" {
 		t.Error(d)
 	}
 }
@@ -136,15 +126,15 @@ func (r replicated) Observe(ctx context.Context) (*state.State, error) {
 // names both. The volume on m1 is restored. The replica has to start on m2 again: on m1 it is the second database on one
 // volume, and where its owner has tied it to m2 it starts nowhere. plan knows that: see "a replica that rests has one as well".
 func TestAReplicaIsNotSentToThePrimarysVolume(t *testing.T) {
-	w := withPlaces()
-	p := restorePlan(w, true)
+	w := runtest.WithPlaces()
+	p := runtest.RestorePlan(w, true)
 	p.Steps[1].DataRestore.Services = []string{"db", "proxy"}
 	ports := w.Process().Ports()
-	told := &homed{Recoverer: ports.Recoverer}
+	told := &runtest.Homed{Recoverer: ports.Recoverer}
 	ports.Recoverer, ports.Observer = told, replicated{ports.Observer}
-	_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
-	if on := told.homes["proxy"]; told.homes["db"] != "node1" || on == "node1" {
-		t.Errorf("proxy worked on m2, on its own volume, and is sent to %s, onto that of db: %v", on, told.homes)
+	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
+	if on := told.Homes["proxy"]; told.Homes["db"] != "node1" || on == "node1" {
+		t.Errorf("proxy worked on m2, on its own volume, and is sent to %s, onto that of db: %v", on, told.Homes)
 	}
 	if err != nil {
 		t.Errorf("both are where they were, and the run ends with: %v", err)
@@ -185,11 +175,11 @@ func (r *restedByOthers) Observe(ctx context.Context) (*state.State, error) {
 
 // TestNoServiceIsWokenThatAnotherRunReads: its data would change while they are read.
 func TestNoServiceIsWokenThatAnotherRunReads(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	ports := w.Process().Ports()
 	r := &restedByOthers{Data: ports.Data, Observer: ports.Observer}
 	ports.Data, ports.Observer = r, r
-	if _, err := apply.Start(t.Context(), ports, request(p, t.TempDir())); err != nil {
+	if _, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
 	if !r.up || r.resumed > 0 {
@@ -227,18 +217,18 @@ func (d *drained) Observe(ctx context.Context) (*state.State, error) {
 // TestNoBackupEndsWellWithItsDatabaseDown: docs/reference/consistency.md: "If the node takes no tasks by then, the run fails and names
 // the service". The run does write that down, and drops it at its end, where it asks ServiceResumed once more.
 func TestNoBackupEndsWellWithItsDatabaseDown(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	process := w.Process()
 	ports := process.Ports()
 	d := &drained{Data: ports.Data, Observer: ports.Observer}
 	ports.Data, ports.Observer = d, d
-	_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
+	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 	if !d.back {
 		t.Fatal("db was never scaled back: ", err)
 	}
 	var failed *apply.RunError
 	if !errors.As(err, &failed) || !strings.Contains(failed.Diag.Detail, "has no task") {
-		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, texts(process, apply.Note))
+		t.Errorf("db has no task since the backup, and the run ends with: %v\n%s", err, runtest.Texts(process, apply.Note))
 	}
 }
 
@@ -285,15 +275,15 @@ func TestEveryServiceOfARestoredVolumeFindsIt(t *testing.T) {
 		"a primary and its replica, in a swarm that was restored": {pair{constraints: map[string]string{"db": "node.hostname==m1", "proxy": "node.hostname==m2"}}, map[string]state.Home{"db": "node1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := withPlaces()
-			p := restorePlan(w, true)
+			w := runtest.WithPlaces()
+			p := runtest.RestorePlan(w, true)
 			p.Steps[1].DataRestore.Services = []string{"db", "proxy"}
 			ports := w.Process().Ports()
-			told := &homed{Recoverer: ports.Recoverer}
+			told := &runtest.Homed{Recoverer: ports.Recoverer}
 			c.Observer = ports.Observer
 			ports.Recoverer, ports.Observer = told, c.pair
-			_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
-			if d := cmp.Diff(c.want, told.homes); d != "" {
+			_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
+			if d := cmp.Diff(c.want, told.Homes); d != "" {
 				t.Errorf("pgdata is restored on m1, and the services are sent elsewhere (the run ends with: %v): %s", err, d)
 			}
 		})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestDataCutAnywhere kills the program at every point there is: what scale a service is
@@ -18,11 +19,11 @@ import (
 func TestDataCutAnywhere(t *testing.T) {
 	for _, away := range []time.Duration{0, 3 * time.Hour} {
 		for at := 1; ; at++ {
-			w, p := withData(nil)
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			q := cut.attach(w, request(p, t.TempDir()))
-			_, err, killed := start(w.Process(), q)
-			where := fmt.Sprintf("away %s, cut %d (%s)", away, at, cut.where)
+			w, p := runtest.WithData(nil)
+			cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+			q := cut.Attach(w, runtest.Request(p, t.TempDir()))
+			_, err, killed := runtest.Start(w.Process(), q)
+			where := fmt.Sprintf("away %s, cut %d (%s)", away, at, cut.Where)
 			if !killed {
 				if err != nil || at < 60 {
 					t.Errorf("%s: %v", where, err)
@@ -36,11 +37,11 @@ func TestDataCutAnywhere(t *testing.T) {
 			if _, found, _ := apply.Resume(q.JournalRoot, p.Cluster); !found && len(w.End(1)) == 0 {
 				continue
 			}
-			if again, _, err := resume(t, w, q); err != nil {
-				t.Errorf("%s: %v\n%s", where, err, texts(again, apply.Note))
+			if again, _, err := runtest.Resume(t, w, q); err != nil {
+				t.Errorf("%s: %v\n%s", where, err, runtest.Texts(again, apply.Note))
 				continue
 			}
-			theBackup(t, w, where)
+			runtest.TheBackup(t, w, where)
 		}
 	}
 }
@@ -50,26 +51,26 @@ func TestDataCutAnywhere(t *testing.T) {
 // reaches the end.
 func TestDataErrorAnywhere(t *testing.T) {
 	for at := 1; ; at++ {
-		w, p := withData(nil)
-		fault := &points{at: at, do: func() error { return errors.New("input/output error") }}
-		q := fault.attach(w, request(p, t.TempDir()))
+		w, p := runtest.WithData(nil)
+		fault := &runtest.Points{At: at, Do: func() error { return errors.New("input/output error") }}
+		q := fault.Attach(w, runtest.Request(p, t.TempDir()))
 		process := w.Process()
-		_, err, _ := start(process, q)
-		if fault.n < at {
+		_, err, _ := runtest.Start(process, q)
+		if fault.N < at {
 			break
 		}
 		process.Kill()
-		where := fmt.Sprintf("error %d (%s)", at, fault.where)
+		where := fmt.Sprintf("error %d (%s)", at, fault.Where)
 		if wrong := w.AtScale(); len(wrong) > 0 && (err == nil || !strings.Contains(err.Error(), "requeen apply gives them their scale back")) {
 			t.Errorf("%s: %v, and is not told by: %v", where, wrong, err)
 		}
 		if err != nil {
-			if _, _, err := resume(t, w, q); err != nil {
+			if _, _, err := runtest.Resume(t, w, q); err != nil {
 				t.Errorf("%s: apply again: %v", where, err)
 				continue
 			}
 		}
-		theBackup(t, w, where)
+		runtest.TheBackup(t, w, where)
 	}
 }
 
@@ -77,16 +78,16 @@ func TestDataErrorAnywhere(t *testing.T) {
 // scale at the end.
 func TestDataInterruptAnywhere(t *testing.T) {
 	for at := 1; ; at++ {
-		w, p := withData(nil)
+		w, p := runtest.WithData(nil)
 		ask := make(chan struct{})
-		when := &points{at: at, do: func() error { close(ask); return nil }}
-		q := when.attach(w, request(p, t.TempDir()))
+		when := &runtest.Points{At: at, Do: func() error { close(ask); return nil }}
+		q := when.Attach(w, runtest.Request(p, t.TempDir()))
 		q.Interrupt = ask
-		_, err, _ := start(w.Process(), q)
-		if when.n < at {
+		_, err, _ := runtest.Start(w.Process(), q)
+		if when.N < at {
 			break
 		}
-		where := fmt.Sprintf("interrupt %d (%s)", at, when.where)
+		where := fmt.Sprintf("interrupt %d (%s)", at, when.Where)
 		for _, wrong := range w.AtScale() {
 			t.Errorf("%s: %s", where, wrong)
 		}
@@ -97,10 +98,10 @@ func TestDataInterruptAnywhere(t *testing.T) {
 			t.Errorf("%s: %v", where, err)
 		}
 		q.Interrupt = nil
-		if _, _, err := resume(t, w, q); err != nil {
+		if _, _, err := runtest.Resume(t, w, q); err != nil {
 			t.Errorf("%s: apply again: %v", where, err)
 		}
-		theBackup(t, w, where)
+		runtest.TheBackup(t, w, where)
 	}
 }
 
@@ -109,17 +110,17 @@ func TestDataInterruptAnywhere(t *testing.T) {
 func TestObjectsCutAnywhere(t *testing.T) {
 	for at := 1; ; at++ {
 		w := applytest.New(3)
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q := cut.attach(w, request(bringsBack(w), t.TempDir()))
-		_, err, killed := start(w.Process(), q)
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		q := cut.Attach(w, runtest.Request(runtest.BringsBack(w), t.TempDir()))
+		_, err, killed := runtest.Start(w.Process(), q)
 		if killed {
-			_, _, err = resume(t, w, q)
+			_, _, err = runtest.Resume(t, w, q)
 		}
 		if err != nil {
-			t.Errorf("cut %d (%s): %v", at, cut.where, err)
+			t.Errorf("cut %d (%s): %v", at, cut.Where, err)
 		}
 		if have := fmt.Sprint(w.Objects.Made); have != "map[network.backend:1 secret.a:1 secret.b:1 secret.c:1 service.web:1]" {
-			t.Errorf("cut %d (%s): %s", at, cut.where, have)
+			t.Errorf("cut %d (%s): %s", at, cut.Where, have)
 		}
 		if !killed {
 			if at < 20 {

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -21,11 +22,11 @@ func askedOf(t *testing.T, managers int) (*applytest.World, apply.Request) {
 	t.Helper()
 	w := applytest.New(managers)
 	w.AddBackup("offsite", "state", "20260301T020000Z-0a1b2c")
-	p, err := plan.Build(plan.Input{Config: recoveryConfig(w), State: w.State(), Now: w.Clock.Now(), Restore: "latest"})
+	p, err := plan.Build(plan.Input{Config: runtest.RecoveryConfig(w), State: w.State(), Now: w.Clock.Now(), Restore: "latest"})
 	if err != nil || p.Recovery == nil {
 		t.Fatal(err, p)
 	}
-	return w, approved(p, t.TempDir())
+	return w, runtest.Approved(p, t.TempDir())
 }
 
 // forces counts how often a new cluster is made from now on.
@@ -46,8 +47,8 @@ func forces(w *applytest.World) *int {
 func TestACutRestoreIsNotCarriedOutLater(t *testing.T) {
 	for after, goesOn := range map[string]bool{"Prepare": false, "Hold": false, "Fence": true, "Swap": true} {
 		w, q := asked(t)
-		killAfter(w, after)
-		if _, _, killed := start(w.Process(), q); !killed {
+		runtest.KillAfter(w, after)
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			t.Fatalf("%s was not reached", after)
 		}
 		forced := forces(w)
@@ -60,7 +61,7 @@ func TestACutRestoreIsNotCarriedOutLater(t *testing.T) {
 		if err != nil || (len(changes) == 0) != goesOn {
 			t.Errorf("cut after %s, later: %v, %v", after, changes, err)
 		}
-		_, err, _ = start(w.Process(), q)
+		_, err, _ = runtest.Start(w.Process(), q)
 		var stale *apply.StaleError
 		if (*forced > 0) != goesOn || errors.As(err, &stale) == goesOn {
 			t.Errorf("cut after %s: forced %d times, %v", after, *forced, err)
@@ -77,8 +78,8 @@ func TestACutRestoreIsNotCarriedOutLater(t *testing.T) {
 func TestACutRestoreLeavesASwarmThatStands(t *testing.T) {
 	for away, goesOn := range map[time.Duration]bool{10 * time.Minute: true, 5 * 24 * time.Hour: false} {
 		w, q := askedOf(t, 5)
-		killAfter(w, "Fence")
-		if _, _, killed := start(w.Process(), q); !killed {
+		runtest.KillAfter(w, "Fence")
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			t.Fatal("no manager was fenced")
 		}
 		forced := forces(w)
@@ -86,7 +87,7 @@ func TestACutRestoreLeavesASwarmThatStands(t *testing.T) {
 		if !q.Plan.Stands(w.State()) {
 			t.Fatal("three of five managers are no quorum")
 		}
-		_, err, _ := start(w.Process(), q)
+		_, err, _ := runtest.Start(w.Process(), q)
 		var stale *apply.StaleError
 		if errors.As(err, &stale) == goesOn || (*forced > 0) != goesOn || q.Plan.Stands(w.State()) == goesOn {
 			t.Errorf("after %s: forced %d times, %v", away, *forced, err)
@@ -111,8 +112,8 @@ func TestACutRestoreLeavesASwarmThatStands(t *testing.T) {
 func TestALateRestoreThatWasCutGoesOn(t *testing.T) {
 	w, q := askedOf(t, 5)
 	w.Clock.Advance(50 * time.Minute)
-	killAfter(w, "Fence")
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "Fence")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("no manager was fenced")
 	}
 	forced := forces(w)
@@ -120,7 +121,7 @@ func TestALateRestoreThatWasCutGoesOn(t *testing.T) {
 	if !q.Plan.Stands(w.State()) {
 		t.Fatal("three of five managers are no quorum")
 	}
-	if _, err, _ := start(w.Process(), q); *forced == 0 {
+	if _, err, _ := runtest.Start(w.Process(), q); *forced == 0 {
 		t.Errorf("it is not gone on with: %v", err)
 	}
 }
@@ -132,13 +133,13 @@ func TestGiveUpARestore(t *testing.T) {
 	given, refused := 0, 0
 	for at := 1; ; at++ {
 		w, q := asked(t)
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q = cut.attach(w, q)
-		if _, _, killed := start(w.Process(), q); !killed {
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		q = cut.Attach(w, q)
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			break
 		}
 		w.Hook = nil
-		q = apply.WithFault(q, nil)
+		q = runtest.WithFault(q, nil)
 		open, found, err := apply.Resume(q.JournalRoot, q.Plan.Cluster)
 		if err != nil || !found {
 			continue // it was cut before it began, or at its end
@@ -150,34 +151,34 @@ func TestGiveUpARestore(t *testing.T) {
 		}
 		err = apply.GiveUp(t.Context(), w.Process().Ports(), q)
 		if *forced > 0 {
-			t.Errorf("cut %d (%s): a new cluster was made", at, cut.where)
+			t.Errorf("cut %d (%s): a new cluster was made", at, cut.Where)
 		}
 		var further *apply.NotGivenUpError
 		if q.Plan.Replaced(open.Intended) {
 			refused++
 			if _, still, _ := apply.Resume(q.JournalRoot, q.Plan.Cluster); !errors.As(err, &further) || !still || !strings.Contains(err.Error(), "Nothing was changed") {
-				t.Errorf("cut %d (%s): given up though it had replaced something: %v", at, cut.where, err)
+				t.Errorf("cut %d (%s): given up though it had replaced something: %v", at, cut.Where, err)
 			}
 			continue
 		}
 		given++
 		if err != nil {
-			t.Errorf("cut %d (%s): %v", at, cut.where, err)
+			t.Errorf("cut %d (%s): %v", at, cut.Where, err)
 			continue
 		}
 		w.Clock.Advance(10 * time.Second)
 		for _, wrong := range w.End(0) {
 			if !strings.Contains(wrong, "backups, want") {
-				t.Errorf("cut %d (%s): %s", at, cut.where, wrong)
+				t.Errorf("cut %d (%s): %s", at, cut.Where, wrong)
 			}
 		}
 		for _, h := range w.State().Hosts {
 			if len(h.Recoveries)+len(h.Service.Holds) > 0 {
-				t.Errorf("cut %d (%s): %s still has %+v", at, cut.where, h.Name, h.Recoveries)
+				t.Errorf("cut %d (%s): %s still has %+v", at, cut.Where, h.Name, h.Recoveries)
 			}
 		}
 		if _, still, _ := apply.Resume(q.JournalRoot, q.Plan.Cluster); still || w.State().Swarm == nil || w.State().Swarm.Epoch != "" {
-			t.Errorf("cut %d (%s): the journal is open: %v, the swarm %+v", at, cut.where, still, w.State().Swarm)
+			t.Errorf("cut %d (%s): the journal is open: %v, the swarm %+v", at, cut.Where, still, w.State().Swarm)
 		}
 	}
 	if given < 20 || refused < 20 {
@@ -187,12 +188,12 @@ func TestGiveUpARestore(t *testing.T) {
 
 // cutGiveUp kills a run while it is given up.
 func cutGiveUp(w *applytest.World, q apply.Request, at int) {
-	cut := &points{at: at, do: func() error { panic(kill{}) }}
-	q = cut.attach(w, q)
+	cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+	q = cut.Attach(w, q)
 	p := w.Process()
 	defer func() {
 		if v := recover(); v != nil {
-			if _, ok := v.(kill); !ok {
+			if _, ok := v.(runtest.Kill); !ok {
 				panic(v)
 			}
 			p.Kill()
@@ -206,11 +207,11 @@ func cutGiveUp(w *applytest.World, q apply.Request, at int) {
 func TestGiveUpARestoreOfData(t *testing.T) {
 	given, refused := 0, 0
 	for at := 1; ; at++ {
-		w := withPlaces()
+		w := runtest.WithPlaces()
 		w.Places["m2 directory.etc"].Holds = "older"
-		q := request(restorePlan(w, true), t.TempDir())
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		if _, _, killed := start(w.Process(), cut.attach(w, q)); !killed {
+		q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		if _, _, killed := runtest.Start(w.Process(), cut.Attach(w, q)); !killed {
 			break
 		}
 		w.Hook = nil
@@ -223,13 +224,13 @@ func TestGiveUpARestoreOfData(t *testing.T) {
 			refused++
 			var further *apply.NotGivenUpError
 			if !errors.As(err, &further) || !strings.Contains(err.Error(), "restore-volume m1") {
-				t.Errorf("cut %d (%s): %v", at, cut.where, err)
+				t.Errorf("cut %d (%s): %v", at, cut.Where, err)
 			}
 			continue
 		}
 		given++
 		if a := w.Apps["db"]; err != nil || a.Scale != 2 || a.Waits != "" || w.Places["m1 volume.pgdata"].Holds != "now" {
-			t.Errorf("cut %d (%s): %v, db %+v", at, cut.where, err, a)
+			t.Errorf("cut %d (%s): %v, db %+v", at, cut.Where, err, a)
 		}
 	}
 	if given == 0 || refused == 0 {
@@ -240,12 +241,12 @@ func TestGiveUpARestoreOfData(t *testing.T) {
 // TestGoingOnWithARestoreOfDataIsNotUndone: services that waited for data before the plan
 // was made would begin without them.
 func TestGoingOnWithARestoreOfDataIsNotUndone(t *testing.T) {
-	w := withPlaces()
-	p := restorePlan(w, true)
+	w := runtest.WithPlaces()
+	p := runtest.RestorePlan(w, true)
 	p.PlannedAt = p.PlannedAt.Add(time.Minute) // it goes on with a restore of before
-	q := request(p, t.TempDir())
-	killAfter(w, "Withhold")
-	_, _, _ = start(w.Process(), q)
+	q := runtest.Request(p, t.TempDir())
+	runtest.KillAfter(w, "Withhold")
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook = nil
 	if err := apply.GiveUp(t.Context(), w.Process().Ports(), q); err != nil {
 		t.Fatal(err)
@@ -260,8 +261,8 @@ func TestGoingOnWithARestoreOfDataIsNotUndone(t *testing.T) {
 func TestLeftOnHostsIsGivenUp(t *testing.T) {
 	for after, goes := range map[string]bool{"Prepare": true, "Hold": true, "Fence": false} {
 		w, q := asked(t)
-		killAfter(w, after)
-		_, _, _ = start(w.Process(), q)
+		runtest.KillAfter(w, after)
+		_, _, _ = runtest.Start(w.Process(), q)
 		w.Hook = nil
 		left := apply.LeftOnHosts{Cluster: q.Plan.Cluster, Recovery: q.Plan.Recovery.ID, Hosts: w.State().Hosts, Token: 100}
 		p := w.Process()
@@ -274,11 +275,11 @@ func TestLeftOnHostsIsGivenUp(t *testing.T) {
 			continue
 		}
 		w.Clock.Advance(10 * time.Second)
-		if st := w.State(); len(st.Host("m1").Recoveries)+len(st.Host("m2").Recoveries)+len(st.Host("m3").Recoveries) > 0 || !allUp(w) {
+		if st := w.State(); len(st.Host("m1").Recoveries)+len(st.Host("m2").Recoveries)+len(st.Host("m3").Recoveries) > 0 || !runtest.AllUp(w) {
 			t.Errorf("after %s: something is left", after)
 		}
-		if !strings.Contains(texts(p, apply.Note), "is removed") {
-			t.Errorf("after %s: told %q", after, texts(p, apply.Note))
+		if !strings.Contains(runtest.Texts(p, apply.Note), "is removed") {
+			t.Errorf("after %s: told %q", after, runtest.Texts(p, apply.Note))
 		}
 	}
 }
@@ -289,29 +290,29 @@ func TestGivenUpElsewhereIsNotGoneOnWith(t *testing.T) {
 	w, q := asked(t)
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "Fence" && c.Stage == applytest.Before {
-			panic(kill{})
+			panic(runtest.Kill{})
 		}
 		return nil
 	}
-	_, _, _ = start(w.Process(), q)
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook = nil
 	left := apply.LeftOnHosts{Cluster: q.Plan.Cluster, Recovery: q.Plan.Recovery.ID, Hosts: w.State().Hosts, Token: 100}
 	if err := left.GiveUp(t.Context(), w.Process().Ports()); err != nil {
 		t.Fatal(err)
 	}
 	w.Clock.Advance(time.Minute)
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
-	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "it was given up") || !allUp(w) {
-		t.Errorf("gone on with: %v, all up: %v", err, allUp(w))
+	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "it was given up") || !runtest.AllUp(w) {
+		t.Errorf("gone on with: %v, all up: %v", err, runtest.AllUp(w))
 	}
 }
 
 // TestGiveUpTellsWhichHostFails, and that it can be tried again.
 func TestGiveUpTellsWhichHostFails(t *testing.T) {
 	w, q := asked(t)
-	killAfter(w, "Prepare")
-	_, _, _ = start(w.Process(), q)
+	runtest.KillAfter(w, "Prepare")
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "GiveUp" && c.Stage == applytest.Before {
 			return errors.New("input/output error")
@@ -332,10 +333,10 @@ func TestGiveUpTellsWhichHostFails(t *testing.T) {
 // TestGiveUpWithoutARepository: a repository that is away, for which a run is often given
 // up, keeps no service at rest. The cluster's lock is enough to wake it.
 func TestGiveUpWithoutARepository(t *testing.T) {
-	w, p := withData(nil)
-	q := request(p, t.TempDir())
-	killAfter(w, "QuiesceService")
-	if _, _, killed := start(w.Process(), q); !killed {
+	w, p := runtest.WithData(nil)
+	q := runtest.Request(p, t.TempDir())
+	runtest.KillAfter(w, "QuiesceService")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -346,7 +347,7 @@ func TestGiveUpWithoutARepository(t *testing.T) {
 		t.Error(err)
 	}
 	for _, wrong := range w.AtScale() {
-		t.Errorf("%s\n%s", wrong, texts(process, apply.Note))
+		t.Errorf("%s\n%s", wrong, runtest.Texts(process, apply.Note))
 	}
 }
 
@@ -357,8 +358,8 @@ func TestAnInterruptedRestoreNamesBothWays(t *testing.T) {
 		w, q := askedOf(t, 5)
 		interrupt := make(chan struct{})
 		q.Interrupt = interrupt
-		once(w, port, applytest.Before, func() { close(interrupt) })
-		_, err, _ := start(w.Process(), q)
+		runtest.Once(w, port, applytest.Before, func() { close(interrupt) })
+		_, err, _ := runtest.Start(w.Process(), q)
 		if !errors.Is(err, apply.ErrInterrupted) || strings.Contains(err.Error(), "requeen abandon") != goes {
 			t.Errorf("interrupted in %s: %v", port, err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -20,7 +21,7 @@ func goesOn(t *testing.T, w *applytest.World, q apply.Request) error {
 	if _, open, err := apply.Resume(q.JournalRoot, q.Plan.Cluster); err != nil || !open {
 		return err
 	}
-	_, _, err := resume(t, w, q)
+	_, _, err := runtest.Resume(t, w, q)
 	var stale *apply.StaleError
 	if !errors.As(err, &stale) {
 		return err
@@ -30,7 +31,7 @@ func goesOn(t *testing.T, w *applytest.World, q apply.Request) error {
 	}
 	process := w.Process()
 	defer process.Kill()
-	return apply.GiveUp(t.Context(), process.Ports(), apply.WithFault(q, nil))
+	return apply.GiveUp(t.Context(), process.Ports(), runtest.WithFault(q, nil))
 }
 
 // A manager dies for good while it is backed up, or while what an earlier run left there is
@@ -40,7 +41,7 @@ func TestNoRunWaitsForAManagerThatIsGone(t *testing.T) {
 	giveUp := func(t *testing.T, w *applytest.World, q apply.Request) error {
 		process := w.Process()
 		defer process.Kill()
-		return apply.GiveUp(t.Context(), process.Ports(), apply.WithFault(q, nil))
+		return apply.GiveUp(t.Context(), process.Ports(), runtest.WithFault(q, nil))
 	}
 	for _, c := range []struct {
 		name string
@@ -51,17 +52,17 @@ func TestNoRunWaitsForAManagerThatIsGone(t *testing.T) {
 			for at := 1; ; at++ {
 				w := applytest.New(5)
 				if c.left {
-					killAfter(w, "BeginBackup")
-					_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+					runtest.KillAfter(w, "BeginBackup")
+					_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 					w.Clock.Advance(4 * time.Second)
 					w.KillUnits()
 				}
-				cut := &points{at: at, do: func() error {
+				cut := &runtest.Points{At: at, Do: func() error {
 					w.Crash("m2")
-					panic(kill{})
+					panic(runtest.Kill{})
 				}}
-				q := cut.attach(w, request(build(t, w), t.TempDir()))
-				if _, _, killed := start(w.Process(), q); !killed {
+				q := cut.Attach(w, runtest.Request(runtest.Build(t, w), t.TempDir()))
+				if _, _, killed := runtest.Start(w.Process(), q); !killed {
 					if at < 20 {
 						t.Errorf("only %d points", at)
 					}
@@ -71,17 +72,17 @@ func TestNoRunWaitsForAManagerThatIsGone(t *testing.T) {
 				w.Clock.Advance(10 * time.Minute)
 				err := c.then(t, w, q)
 				if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); err != nil || len(open) > 0 {
-					t.Errorf("cut %d (%s): %v, open %d", at, cut.where, err, len(open))
+					t.Errorf("cut %d (%s): %v, open %d", at, cut.Where, err, len(open))
 					continue
 				}
-				p := build(t, w)
-				next := request(p, q.JournalRoot)
+				p := runtest.Build(t, w)
+				next := runtest.Request(p, q.JournalRoot)
 				next.Digest = "sha256:" + strings.Repeat("cd", 32)
 				if len(p.Steps) > 0 {
-					_, err, _ = start(w.Process(), next)
+					_, err, _ = runtest.Start(w.Process(), next)
 				}
 				if err != nil || len(w.Backups("offsite")) != 1 || len(w.Violations()) > 0 {
-					t.Errorf("cut %d (%s): then %s: %v, backups %v, %v", at, cut.where, p.Summary, err, w.Backups("offsite"), w.Violations())
+					t.Errorf("cut %d (%s): then %s: %v, backups %v, %v", at, cut.Where, p.Summary, err, w.Backups("offsite"), w.Violations())
 				}
 			}
 		})
@@ -92,22 +93,22 @@ func TestNoRunWaitsForAManagerThatIsGone(t *testing.T) {
 func TestNoRunWaitsForTheHostOfASchedule(t *testing.T) {
 	for at := 1; ; at++ {
 		w := freshWorld()
-		if _, err, _ := start(w.Process(), request(timed(t, w, "m2"), t.TempDir())); err != nil {
+		if _, err, _ := runtest.Start(w.Process(), runtest.Request(timed(t, w, "m2"), t.TempDir())); err != nil {
 			t.Fatal(err)
 		}
-		q := request(timed(t, w, "m3"), t.TempDir())
-		cut := &points{at: at, do: func() error {
+		q := runtest.Request(timed(t, w, "m3"), t.TempDir())
+		cut := &runtest.Points{At: at, Do: func() error {
 			w.Crash([]string{"m2", "m3"}[at%2])
-			panic(kill{})
+			panic(runtest.Kill{})
 		}}
-		if _, _, killed := start(w.Process(), cut.attach(w, q)); !killed {
+		if _, _, killed := runtest.Start(w.Process(), cut.Attach(w, q)); !killed {
 			return
 		}
 		w.Hook = nil
 		w.Clock.Advance(10 * time.Minute)
 		err := goesOn(t, w, q)
 		if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); err != nil || len(open) > 0 {
-			t.Errorf("cut %d (%s): %v, open %d", at, cut.where, err, len(open))
+			t.Errorf("cut %d (%s): %v, open %d", at, cut.Where, err, len(open))
 		}
 	}
 }
@@ -124,7 +125,7 @@ func TestARefusedBackupIsPlannedAnew(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := applytest.New(3)
-			q := request(build(t, w), t.TempDir())
+			q := runtest.Request(runtest.Build(t, w), t.TempDir())
 			for try := 1; ; try++ {
 				w.Hook = func(c applytest.Call) error {
 					if c.Port == "BeginBackup" && c.Stage == applytest.Before {
@@ -132,7 +133,7 @@ func TestARefusedBackupIsPlannedAnew(t *testing.T) {
 					}
 					return nil
 				}
-				if _, err, _ := start(w.Process(), q); err == nil {
+				if _, err, _ := runtest.Start(w.Process(), q); err == nil {
 					t.Fatal("it was not refused")
 				}
 				open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster)
@@ -143,7 +144,7 @@ func TestARefusedBackupIsPlannedAnew(t *testing.T) {
 					break
 				}
 			}
-			mustEnd(t, w, 0)
+			runtest.MustEnd(t, w, 0)
 		})
 	}
 }
@@ -154,10 +155,10 @@ func TestARefusedBackupIsPlannedAnew(t *testing.T) {
 func TestNoRunWaitsForARepositoryThatIsGone(t *testing.T) {
 	for how, drop := range map[string]bool{"it is away": false, "it is not declared any more": true} {
 		t.Run(how, func(t *testing.T) {
-			w, planned := twoPlaces(t)
-			q := request(planned(), t.TempDir())
-			once(w, "Store.fetch", applytest.Before, func() { w.SetAway("offsite", "503 Service Unavailable") })
-			if _, err, _ := start(w.Process(), q); err == nil {
+			w, planned := runtest.TwoPlaces(t)
+			q := runtest.Request(planned(), t.TempDir())
+			runtest.Once(w, "Store.fetch", applytest.Before, func() { w.SetAway("offsite", "503 Service Unavailable") })
+			if _, err, _ := runtest.Start(w.Process(), q); err == nil {
 				t.Fatal("stored all the same")
 			}
 			w.Clock.Advance(time.Hour)
@@ -167,16 +168,16 @@ func TestNoRunWaitsForARepositoryThatIsGone(t *testing.T) {
 			if err := goesOn(t, w, q); err != nil {
 				t.Fatalf("nothing new is planned: %v", err)
 			}
-			cfg := config(w)
+			cfg := runtest.Config(w)
 			cfg.Repositories = append(cfg.Repositories, schema.Repository{Name: "nas", URL: "file:///nas", Plaintext: true})
 			cfg.Backups[0].Copies = []string{"offsite", "nas"}
 			p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now()})
 			if err != nil {
 				t.Fatal(err)
 			}
-			next := request(p, q.JournalRoot)
+			next := runtest.Request(p, q.JournalRoot)
 			next.Digest = "sha256:" + strings.Repeat("cd", 32)
-			if _, err, _ := start(w.Process(), next); err != nil || len(w.Backups("nas")) != 1 || w.Stops() != 1 {
+			if _, err, _ := runtest.Start(w.Process(), next); err != nil || len(w.Backups("nas")) != 1 || w.Stops() != 1 {
 				t.Errorf("then %s: %v, in nas are %v, %d stops", p.Summary, err, w.Backups("nas"), w.Stops())
 			}
 		})
@@ -188,10 +189,10 @@ func TestNoRunWaitsForARepositoryThatIsGone(t *testing.T) {
 // in either case.
 func TestARepositoryThatIsAwayIsWaitedForAnHour(t *testing.T) {
 	for at := 1; ; at++ {
-		w, p := withData(nil)
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q := cut.attach(w, request(p, t.TempDir()))
-		if _, _, killed := start(w.Process(), q); !killed {
+		w, p := runtest.WithData(nil)
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		q := cut.Attach(w, runtest.Request(p, t.TempDir()))
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			return
 		}
 		w.Hook = nil
@@ -200,8 +201,8 @@ func TestARepositoryThatIsAwayIsWaitedForAnHour(t *testing.T) {
 			w.Clock.Advance(later)
 			err := goesOn(t, w, q)
 			open, _ := apply.Unfinished(q.JournalRoot, p.Cluster)
-			if wrong := append(w.AtScale(), w.Violations()...); len(wrong) > 0 || !allUp(w) || later > time.Hour && (err != nil || len(open) > 0) {
-				t.Errorf("cut %d (%s), %s later: %v, open %d, all up %v, %v", at, cut.where, later, err, len(open), allUp(w), wrong)
+			if wrong := append(w.AtScale(), w.Violations()...); len(wrong) > 0 || !runtest.AllUp(w) || later > time.Hour && (err != nil || len(open) > 0) {
+				t.Errorf("cut %d (%s), %s later: %v, open %d, all up %v, %v", at, cut.Where, later, err, len(open), runtest.AllUp(w), wrong)
 			}
 		}
 	}
@@ -216,28 +217,28 @@ func TestACopyOfNoUseIsTriedOnce(t *testing.T) {
 	} {
 		t.Run(how, func(t *testing.T) {
 			w := applytest.New(3)
-			killAfter(w, "Store.fetch")
-			_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+			runtest.KillAfter(w, "Store.fetch")
+			_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 			w.Hook = nil
 			w.Clock.Advance(2 * time.Minute)
-			p := build(t, w)
-			if have := stepWords(p); have != "verify m2" {
+			p := runtest.Build(t, w)
+			if have := runtest.StepWords(p); have != "verify m2" {
 				t.Fatalf("planned is %s", have)
 			}
-			q := request(p, t.TempDir())
+			q := runtest.Request(p, t.TempDir())
 			set(&w.Faults, true)
-			if _, err, _ := start(w.Process(), q); err == nil || !strings.Contains(err.Error(), "removed from the host") {
+			if _, err, _ := runtest.Start(w.Process(), q); err == nil || !strings.Contains(err.Error(), "removed from the host") {
 				t.Errorf("%v", err)
 			}
 			set(&w.Faults, false)
 			if err := goesOn(t, w, q); err != nil {
 				t.Errorf("nothing new is planned: %v", err)
 			}
-			if have := stepWords(build(t, w)); !strings.HasPrefix(have, "stop m2") {
+			if have := runtest.StepWords(runtest.Build(t, w)); !strings.HasPrefix(have, "stop m2") {
 				t.Errorf("then planned is %s", have)
 			}
 			planAndApply(t, w, how)
-			mustEnd(t, w, 1)
+			runtest.MustEnd(t, w, 1)
 		})
 	}
 }
@@ -246,44 +247,44 @@ func TestACopyOfNoUseIsTriedOnce(t *testing.T) {
 // the run has left there goes all the same: else every later plan would end at that step.
 func TestWhatARunLeftGoesWhereTheEngineIsDown(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "Store.fetch")
-	_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+	runtest.KillAfter(w, "Store.fetch")
+	_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
 	w.AddBackup("offsite", "state", "20260301T030200Z-0a1b2c")
 	w.SetEngine("m2", false)
-	if have := stepWords(build(t, w)); !strings.HasPrefix(have, "clean-up m2") {
+	if have := runtest.StepWords(runtest.Build(t, w)); !strings.HasPrefix(have, "clean-up m2") {
 		t.Fatalf("planned is %s", have)
 	}
 	planAndApply(t, w, "m2 is down")
-	mustEnd(t, w, 1)
+	runtest.MustEnd(t, w, 1)
 }
 
 // A swarm is lost while the copy of a cut backup still lies on a host. That it can't be stored
 // keeps nobody from bringing the swarm back.
 func TestNoRecoveryWaitsForAnOldCopy(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "Store.fetch")
-	_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+	runtest.KillAfter(w, "Store.fetch")
+	_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
 	w.FreeDeadLocks()
 	w.Crash("m3")
 	w.Orphan("m2")
-	cfg := config(w)
+	cfg := runtest.Config(w)
 	cfg.Recovery = &schema.Recovery{Allow: []string{schema.AllowForceNewCluster}, AssumeDead: []string{"m3"}}
-	p := planOf(t, w, cfg)
-	if have := stepWords(p); !strings.HasPrefix(have, "verify m2, hold m1") {
+	p := runtest.PlanOf(t, w, cfg)
+	if have := runtest.StepWords(p); !strings.HasPrefix(have, "verify m2, hold m1") {
 		t.Fatalf("planned is %s", have)
 	}
 	w.Faults.Full = true
-	q := request(p, t.TempDir())
+	q := runtest.Request(p, t.TempDir())
 	q.Approval.Typed = true
 	run := w.Process()
-	if _, err, _ := start(run, q); err != nil || w.State().Swarm == nil {
+	if _, err, _ := runtest.Start(run, q); err != nil || w.State().Swarm == nil {
 		t.Errorf("the swarm is not back: %v", err)
 	}
-	if said := texts(run, apply.StepSkipped); !strings.Contains(said, "the swarm comes first") {
+	if said := runtest.Texts(run, apply.StepSkipped); !strings.Contains(said, "the swarm comes first") {
 		t.Errorf("said is\n%s", said)
 	}
 }
@@ -292,8 +293,8 @@ func TestNoRecoveryWaitsForAnOldCopy(t *testing.T) {
 // stored before it: that one is of the cluster that was.
 func TestAnOldCopyIsNoBackupOfTheNewCluster(t *testing.T) {
 	w := applytest.New(7)
-	killAfter(w, "Store.fetch")
-	_, _, _ = start(w.Process(), request(build(t, w), t.TempDir()))
+	runtest.KillAfter(w, "Store.fetch")
+	_, _, _ = runtest.Start(w.Process(), runtest.Request(runtest.Build(t, w), t.TempDir()))
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
 	w.FreeDeadLocks()
@@ -301,15 +302,15 @@ func TestAnOldCopyIsNoBackupOfTheNewCluster(t *testing.T) {
 	for _, name := range dead {
 		w.Crash(name)
 	}
-	cfg := config(w)
+	cfg := runtest.Config(w)
 	cfg.Recovery = &schema.Recovery{Allow: []string{schema.AllowForceNewCluster}, AssumeDead: dead}
-	p := planOf(t, w, cfg)
-	if have := stepWords(p); !strings.HasPrefix(have, "verify m2, hold m1") || !strings.HasSuffix(have, "stop m3, archive m3, start m3, verify m3") {
+	p := runtest.PlanOf(t, w, cfg)
+	if have := runtest.StepWords(p); !strings.HasPrefix(have, "verify m2, hold m1") || !strings.HasSuffix(have, "stop m3, archive m3, start m3, verify m3") {
 		t.Fatalf("planned is %s", have)
 	}
-	q := request(p, t.TempDir())
+	q := runtest.Request(p, t.TempDir())
 	q.Approval.Typed = true
-	res, err, _ := start(w.Process(), q)
+	res, err, _ := runtest.Start(w.Process(), q)
 	if err != nil || len(res.Backups) == 0 || res.Backups[len(res.Backups)-1].Epoch != p.Recovery.ID {
 		t.Errorf("%v, made were %+v", err, res.Backups)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestAnInterruptAfterARecoveryNamesNoStoppedEngine: the new cluster is made, and every manager has joined it, when
@@ -22,7 +23,7 @@ func TestAnInterruptAfterARecoveryNamesNoStoppedEngine(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	for _, h := range w.State().Hosts {
 		if h.Service.ActiveState != "active" || len(h.Service.Holds) > 0 {
 			t.Fatalf("%s is %s, held by %v: %v", h.Name, h.Service.ActiveState, h.Service.Holds, err)

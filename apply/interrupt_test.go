@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestAnInterruptSaysWhatIsStopped: Ctrl-C ends a restore of a living swarm once its directory is prepared,
@@ -24,7 +25,7 @@ func TestAnInterruptSaysWhatIsStopped(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	up := 0
 	for _, h := range w.State().Hosts {
 		if h.Service.ActiveState == "active" {
@@ -40,22 +41,22 @@ func TestAnInterruptSaysWhatIsStopped(t *testing.T) {
 	}
 }
 
-// orderLasts is for how long the run relies on its last look, see locks_held.go.
+// orderLasts is for how long the run relies on its last look, see internal/locks/held.go.
 const orderLasts = 30 * time.Second
 
 // TestLockLostWhileTheOrderIsUnderWay: the lock goes when the order to stop a manager has left and
 // has not arrived. Who took it over may stop another manager meanwhile.
 func TestLockLostWhileTheOrderIsUnderWay(t *testing.T) {
-	w := cutWorld{autolock: true}.make()
+	w := runtest.CutWorld{Autolock: true}.Make()
 	p := w.Process()
-	q := request(thePlan(w), t.TempDir())
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "BeginBackup" && c.Stage == applytest.Before {
 			p.LoseLocks()
 		}
 		return nil
 	}
-	_, err, _ := start(p, q)
+	_, err, _ := runtest.Start(p, q)
 	if lost := (*apply.LockLostError)(nil); !errors.As(err, &lost) {
 		t.Errorf("got %v", err)
 	}
@@ -68,7 +69,7 @@ func TestLockLostWhileTheOrderIsUnderWay(t *testing.T) {
 // locks then, and the backup is made unless another run has taken the cluster over.
 func TestALateOrder(t *testing.T) {
 	for _, seized := range []bool{false, true} {
-		w := cutWorld{}.make()
+		w := runtest.CutWorld{}.Make()
 		w.Hook = func(c applytest.Call) error {
 			if c.Port == "BeginBackup" && c.Stage == applytest.Before {
 				w.Clock.Advance(orderLasts + time.Second)
@@ -78,7 +79,7 @@ func TestALateOrder(t *testing.T) {
 			}
 			return nil
 		}
-		_, err, _ := start(w.Process(), request(thePlan(w), t.TempDir()))
+		_, err, _ := runtest.Start(w.Process(), runtest.Request(runtest.ThePlan(w), t.TempDir()))
 		lost := (*apply.LockLostError)(nil)
 		if errors.As(err, &lost) != seized || !seized && err != nil || (w.Stops() == 0) != seized {
 			t.Errorf("seized %v: %d managers were stopped, %v", seized, w.Stops(), err)
@@ -104,9 +105,9 @@ func (s silent) StoreData(ctx context.Context, _ apply.DataRequest, _ func(apply
 
 // TestAnInterruptEndsAReadingThatStandsStill: the service is down for it, and gets its scale back.
 func TestAnInterruptEndsAReadingThatStandsStill(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	ask := make(chan struct{})
-	q := request(p, t.TempDir())
+	q := runtest.Request(p, t.TempDir())
 	q.Interrupt = ask
 	ports := w.Process().Ports()
 	ports.Data = silent{ports.Data, func() { close(ask) }}
@@ -121,14 +122,14 @@ func TestAnInterruptEndsAReadingThatStandsStill(t *testing.T) {
 // TestWhoInterruptsARestoreIsHeard: unpacking can take hours, and goes on; the first interrupt is answered
 // while it does.
 func TestWhoInterruptsARestoreIsHeard(t *testing.T) {
-	w := withPlaces()
-	q := request(restorePlan(w, true), t.TempDir())
+	w := runtest.WithPlaces()
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	ask, process := make(chan struct{}), w.Process()
 	q.Interrupt = ask
 	ports := process.Ports()
 	ports.Recoverer = unpacks{ports.Recoverer, func(tell func(apply.StoreProgress)) {
 		close(ask)
-		if tell(apply.StoreProgress{}); texts(process, apply.Interrupted) == "" {
+		if tell(apply.StoreProgress{}); runtest.Texts(process, apply.Interrupted) == "" {
 			t.Error("nobody is told that the interrupt was heard")
 		}
 	}}

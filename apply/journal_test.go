@@ -10,6 +10,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 func journalDir(q apply.Request) string {
@@ -19,9 +20,9 @@ func journalDir(q apply.Request) string {
 // TestJournalFiles are private, lines of JSON, and hold the plan's bytes.
 func TestJournalFiles(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "Reachable")
-	q := request(thePlan(w), filepath.Join(t.TempDir(), "state"))
-	_, _, _ = start(w.Process(), q)
+	runtest.KillAfter(w, "Reachable")
+	q := runtest.Request(runtest.ThePlan(w), filepath.Join(t.TempDir(), "state"))
+	_, _, _ = runtest.Start(w.Process(), q)
 	for _, f := range []struct {
 		path string
 		mode os.FileMode
@@ -44,16 +45,16 @@ func TestJournalFiles(t *testing.T) {
 // TestDamagedJournal is refused: a line in its middle that is not JSON.
 func TestDamagedJournal(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "Reachable")
-	q := request(thePlan(w), t.TempDir())
-	_, _, _ = start(w.Process(), q)
+	runtest.KillAfter(w, "Reachable")
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	_, _, _ = runtest.Start(w.Process(), q)
 	path := filepath.Join(journalDir(q), "journal")
 	data, _ := os.ReadFile(path)
 	if err := os.WriteFile(path, append([]byte("{\"type\":\n"), data...), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	w.Hook = nil
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if err == nil || !strings.Contains(err.Error(), "line 1 is damaged") {
 		t.Error(err)
 	}
@@ -62,7 +63,7 @@ func TestDamagedJournal(t *testing.T) {
 // TestTwoRunsOfOneJournal race: one runs, the other is told so.
 func TestTwoRunsOfOneJournal(t *testing.T) {
 	w := applytest.New(3)
-	q := request(thePlan(w), t.TempDir())
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 	inside, release := make(chan struct{}), make(chan struct{})
 	var once sync.Once
 	w.Hook = func(c applytest.Call) error {
@@ -72,11 +73,11 @@ func TestTwoRunsOfOneJournal(t *testing.T) {
 	done := make(chan error)
 	first := w.Process()
 	go func() {
-		_, err, _ := start(first, q)
+		_, err, _ := runtest.Start(first, q)
 		done <- err
 	}()
 	<-inside
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var busy *apply.BusyError
 	if !errors.As(err, &busy) {
 		t.Error(err)
@@ -88,7 +89,7 @@ func TestTwoRunsOfOneJournal(t *testing.T) {
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
-	mustEnd(t, w, 1)
+	runtest.MustEnd(t, w, 1)
 }
 
 // TestAbandon gives up a cut run at every point there is: the manager is back,
@@ -96,10 +97,10 @@ func TestTwoRunsOfOneJournal(t *testing.T) {
 func TestAbandon(t *testing.T) {
 	left := map[int]int{}
 	for at := 1; ; at++ {
-		w := cutWorld{autolock: true}.make()
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q := cut.attach(w, request(thePlan(w), t.TempDir()))
-		if _, _, killed := start(w.Process(), q); !killed {
+		w := runtest.CutWorld{Autolock: true}.Make()
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		q := cut.Attach(w, runtest.Request(runtest.ThePlan(w), t.TempDir()))
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			break
 		}
 		if at%2 == 0 {
@@ -107,16 +108,16 @@ func TestAbandon(t *testing.T) {
 		}
 		w.Hook = nil
 		p := w.Process()
-		if err := apply.Abandon(t.Context(), p.Ports(), apply.WithFault(q, nil)); err != nil {
-			t.Errorf("cut %d (%s): %v", at, cut.where, err)
+		if err := apply.Abandon(t.Context(), p.Ports(), runtest.WithFault(q, nil)); err != nil {
+			t.Errorf("cut %d (%s): %v", at, cut.Where, err)
 		}
-		if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 || !allUp(w) {
-			t.Errorf("cut %d (%s): unfinished %v, all up %v", at, cut.where, open, allUp(w))
+		if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 || !runtest.AllUp(w) {
+			t.Errorf("cut %d (%s): unfinished %v, all up %v", at, cut.Where, open, runtest.AllUp(w))
 		}
 		runs := w.State().Host("m2").Runs
 		left[len(runs)]++
 		if len(runs) > 0 && !runs[0].CopyIntact {
-			t.Errorf("cut %d (%s): a broken copy is left", at, cut.where)
+			t.Errorf("cut %d (%s): a broken copy is left", at, cut.Where)
 		}
 	}
 	if left[0] == 0 || left[1] == 0 {
@@ -131,9 +132,9 @@ func TestJournalFormat(t *testing.T) {
 		number, refusal string
 	}{{"", ""}, {`"format_version":2,`, "Finish it with that version"}} {
 		w := applytest.New(3)
-		killAfter(w, "Reachable")
-		q := request(thePlan(w), t.TempDir())
-		_, _, _ = start(w.Process(), q)
+		runtest.KillAfter(w, "Reachable")
+		q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+		_, _, _ = runtest.Start(w.Process(), q)
 		path := filepath.Join(journalDir(q), "journal")
 		data, err := os.ReadFile(path)
 		if err != nil {
@@ -149,7 +150,7 @@ func TestJournalFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.Hook = nil
-		_, err, _ = start(w.Process(), q)
+		_, err, _ = runtest.Start(w.Process(), q)
 		_, listed := apply.Unfinished(q.JournalRoot, q.Plan.Cluster)
 		if c.refusal == "" && (err != nil || listed != nil) || c.refusal != "" && (err == nil || listed == nil || !strings.Contains(err.Error()+listed.Error(), c.refusal)) {
 			t.Errorf("%q: %v, %v", c.number, err, listed)

@@ -11,29 +11,10 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
-
-// elsewhere is a request of a plan as another machine makes it, with a journal of its own.
-func elsewhere(t *testing.T, p *plan.Plan) apply.Request {
-	q := request(p, t.TempDir())
-	q.Digest, q.Owner = "sha256:"+strings.Repeat("cd", 32), "schedule@m3 7"
-	q.NewID = func(now time.Time) string { return now.Format("20060102T150405Z") + "-ffffff" }
-	return q
-}
-
-// once calls f at the first call of a port.
-func once(w *applytest.World, port, stage string, f func()) {
-	called := false
-	w.Hook = func(c applytest.Call) error {
-		if c.Port == port && c.Stage == stage && !called {
-			called = true
-			f()
-		}
-		return nil
-	}
-}
 
 func refusedForLock(t *testing.T, err error) {
 	t.Helper()
@@ -46,20 +27,20 @@ func refusedForLock(t *testing.T, err error) {
 // TestServicesAreTheClusters: while the run of one backup block reads its data, another
 // block's, which uses another repository, leaves the services alone.
 func TestServicesAreTheClusters(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	w.AddRepository("nas")
 	for i := range p.Steps {
 		p.Steps[i].Repository = "nas"
 	}
 	p.Fingerprint.NewestBackups[0].Repository = "nas"
 	var second error
-	once(w, "StoreData", applytest.Before, func() {
-		left := *thePlan(w)
+	runtest.Once(w, "StoreData", applytest.Before, func() {
+		left := *runtest.ThePlan(w)
 		left.Steps = []plan.Step{{ID: 1, Kind: plan.Resume, Node: "m1", NodeID: "node1", Repository: "offsite", Reason: "db is at rest", Risk: plan.Safe,
 			TimeoutSeconds: 300, Data: &plan.DataWork{Services: []string{"db"}}}}
-		_, second, _ = start(w.Process(), elsewhere(t, &left))
+		_, second, _ = runtest.Start(w.Process(), runtest.Elsewhere(t, &left))
 	})
-	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err != nil {
 		t.Error(err)
 	}
 	refusedForLock(t, second)
@@ -72,16 +53,16 @@ func TestServicesAreTheClusters(t *testing.T) {
 // was waiting for it, and takes its lock over with a plan of when it passed for one at work. The
 // service does not stay down until somebody plans again.
 func TestADeadRunLeavesNoServiceDown(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	w.AddRepository("nas")
 	w.LockLife = time.Minute
-	killAfter(w, "StoreData")
-	if _, _, killed := start(w.Process(), request(p, t.TempDir())); !killed || len(w.AtScale()) == 0 {
+	runtest.KillAfter(w, "StoreData")
+	if _, _, killed := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); !killed || len(w.AtScale()) == 0 {
 		t.Fatal("nothing was left at rest")
 	}
 	other := backupElsewhere(w)
-	once(w, "LockCluster", applytest.Before, func() { w.Clock.Advance(time.Minute) }) // so long the dead run's lock is watched
-	if _, err, _ := start(w.Process(), elsewhere(t, other)); err != nil {
+	runtest.Once(w, "LockCluster", applytest.Before, func() { w.Clock.Advance(time.Minute) }) // so long the dead run's lock is watched
+	if _, err, _ := runtest.Start(w.Process(), runtest.Elsewhere(t, other)); err != nil {
 		t.Error(err)
 	}
 	for _, wrong := range w.AtScale() {
@@ -91,7 +72,7 @@ func TestADeadRunLeavesNoServiceDown(t *testing.T) {
 
 // backupElsewhere is a plan that stops m3 for another block, in another repository.
 func backupElsewhere(w *applytest.World) *plan.Plan {
-	p := thePlan(w)
+	p := runtest.ThePlan(w)
 	for i := range p.Steps {
 		s := &p.Steps[i]
 		s.Node, s.NodeID, s.Backup, s.Repository = "m3", "node3", "weekly", "nas"
@@ -113,29 +94,29 @@ func TestTwoBlocksNeverStopTwoManagers(t *testing.T) {
 	for at := 1; ; at++ {
 		w := applytest.New(3)
 		w.AddRepository("nas")
-		one, two := thePlan(w), backupElsewhere(w)
+		one, two := runtest.ThePlan(w), backupElsewhere(w)
 		var second error
-		other := &points{at: at, do: func() error {
+		other := &runtest.Points{At: at, Do: func() error {
 			w.Hook = nil
-			_, second, _ = start(w.Process(), elsewhere(t, two))
+			_, second, _ = runtest.Start(w.Process(), runtest.Elsewhere(t, two))
 			return nil
 		}}
-		_, err, _ := start(w.Process(), other.attach(w, request(one, t.TempDir())))
-		if other.where == "" {
+		_, err, _ := runtest.Start(w.Process(), other.Attach(w, runtest.Request(one, t.TempDir())))
+		if other.Where == "" {
 			break
 		}
 		worlds++
 		if err != nil { // the other one was quicker
-			_, err, _ = start(w.Process(), request(thePlan(w), t.TempDir()))
+			_, err, _ = runtest.Start(w.Process(), runtest.Request(runtest.ThePlan(w), t.TempDir()))
 		}
 		if second != nil {
-			_, second, _ = start(w.Process(), elsewhere(t, backupElsewhere(w)))
+			_, second, _ = runtest.Start(w.Process(), runtest.Elsewhere(t, backupElsewhere(w)))
 		}
 		if err != nil || second != nil {
-			t.Errorf("%s: %v; %v", other.where, err, second)
+			t.Errorf("%s: %v; %v", other.Where, err, second)
 		}
 		for _, wrong := range w.End(2) {
-			t.Errorf("%s: %s", other.where, wrong)
+			t.Errorf("%s: %s", other.Where, wrong)
 		}
 	}
 	if worlds < 30 {
@@ -148,10 +129,10 @@ func TestTwoBlocksNeverStopTwoManagers(t *testing.T) {
 // is not its own any more.
 func TestNothingIsUndoneWithoutTheLock(t *testing.T) {
 	for _, busy := range []bool{true, false} {
-		w, p := withData(nil)
-		q := request(p, t.TempDir())
-		killAfter(w, "QuiesceService")
-		if _, _, killed := start(w.Process(), q); !killed {
+		w, p := runtest.WithData(nil)
+		q := runtest.Request(p, t.TempDir())
+		runtest.KillAfter(w, "QuiesceService")
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			t.Fatal("not cut")
 		}
 		w.Hook = nil
@@ -159,16 +140,16 @@ func TestNothingIsUndoneWithoutTheLock(t *testing.T) {
 		q.ConfigSHA256, p.ConfigSHA256 = "edited", "as it was"
 		var first error
 		if !busy { // then it still brings back what it left
-			if _, first, _ = start(w.Process(), q); len(w.AtScale()) > 0 {
+			if _, first, _ = runtest.Start(w.Process(), q); len(w.AtScale()) > 0 {
 				t.Errorf("a run alone leaves %v: %v", w.AtScale(), first)
 			}
 			continue
 		}
 		w.ResumeByHand()
-		once(w, "StoreData", applytest.Before, func() { _, first, _ = start(w.Process(), q) })
+		runtest.Once(w, "StoreData", applytest.Before, func() { _, first, _ = runtest.Start(w.Process(), q) })
 		second := *p
 		second.PlannedAt, second.ConfigSHA256 = w.Clock.Now(), ""
-		if _, err, _ := start(w.Process(), elsewhere(t, &second)); err != nil {
+		if _, err, _ := runtest.Start(w.Process(), runtest.Elsewhere(t, &second)); err != nil {
 			t.Error(err)
 		}
 		var stale *apply.StaleError
@@ -196,24 +177,24 @@ func TestStorageWithoutALock(t *testing.T) {
 	ports := process.Ports()
 	ports.Archive = cannotLock{ports.Archive}
 	var second error
-	once(w, "Store.store", applytest.Before, func() {
+	runtest.Once(w, "Store.store", applytest.Before, func() {
 		others := w.Process().Ports()
 		others.Archive = cannotLock{others.Archive}
-		_, second = apply.Start(context.Background(), others, elsewhere(t, thePlan(w)))
+		_, second = apply.Start(context.Background(), others, runtest.Elsewhere(t, runtest.ThePlan(w)))
 	})
-	if _, err := apply.Start(context.Background(), ports, request(thePlan(w), t.TempDir())); err != nil {
+	if _, err := apply.Start(context.Background(), ports, runtest.Request(runtest.ThePlan(w), t.TempDir())); err != nil {
 		t.Fatal(err)
 	}
 	refusedForLock(t, second)
-	mustEnd(t, w, 1)
-	if notes := texts(process, apply.Note); strings.Count(notes, "repository offsite can't hold a lock") != 1 {
+	runtest.MustEnd(t, w, 1)
+	if notes := runtest.Texts(process, apply.Note); strings.Count(notes, "repository offsite can't hold a lock") != 1 {
 		t.Errorf("the notes are %q", notes)
 	}
 
 	w = applytest.New(3)
 	ports = w.Process().Ports()
 	ports.Archive, ports.Locker = cannotLock{ports.Archive}, nil // then nothing keeps another run away
-	_, err := apply.Start(context.Background(), ports, request(thePlan(w), t.TempDir()))
+	_, err := apply.Start(context.Background(), ports, runtest.Request(runtest.ThePlan(w), t.TempDir()))
 	if !errors.Is(err, apply.ErrNoRepositoryLock) || w.Stops() != 0 {
 		t.Errorf("without any lock: %v, %d stops", err, w.Stops())
 	}
@@ -221,11 +202,11 @@ func TestStorageWithoutALock(t *testing.T) {
 
 func TestThePastNeedsNoNoteOnItsLock(t *testing.T) {
 	w := applytest.New(3)
-	process, p := w.Process(), thePlan(w)
+	process, p := w.Process(), runtest.ThePlan(w)
 	ports := process.Ports()
 	ports.Archive, p.AsOf = cannotLock{ports.Archive}, "/snapshot"
-	_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
-	if notes := texts(process, apply.Note); err != nil || strings.Contains(notes, "hold a lock") {
+	_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
+	if notes := runtest.Texts(process, apply.Note); err != nil || strings.Contains(notes, "hold a lock") {
 		t.Errorf("%v, and the notes are %q", err, notes)
 	}
 }
@@ -248,12 +229,12 @@ func TestDeadLocksAreFoundOutTogether(t *testing.T) {
 		w.AddRepository("nas") // which the run does not use
 		w.Seize("nas", "sha256:other")
 		if want != "" {
-			w.Seize(want, digest)
+			w.Seize(want, runtest.Digest)
 		}
 		ports := w.Process().Ports()
 		asked := &asksForLock{Locker: ports.Locker}
 		ports.Locker = asked
-		_, _ = apply.Start(context.Background(), ports, request(thePlan(w), t.TempDir()))
+		_, _ = apply.Start(context.Background(), ports, runtest.Request(runtest.ThePlan(w), t.TempDir()))
 		if have := strings.Join(asked.last.Locked, " "); have != want {
 			t.Errorf("while it asks for the cluster's lock it watches %q, want %q", have, want)
 		}
@@ -263,37 +244,37 @@ func TestDeadLocksAreFoundOutTogether(t *testing.T) {
 // TestCopiesLeaveTheClusterAlone: the cluster's lock is free while a copy is made, which
 // can take hours.
 func TestCopiesLeaveTheClusterAlone(t *testing.T) {
-	w, planned := twoPlaces(t)
+	w, planned := runtest.TwoPlaces(t)
 	free := false
-	once(w, "Copy.objects", applytest.Before, func() { free = w.State().Swarm.Lock == nil })
-	if _, err, _ := start(w.Process(), request(planned(), t.TempDir())); err != nil || !free {
+	runtest.Once(w, "Copy.objects", applytest.Before, func() { free = w.State().Swarm.Lock == nil })
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(planned(), t.TempDir())); err != nil || !free {
 		t.Errorf("%v; the lock is free: %v", err, free)
 	}
-	mustEnd(t, w, 2)
+	runtest.MustEnd(t, w, 2)
 }
 
 // TestCopiesKeepNobodyFromTheCluster: while a copy is made, which holds its repositories for
 // hours, somebody else changes the cluster's shape.
 func TestCopiesKeepNobodyFromTheCluster(t *testing.T) {
-	w, planned := twoPlaces(t)
+	w, planned := runtest.TwoPlaces(t)
 	var other error
-	once(w, "Copy.objects", applytest.Before, func() {
-		cfg := declared(w, func(c *schema.Config) { nodeOf(c, "m3").Labels = map[string]string{"zone": "b"} })
+	runtest.Once(w, "Copy.objects", applytest.Before, func() {
+		cfg := runtest.Declared(w, func(c *schema.Config) { runtest.NodeOf(c, "m3").Labels = map[string]string{"zone": "b"} })
 		p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now()})
-		if err != nil || stepWords(p) != "update-node m3" {
-			t.Fatalf("planned is %s: %v", stepWords(p), err)
+		if err != nil || runtest.StepWords(p) != "update-node m3" {
+			t.Fatalf("planned is %s: %v", runtest.StepWords(p), err)
 		}
 		for _, h := range p.Hazards {
 			if h.Code == diag.LockHeld && !strings.Contains(h.Text, "begun without waiting") {
 				t.Errorf("said is %s", h.Text)
 			}
 		}
-		_, other, _ = start(w.Process(), elsewhere(t, p))
+		_, other, _ = runtest.Start(w.Process(), runtest.Elsewhere(t, p))
 	})
-	if _, err, _ := start(w.Process(), request(planned(), t.TempDir())); err != nil || other != nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(planned(), t.TempDir())); err != nil || other != nil {
 		t.Errorf("the copy: %v; the change: %v", err, other)
 	}
-	mustEnd(t, w, 2)
+	runtest.MustEnd(t, w, 2)
 }
 
 // TestARecoveryIsLeftAlone: a recovery begins while no manager answers, so that the repositories'
@@ -304,21 +285,21 @@ func TestARecoveryIsLeftAlone(t *testing.T) {
 	w.Crash("m2")
 	w.Orphan("m3")
 	tried := false
-	once(w, "Hold", applytest.Before, func() {
+	runtest.Once(w, "Hold", applytest.Before, func() {
 		w.Boot("m2")
 		w.Clock.Advance(time.Minute)
-		cfg := declared(w, func(c *schema.Config) { nodeOf(c, "m2").Labels = map[string]string{"zone": "b"} })
+		cfg := runtest.Declared(w, func(c *schema.Config) { runtest.NodeOf(c, "m2").Labels = map[string]string{"zone": "b"} })
 		p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now(), Targets: []string{"m2"}})
-		if err != nil || p.Recovery != nil || !strings.Contains(stepWords(p), "update-node m2") {
-			t.Fatalf("planned is %s: %v", stepWords(p), err)
+		if err != nil || p.Recovery != nil || !strings.Contains(runtest.StepWords(p), "update-node m2") {
+			t.Fatalf("planned is %s: %v", runtest.StepWords(p), err)
 		}
-		_, other, _ := start(w.Process(), elsewhere(t, p))
+		_, other, _ := runtest.Start(w.Process(), runtest.Elsewhere(t, p))
 		var held *apply.HeldError
 		if tried = true; !errors.As(other, &held) || held.Repository != "offsite" {
 			t.Errorf("the change of the shape: %v", other)
 		}
 	})
-	_, _, _ = start(w.Process(), approved(recoveryPlan(t, w), t.TempDir()))
+	_, _, _ = runtest.Start(w.Process(), runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir()))
 	if !tried {
 		t.Error("the recovery held nobody")
 	}
@@ -327,9 +308,9 @@ func TestARecoveryIsLeftAlone(t *testing.T) {
 // TestASwarmThatWasMadeIsLocked: a recovery begins where no swarm keeps a lock, under
 // those of all repositories; the swarm that it makes has its lock from the beginning.
 func TestASwarmThatWasMadeIsLocked(t *testing.T) {
-	for _, l := range losses {
-		t.Run(l.name, func(t *testing.T) {
-			w := l.make()
+	for _, l := range runtest.Losses {
+		t.Run(l.Name, func(t *testing.T) {
+			w := l.Make()
 			w.AddRepository("nas")
 			process := w.Process()
 			others, refused := 0, 0
@@ -345,13 +326,13 @@ func TestASwarmThatWasMadeIsLocked(t *testing.T) {
 				}
 				return nil
 			}
-			if _, err, _ := start(process, approved(recoveryPlan(t, w), t.TempDir())); err != nil {
-				t.Fatalf("%v\n%s", err, texts(process, apply.StepFailed))
+			if _, err, _ := runtest.Start(process, runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())); err != nil {
+				t.Fatalf("%v\n%s", err, runtest.Texts(process, apply.StepFailed))
 			}
-			if l.rung != plan.RungStart && (others != refused || others == 0) {
+			if l.Rung != plan.RungStart && (others != refused || others == 0) {
 				t.Errorf("the new swarm was locked at %d of %d moments", refused, others)
 			}
-			for _, wrong := range recovered(w) {
+			for _, wrong := range runtest.Recovered(w) {
 				t.Error(wrong)
 			}
 		})
@@ -368,7 +349,7 @@ func TestNoManagerTakesTheLock(t *testing.T) {
 		return nil
 	}
 	began := w.Clock.Now()
-	_, err, _ := start(w.Process(), request(thePlan(w), t.TempDir()))
+	_, err, _ := runtest.Start(w.Process(), runtest.Request(runtest.ThePlan(w), t.TempDir()))
 	var run *apply.RunError
 	if !errors.As(err, &run) || run.Diag.Code != diag.NoClusterLock || w.Stops() != 0 || w.Clock.Now().Sub(began) < 2*time.Minute {
 		t.Errorf("after %s, %d stops: %v", w.Clock.Now().Sub(began), w.Stops(), err)
@@ -388,20 +369,20 @@ func TestARestoreKeepsTheLockOfTheSwarmThatItStops(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err, _ := start(w.Process(), q); err != nil || moments < 2 {
+	if _, err, _ := runtest.Start(w.Process(), q); err != nil || moments < 2 {
 		t.Errorf("%d moments, %v", moments, err)
 	}
 
 	w, q = asked(t)
-	killAfter(w, "Hold")
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "Hold")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(5 * time.Minute)
 	w.SeizeCluster("sha256:another")
 	forced := forces(w)
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if refusedForLock(t, err); *forced > 0 {
 		t.Error("the restore went on while another run was at work")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -85,13 +86,13 @@ func askedWithout(t *testing.T, managers int, dead string) (*applytest.World, ap
 	w := applytest.New(managers)
 	w.AddBackup("offsite", "state", "20260301T020000Z-0a1b2c")
 	w.Crash(dead)
-	cfg := recoveryConfig(w)
+	cfg := runtest.RecoveryConfig(w)
 	cfg.Recovery.AssumeDead = []string{dead}
 	p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now(), Restore: "latest"})
 	if err != nil || p.Recovery == nil {
 		t.Fatal(err, p)
 	}
-	return w, approved(p, t.TempDir())
+	return w, runtest.Approved(p, t.TempDir())
 }
 
 // TestARestoreStopsManagersThatAreWithoutALeader: a restore of a living swarm stops its managers one
@@ -131,7 +132,7 @@ func TestAFenceOutlivesABusyRepository(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if sw := w.State().Swarm; err != nil || sw == nil || fences == 0 {
 		t.Errorf("%d managers were to be stopped, the swarm answers: %v. The run ended with: %v", fences, sw != nil, err)
 	}
@@ -183,7 +184,7 @@ func TestALateRestart(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), request(thePlan(w), t.TempDir()))
+	_, err, _ := runtest.Start(w.Process(), runtest.Request(runtest.ThePlan(w), t.TempDir()))
 	if !hung {
 		t.Errorf("nothing was restarted: %v", err)
 	}

@@ -4,10 +4,11 @@ import (
 	"os"
 	"testing"
 
-	"github.com/requeen/requeen/apply"
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 func TestMain(m *testing.M) {
-	apply.SkipSync()
+	runtest.SetUp(runstate.WithFault)
 	os.Exit(m.Run())
 }

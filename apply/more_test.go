@@ -8,12 +8,13 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
 // twice is a plan of two backups, into two repositories.
 func twice(w *applytest.World) *plan.Plan {
-	p := thePlan(w)
+	p := runtest.ThePlan(w)
 	p.Fingerprint.NewestBackups = append(p.Fingerprint.NewestBackups, plan.BackupPrint{Backup: "other", Repository: "second", MaxAgeSeconds: 86400})
 	for _, s := range p.Steps {
 		s.ID, s.Backup, s.Repository = len(p.Steps)+1, "other", "second"
@@ -29,20 +30,20 @@ func TestTwoBackups(t *testing.T) {
 		w := applytest.New(3)
 		w.AddRepository("second")
 		w.SetLockNumber("second", 7)
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		q := cut.attach(w, request(twice(w), t.TempDir()))
-		res, err, killed := start(w.Process(), q)
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		q := cut.Attach(w, runtest.Request(twice(w), t.TempDir()))
+		res, err, killed := runtest.Start(w.Process(), q)
 		if !killed {
 			if err != nil || len(res.Backups) != 2 || res.Backups[0].Backup != "state" {
 				t.Errorf("%v %+v", err, res.Backups)
 			}
-			mustEnd(t, w, 2)
+			runtest.MustEnd(t, w, 2)
 			break
 		}
 		ended := len(w.End(2)) == 0
-		_, res, err = resume(t, w, q)
+		_, res, err = runtest.Resume(t, w, q)
 		if err != nil || len(w.End(2)) > 0 || len(res.Backups) != 2 && !ended {
-			t.Errorf("cut %d (%s): %v, %v, %d backups told", at, cut.where, err, w.End(2), len(res.Backups))
+			t.Errorf("cut %d (%s): %v, %v, %d backups told", at, cut.Where, err, w.End(2), len(res.Backups))
 		}
 	}
 }
@@ -52,19 +53,19 @@ func TestTwoBackups(t *testing.T) {
 func TestStaleAfterTheFirst(t *testing.T) {
 	w := applytest.New(3)
 	w.AddRepository("second")
-	q := request(twice(w), t.TempDir())
+	q := runtest.Request(twice(w), t.TempDir())
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "Store.manifest" {
 			w.MakeLeader("m2")
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
 	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "Nothing further was begun") {
 		t.Error(err)
 	}
-	mustEnd(t, w, 1)
+	runtest.MustEnd(t, w, 1)
 }
 
 // TestOnlyManager is stopped, as the plan says that it will be.
@@ -73,13 +74,13 @@ func TestOnlyManager(t *testing.T) {
 		for at := 1; ; at++ {
 			w := applytest.New(1)
 			w.Autolock = autolock
-			cut := &points{at: at, do: func() error { panic(kill{}) }}
-			q := cut.attach(w, request(build(t, w), t.TempDir()))
-			if _, err, killed := start(w.Process(), q); !killed {
+			cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+			q := cut.Attach(w, runtest.Request(runtest.Build(t, w), t.TempDir()))
+			if _, err, killed := runtest.Start(w.Process(), q); !killed {
 				if err != nil {
 					t.Fatal(err)
 				}
-				mustEnd(t, w, 1)
+				runtest.MustEnd(t, w, 1)
 				break
 			}
 			w.KillUnits()
@@ -92,19 +93,19 @@ func TestOnlyManager(t *testing.T) {
 // closed by the run that finished what it left.
 func TestSuperseded(t *testing.T) {
 	w := applytest.New(3)
-	q := request(build(t, w), t.TempDir())
-	killAfter(w, "Reachable")
-	_, _, _ = start(w.Process(), q)
+	q := runtest.Request(runtest.Build(t, w), t.TempDir())
+	runtest.KillAfter(w, "Reachable")
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook = nil
-	second := request(build(t, w), q.JournalRoot)
+	second := runtest.Request(runtest.Build(t, w), q.JournalRoot)
 	second.Digest = "sha256:" + strings.Repeat("cd", 32)
-	if _, err, _ := start(w.Process(), second); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), second); err != nil {
 		t.Fatal(err)
 	}
 	if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 {
 		t.Errorf("unfinished: %v", open)
 	}
-	mustEnd(t, w, 1)
+	runtest.MustEnd(t, w, 1)
 }
 
 // TestTerminated ends the context while the engine is down: the program goes,
@@ -118,7 +119,7 @@ func TestTerminated(t *testing.T) {
 		}
 		return nil
 	}
-	q := request(thePlan(w), t.TempDir())
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 	p := w.Process()
 	if _, err := apply.Start(ctx, p.Ports(), q); !errors.Is(err, context.Canceled) {
 		t.Error(err)
@@ -126,10 +127,10 @@ func TestTerminated(t *testing.T) {
 	if w.State().Repositories[0].Lock != nil {
 		t.Error("the lock is held")
 	}
-	if _, _, err := resume(t, w, q); err != nil {
+	if _, _, err := runtest.Resume(t, w, q); err != nil {
 		t.Fatal(err)
 	}
-	mustEnd(t, w, 1)
+	runtest.MustEnd(t, w, 1)
 }
 
 // TestUnrunnable plans are refused before anything is looked at.
@@ -144,10 +145,10 @@ func TestUnrunnable(t *testing.T) {
 		func(q *apply.Request) { q.NewID = nil },
 	} {
 		w := applytest.New(3)
-		q := request(thePlan(w), t.TempDir())
+		q := runtest.Request(runtest.ThePlan(w), t.TempDir())
 		change(&q)
 		w.ResetCalls()
-		if _, err, _ := start(w.Process(), q); err == nil || w.Calls() > 0 {
+		if _, err, _ := runtest.Start(w.Process(), q); err == nil || w.Calls() > 0 {
 			t.Errorf("%v after %d calls", err, w.Calls())
 		}
 	}

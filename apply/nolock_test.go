@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -17,7 +18,7 @@ func noLockPlan(t *testing.T, w *applytest.World) *plan.Plan {
 	t.Helper()
 	st := w.State()
 	st.FirstLookedAt = st.ObservedAt.Add(-10 * time.Minute)
-	p, err := plan.Build(plan.Input{Config: recoveryConfig(w), State: st, Now: w.Clock.Now(), NoLock: true})
+	p, err := plan.Build(plan.Input{Config: runtest.RecoveryConfig(w), State: st, Now: w.Clock.Now(), NoLock: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,11 +28,11 @@ func noLockPlan(t *testing.T, w *applytest.World) *plan.Plan {
 // TestRecoveriesWithoutTheLock reach their end while the repository gives no lock
 // and takes nothing, and say so.
 func TestRecoveriesWithoutTheLock(t *testing.T) {
-	for _, l := range losses {
-		t.Run(l.name, func(t *testing.T) {
-			w := l.make()
+	for _, l := range runtest.Losses {
+		t.Run(l.Name, func(t *testing.T) {
+			w := l.Make()
 			p := noLockPlan(t, w)
-			if p.Recovery == nil || p.Recovery.Rung != l.rung {
+			if p.Recovery == nil || p.Recovery.Rung != l.Rung {
 				t.Fatalf("planned: %s", p.Summary)
 			}
 			w.Hook = func(c applytest.Call) error {
@@ -42,15 +43,15 @@ func TestRecoveriesWithoutTheLock(t *testing.T) {
 				return nil
 			}
 			proc := w.Process()
-			q := approved(p, t.TempDir())
+			q := runtest.Approved(p, t.TempDir())
 			q.NoLock = true
-			if _, err, _ := start(proc, q); err != nil {
-				t.Fatalf("%v\n%s", err, texts(proc, apply.StepFailed))
+			if _, err, _ := runtest.Start(proc, q); err != nil {
+				t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
 			}
-			if note := texts(proc, apply.Note); !strings.Contains(note, "RUNS WITHOUT THE SHARED LOCK") {
+			if note := runtest.Texts(proc, apply.Note); !strings.Contains(note, "RUNS WITHOUT THE SHARED LOCK") {
 				t.Errorf("the notes are %q", note)
 			}
-			for _, wrong := range recovered(w) {
+			for _, wrong := range runtest.Recovered(w) {
 				t.Error(wrong)
 			}
 		})
@@ -64,15 +65,15 @@ func TestWithoutTheLockNothingIsStored(t *testing.T) {
 	plans := map[string]struct {
 		w *applytest.World
 		p *plan.Plan
-	}{"backup": {w, thePlan(w)}}
-	w = losses[0].make()
+	}{"backup": {w, runtest.ThePlan(w)}}
+	w = runtest.Losses[0].Make()
 	plans["force"] = struct {
 		w *applytest.World
 		p *plan.Plan
-	}{w, recoveryPlan(t, w)}
+	}{w, runtest.RecoveryPlan(t, w)}
 	for name, c := range plans {
 		t.Run(name, func(t *testing.T) {
-			q := approved(c.p, t.TempDir())
+			q := runtest.Approved(c.p, t.TempDir())
 			q.NoLock = true
 			c.w.Hook = func(call applytest.Call) error {
 				if call.Port != "Observe" && call.Port != "Status" {
@@ -80,7 +81,7 @@ func TestWithoutTheLockNothingIsStored(t *testing.T) {
 				}
 				return nil
 			}
-			_, err, _ := start(c.w.Process(), q)
+			_, err, _ := runtest.Start(c.w.Process(), q)
 			var needed *apply.LockNeededError
 			if !errors.As(err, &needed) || needed.Diag.Code != diag.LockNeeded || !strings.Contains(needed.Diag.Remedy, "plan -lock=false") {
 				t.Fatalf("the error is %v", err)
@@ -103,8 +104,8 @@ func (hangs) Lock(ctx context.Context, _, _ string, _ uint64) (apply.Lock, error
 // TestLockThatHangs ends, nothing is begun, and what does without it is named.
 func TestLockThatHangs(t *testing.T) {
 	apply.AskLockFor(t, 500*time.Millisecond)
-	w := losses[0].make()
-	q := approved(recoveryPlan(t, w), t.TempDir())
+	w := runtest.Losses[0].Make()
+	q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
 	ports := w.Process().Ports()
 	ports.Archive = hangs{ports.Archive}
 	_, err := apply.Start(context.Background(), ports, q)
@@ -127,8 +128,8 @@ func TestTheRepositoryIsLostInARecovery(t *testing.T) {
 }
 
 func repositoryLostAt(t *testing.T, at string) {
-	w := losses[0].make()
-	q := approved(recoveryPlan(t, w), t.TempDir())
+	w := runtest.Losses[0].Make()
+	q := runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir())
 	lost := false
 	w.Hook = func(c applytest.Call) error {
 		lost = lost || c.Port == at
@@ -137,7 +138,7 @@ func repositoryLostAt(t *testing.T, at string) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if err == nil || !lost {
 		t.Fatal("the recovery was not cut")
 	}
@@ -152,7 +153,7 @@ func repositoryLostAt(t *testing.T, at string) {
 		return nil
 	}
 	q.NoLock = true
-	_, err, _ = start(w.Process(), q)
+	_, err, _ = runtest.Start(w.Process(), q)
 	var needed *apply.LockNeededError
 	if !errors.As(err, &needed) {
 		t.Fatalf("the error is %v", err)
@@ -164,12 +165,12 @@ func repositoryLostAt(t *testing.T, at string) {
 		t.Errorf("left to finish: %v, %v", list, err)
 	}
 	proc := w.Process()
-	again := approved(noLockPlan(t, w), q.JournalRoot)
+	again := runtest.Approved(noLockPlan(t, w), q.JournalRoot)
 	again.NoLock = true
-	if _, err, _ := start(proc, again); err != nil {
-		t.Fatalf("%v\n%s", err, texts(proc, apply.StepFailed))
+	if _, err, _ := runtest.Start(proc, again); err != nil {
+		t.Fatalf("%v\n%s", err, runtest.Texts(proc, apply.StepFailed))
 	}
-	for _, wrong := range recovered(w) {
+	for _, wrong := range runtest.Recovered(w) {
 		t.Error(wrong)
 	}
 }

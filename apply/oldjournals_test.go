@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestOldJournalsGo: of the runs of months ago only the one stays that was cut and is open.
@@ -16,11 +17,11 @@ func TestOldJournalsGo(t *testing.T) {
 	ran := func(letters string, cut bool, age time.Duration) string {
 		w := applytest.New(3)
 		if cut {
-			killAfter(w, "Reachable")
+			runtest.KillAfter(w, "Reachable")
 		}
-		q := request(thePlan(w), root)
+		q := runtest.Request(runtest.ThePlan(w), root)
 		q.Digest = "sha256:" + strings.Repeat(letters, 32)
-		if _, err, killed := start(w.Process(), q); err != nil || killed != cut {
+		if _, err, killed := runtest.Start(w.Process(), q); err != nil || killed != cut {
 			t.Fatalf("%v, killed %v", err, killed)
 		}
 		at := w.Clock.Now().Add(-age)

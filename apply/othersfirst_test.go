@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // ahead is a clock that is wrong.
@@ -22,7 +23,7 @@ func (a ahead) Now() time.Time { return a.Clock.Now().Add(a.by) }
 func TestARunOfAWrongClockIsNotWaitedFor(t *testing.T) {
 	w := applytest.New(3)
 	w.Faults.Full = true
-	q := request(planOf(t, w, config(w)), t.TempDir())
+	q := runtest.Request(runtest.PlanOf(t, w, runtest.Config(w)), t.TempDir())
 	ports := w.Process().Ports()
 	ports.Clock = ahead{ports.Clock, 7 * 24 * time.Hour}
 	if _, err := apply.Start(t.Context(), ports, q); err == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // cutOff looks from a machine that reaches nothing.
@@ -30,10 +31,10 @@ func (c cutOff) Observe(ctx context.Context) (*state.State, error) {
 // reaches no host. The run is not given up for that: only its journal knows of the command that
 // lets the application go on.
 func TestARunOutlivesABrokenNetwork(t *testing.T) {
-	w, p := withData(nil)
-	q := request(p, t.TempDir())
-	killAfter(w, "StoreData")
-	_, _, _ = start(w.Process(), q)
+	w, p := runtest.WithData(nil)
+	q := runtest.Request(p, t.TempDir())
+	runtest.KillAfter(w, "StoreData")
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook = nil
 	for range 2 {
 		w.Clock.Advance(10 * time.Minute)
@@ -45,10 +46,10 @@ func TestARunOutlivesABrokenNetwork(t *testing.T) {
 		}
 		process.Kill()
 	}
-	if _, _, err := resume(t, w, q); err != nil {
+	if _, _, err := runtest.Resume(t, w, q); err != nil {
 		t.Fatal(err)
 	}
-	theBackup(t, w, "once the hosts can be reached")
+	runtest.TheBackup(t, w, "once the hosts can be reached")
 	if have := strings.Join(w.Commands(), " "); !strings.HasSuffix(have, "checkpoint tell") {
 		t.Errorf("commands that ran: %s", have)
 	}
@@ -59,21 +60,21 @@ func TestARunOutlivesABrokenNetwork(t *testing.T) {
 func TestWhoIsToldOfACommandThatDidNotRun(t *testing.T) {
 	const told = `the command "tell", which comes after volume.pgdata, may not have run: run it by hand on m2`
 	for _, abandoned := range []bool{false, true} {
-		w, p := withData(nil)
-		q := request(p, t.TempDir())
-		killAfter(w, "StoreData")
-		_, _, _ = start(w.Process(), q)
+		w, p := runtest.WithData(nil)
+		q := runtest.Request(p, t.TempDir())
+		runtest.KillAfter(w, "StoreData")
+		_, _, _ = runtest.Start(w.Process(), q)
 		w.Hook = nil
 		w.Crash("m3")
 		w.Orphan("m1")
 		process := w.Process()
 		if abandoned {
-			if err := apply.Abandon(t.Context(), process.Ports(), q); err != nil || !strings.Contains(texts(process, apply.Note), told) {
-				t.Errorf("%v; told is\n%s", err, texts(process, apply.Note))
+			if err := apply.Abandon(t.Context(), process.Ports(), q); err != nil || !strings.Contains(runtest.Texts(process, apply.Note), told) {
+				t.Errorf("%v; told is\n%s", err, runtest.Texts(process, apply.Note))
 			}
 			continue
 		}
-		_, err, _ := start(process, q)
+		_, err, _ := runtest.Start(process, q)
 		var stale *apply.StaleError
 		if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(strings.ToLower(err.Error()), told) {
 			t.Errorf("%v", err)

@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -29,11 +30,11 @@ func TestNoServiceWaitsForAResticThatDoesNotRun(t *testing.T) {
 		"the source may be lacked": {err: missing, goesOn: true},
 		"a connection was lost":    {err: errors.New("connection lost")},
 	} {
-		w, p := withData(func(s *plan.DataSource) { s.Incremental, s.Continue = true, c.goesOn })
+		w, p := runtest.WithData(func(s *plan.DataSource) { s.Incremental, s.Continue = true, c.goesOn })
 		process := w.Process()
 		ports := process.Ports()
 		ports.Data = resticAnswer{process, c.err}
-		_, err := apply.Start(t.Context(), ports, request(p, t.TempDir()))
+		_, err := apply.Start(t.Context(), ports, runtest.Request(p, t.TempDir()))
 		hasBegun := len(w.Commands()) > 0
 		if (err != nil) != c.isRefused || hasBegun == c.isRefused {
 			t.Errorf("%s: %v, after the commands %q", name, err, w.Commands())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 func TestRunReachesItsEnd(t *testing.T) {
@@ -14,11 +15,11 @@ func TestRunReachesItsEnd(t *testing.T) {
 			w := applytest.New(3)
 			w.Autolock = autolock
 			p, root := w.Process(), t.TempDir()
-			res, err, _ := start(p, request(thePlan(w), root))
+			res, err, _ := runtest.Start(p, runtest.Request(runtest.ThePlan(w), root))
 			if err != nil {
 				t.Fatal(err)
 			}
-			mustEnd(t, w, 1)
+			runtest.MustEnd(t, w, 1)
 			if len(res.Backups) != 1 || res.Backups[0].Raft.Index != w.Index || res.Resumed || len(res.Skipped) > 0 {
 				t.Errorf("result %+v", res)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 	"github.com/requeen/requeen/schema"
 )
@@ -14,7 +15,7 @@ import (
 // timed is a world with a fresh backup, and the plan that puts its schedule on a node.
 func timed(t *testing.T, w *applytest.World, on string) *plan.Plan {
 	t.Helper()
-	cfg := config(w)
+	cfg := runtest.Config(w)
 	cfg.Backups[0].Schedule = &schema.Schedule{At: "03:10", On: on}
 	p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now(), ToolVersion: "test"})
 	if err != nil {
@@ -43,27 +44,27 @@ func stepsOf(p *plan.Plan) string {
 func TestScheduleCut(t *testing.T) {
 	for at := 1; ; at++ {
 		w := freshWorld()
-		if _, err, _ := start(w.Process(), request(timed(t, w, "m2"), t.TempDir())); err != nil {
+		if _, err, _ := runtest.Start(w.Process(), runtest.Request(timed(t, w, "m2"), t.TempDir())); err != nil {
 			t.Fatal(err)
 		}
 		p := timed(t, w, "m3")
 		if have := stepsOf(p); have != "unschedule m2, schedule m3" {
 			t.Fatalf("planned are %s", have)
 		}
-		q := request(p, t.TempDir())
-		cut := &points{at: at, do: func() error { panic(kill{}) }}
-		_, err, killed := start(w.Process(), cut.attach(w, q))
+		q := runtest.Request(p, t.TempDir())
+		cut := &runtest.Points{At: at, Do: func() error { panic(runtest.Kill{}) }}
+		_, err, killed := runtest.Start(w.Process(), cut.Attach(w, q))
 		if killed {
-			_, _, err = resume(t, w, q)
+			_, _, err = runtest.Resume(t, w, q)
 		}
 		if err != nil {
-			t.Errorf("cut %d (%s): %v", at, cut.where, err)
+			t.Errorf("cut %d (%s): %v", at, cut.Where, err)
 		}
 		w.FreeDeadLocks()
 		if left := timed(t, w, "m3"); len(left.Steps)+len(left.Unmet) > 0 {
-			t.Errorf("cut %d (%s): a new plan has %s", at, cut.where, left.Summary)
+			t.Errorf("cut %d (%s): a new plan has %s", at, cut.Where, left.Summary)
 		}
-		mustEnd(t, w, 1)
+		runtest.MustEnd(t, w, 1)
 		if !killed {
 			if at < 12 {
 				t.Errorf("only %d points", at)
@@ -79,11 +80,11 @@ func TestScheduleNotAtHand(t *testing.T) {
 	w := freshWorld()
 	w.Scheduling.NotAtHand = true
 	pr := w.Process()
-	_, err, _ := start(pr, request(timed(t, w, "m2"), t.TempDir()))
+	_, err, _ := runtest.Start(pr, runtest.Request(timed(t, w, "m2"), t.TempDir()))
 	if err == nil || !strings.Contains(err.Error(), "AWS_SECRET_ACCESS_KEY is not set") {
 		t.Errorf("the error is %v", err)
 	}
-	if begun := texts(pr, apply.StepStarted); begun != "" {
+	if begun := runtest.Texts(pr, apply.StepStarted); begun != "" {
 		t.Errorf("begun was %s", begun)
 	}
 }
@@ -93,7 +94,7 @@ func TestScheduleRefused(t *testing.T) {
 	w := freshWorld()
 	p := timed(t, w, "m2")
 	p.Fingerprint.Hosts[0].MachineID = "another"
-	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err == nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err == nil {
 		t.Error("it was put on another machine")
 	}
 	if s := w.State().Host("m2").Schedules; len(s) > 0 {
@@ -107,7 +108,7 @@ func TestNoScheduleWaitsForACopy(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		w := applytest.New(3)
 		w.AddRepository("nas")
-		cfg := config(w)
+		cfg := runtest.Config(w)
 		cfg.Repositories = append(cfg.Repositories, schema.Repository{Name: "nas", URL: "file:///nas", Plaintext: true})
 		cfg.Backups[0].Copies, cfg.Backups[0].Schedule = []string{"offsite", "nas"}, &schema.Schedule{At: "03:10", On: "m2"}
 		p, err := plan.Build(plan.Input{Config: cfg, State: w.State(), Now: w.Clock.Now(), ToolVersion: "test"})
@@ -125,10 +126,10 @@ func TestNoScheduleWaitsForACopy(t *testing.T) {
 			}
 			return nil
 		}
-		_, err, _ = start(w.Process(), request(p, t.TempDir()))
+		_, err, _ = runtest.Start(w.Process(), runtest.Request(p, t.TempDir()))
 		if (err != nil) != fails || !fails && (!there || !free) {
 			t.Errorf("it can't be put there: %v; during the copy it is there: %v, the cluster's lock is free: %v; the run ends with %v", fails, there, free, err)
 		}
-		expectBoth(t, w)
+		runtest.ExpectBoth(t, w)
 	}
 }

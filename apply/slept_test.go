@@ -9,6 +9,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestARestoreThatSleptStopsNoMoreManagers: a laptop goes to sleep once a restore has stopped the first of
@@ -28,7 +29,7 @@ func TestARestoreThatSleptStopsNoMoreManagers(t *testing.T) {
 				t.Fatal(err)
 			}
 			w.Clock.Advance(10 * time.Second)
-			if !allUp(w) {
+			if !runtest.AllUp(w) {
 				t.Fatal("the colleague has not brought the managers back")
 			}
 		case slept && c.Port == "Fence" && c.Stage == applytest.After:
@@ -36,7 +37,7 @@ func TestARestoreThatSleptStopsNoMoreManagers(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if lost := (*apply.LockLostError)(nil); !errors.As(err, &lost) {
 		t.Errorf("the run ended with: %v", err)
 	}
@@ -125,7 +126,7 @@ func TestARestoreThatWakesBeforeItsNetworkStopsNoMoreManagers(t *testing.T) {
 // when it wakes up. Another run has taken the lock over by then and reads the same database, which is at rest for
 // it. The first has failed, and must not start it.
 func TestARunThatSleptWakesNoServiceOfAnother(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	slept := false
 	w.Hook = func(c applytest.Call) error {
 		switch {
@@ -139,7 +140,7 @@ func TestARunThatSleptWakesNoServiceOfAnother(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err, _ := start(w.Process(), request(p, t.TempDir())); err == nil || !slept {
+	if _, err, _ := runtest.Start(w.Process(), runtest.Request(p, t.TempDir())); err == nil || !slept {
 		t.Errorf("it was to fail: %v", err)
 	}
 }

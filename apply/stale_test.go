@@ -8,6 +8,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // TestStale changes the world after the plan was made: nothing is stopped, and
@@ -27,7 +28,7 @@ func TestStale(t *testing.T) {
 	} {
 		for _, late := range []bool{false, true} {
 			w := applytest.New(3)
-			p := thePlan(w)
+			p := runtest.ThePlan(w)
 			if !late {
 				c.set(w)
 			}
@@ -37,9 +38,9 @@ func TestStale(t *testing.T) {
 				}
 				return nil
 			}
-			q := request(p, t.TempDir())
+			q := runtest.Request(p, t.TempDir())
 			proc := w.Process()
-			_, err, _ := start(proc, q)
+			_, err, _ := runtest.Start(proc, q)
 			var stale *apply.StaleError
 			var d diag.Diagnostic
 			if c.name == "the host is away" && late {
@@ -68,7 +69,7 @@ func TestStale(t *testing.T) {
 func TestMet(t *testing.T) {
 	for _, port := range []string{"", "Ready"} {
 		w := applytest.New(3)
-		p := thePlan(w)
+		p := runtest.ThePlan(w)
 		add := func() { w.AddBackup("offsite", "state", "20260301T030001Z-ffffff") }
 		if port == "" {
 			w.Clock.Advance(1e9)
@@ -82,14 +83,14 @@ func TestMet(t *testing.T) {
 			return nil
 		}
 		proc := w.Process()
-		res, err, _ := start(proc, request(p, t.TempDir()))
+		res, err, _ := runtest.Start(proc, runtest.Request(p, t.TempDir()))
 		if err != nil || len(res.Skipped) != len(p.Steps) || w.Stops() > 0 {
 			t.Errorf("%v, skipped %v, %d stops", err, res.Skipped, w.Stops())
 		}
-		if !strings.Contains(texts(proc, apply.StepSkipped), "young enough") {
-			t.Error(texts(proc, apply.StepSkipped))
+		if !strings.Contains(runtest.Texts(proc, apply.StepSkipped), "young enough") {
+			t.Error(runtest.Texts(proc, apply.StepSkipped))
 		}
-		mustEnd(t, w, 1)
+		runtest.MustEnd(t, w, 1)
 	}
 }
 
@@ -97,15 +98,15 @@ func TestMet(t *testing.T) {
 // there, so there is nothing to do; once it has aged the plan is stale.
 func TestAgainAfterTheEnd(t *testing.T) {
 	w := applytest.New(3)
-	q := request(thePlan(w), t.TempDir())
-	if _, err, _ := start(w.Process(), q); err != nil {
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	if _, err, _ := runtest.Start(w.Process(), q); err != nil {
 		t.Fatal(err)
 	}
-	if res, err, _ := start(w.Process(), q); err != nil || len(res.Skipped) != 4 {
+	if res, err, _ := runtest.Start(w.Process(), q); err != nil || len(res.Skipped) != 4 {
 		t.Errorf("%v %+v", err, res)
 	}
 	w.Clock.Advance(48 * 3600 * 1e9)
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
 	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "carried out already") {
 		t.Error(err)
@@ -121,14 +122,14 @@ func TestJournalLost(t *testing.T) {
 	w := applytest.New(3)
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "BeginBackup" && c.Stage == applytest.After {
-			panic(kill{})
+			panic(runtest.Kill{})
 		}
 		return nil
 	}
-	q := request(thePlan(w), t.TempDir())
-	_, _, _ = start(w.Process(), q)
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.Hook, q.JournalRoot = nil, t.TempDir()
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var stale *apply.StaleError
 	if !errors.As(err, &stale) || !strings.Contains(err.Error(), "no journal of it here") {
 		t.Error(err)
@@ -139,13 +140,13 @@ func TestJournalLost(t *testing.T) {
 // journal can't be finished and is closed, so that the next plan is free.
 func TestRunVanished(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "Reachable")
-	q := request(thePlan(w), t.TempDir())
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "Reachable")
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not killed")
 	}
 	w.Forget("m2")
-	_, _, err := resume(t, w, q)
+	_, _, err := runtest.Resume(t, w, q)
 	var stale *apply.StaleError
 	if !errors.As(err, &stale) || !stale.Closed || !strings.Contains(err.Error(), "does not know the run") {
 		t.Error(err)
@@ -153,23 +154,23 @@ func TestRunVanished(t *testing.T) {
 	if open, _ := apply.Unfinished(q.JournalRoot, q.Plan.Cluster); len(open) > 0 {
 		t.Errorf("unfinished: %v", open)
 	}
-	mustEnd(t, w, 0)
+	runtest.MustEnd(t, w, 0)
 }
 
 // TestStaleInTheMiddle moves the leader while a run is cut: what was begun is
 // finished all the same.
 func TestStaleInTheMiddle(t *testing.T) {
 	w := applytest.New(3)
-	killAfter(w, "BeginBackup")
-	q := request(thePlan(w), t.TempDir())
-	_, _, _ = start(w.Process(), q)
+	runtest.KillAfter(w, "BeginBackup")
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	_, _, _ = runtest.Start(w.Process(), q)
 	w.SetEngine("m1", false)
 	w.SetEngine("m1", true)
 	w.MakeLeader("m3")
-	if _, _, err := resume(t, w, q); err != nil {
+	if _, _, err := runtest.Resume(t, w, q); err != nil {
 		t.Fatal(err)
 	}
-	if len(w.State().Repositories[0].Backups) != 1 || !allUp(w) {
+	if len(w.State().Repositories[0].Backups) != 1 || !runtest.AllUp(w) {
 		t.Error("the backup was not finished")
 	}
 }
@@ -178,8 +179,8 @@ func TestStaleInTheMiddle(t *testing.T) {
 func TestLockHeld(t *testing.T) {
 	w := applytest.New(3)
 	w.Seize("offsite", "sha256:other")
-	q := request(thePlan(w), t.TempDir())
-	_, err, _ := start(w.Process(), q)
+	q := runtest.Request(runtest.ThePlan(w), t.TempDir())
+	_, err, _ := runtest.Start(w.Process(), q)
 	var held *apply.HeldError
 	var d diag.Diagnostic
 	if !errors.As(err, &held) || !errors.As(err, &d) || d.Code != diag.LockHeld || !strings.Contains(err.Error(), "somebody else") {
@@ -195,7 +196,7 @@ func TestNewerRunHasBeenHere(t *testing.T) {
 	w := applytest.New(3)
 	w.SetToken("m2", 7)
 	p := w.Process()
-	if _, err, _ := start(p, request(thePlan(w), t.TempDir())); err != nil {
+	if _, err, _ := runtest.Start(p, runtest.Request(runtest.ThePlan(w), t.TempDir())); err != nil {
 		t.Fatal(err) // the lock's number exceeds what the hosts have seen
 	}
 	w = applytest.New(3)
@@ -205,18 +206,9 @@ func TestNewerRunHasBeenHere(t *testing.T) {
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), request(thePlan(w), t.TempDir()))
+	_, err, _ := runtest.Start(w.Process(), runtest.Request(runtest.ThePlan(w), t.TempDir()))
 	var d diag.Diagnostic
 	if !errors.As(err, &d) || d.Code != diag.RunTokenRefused || w.Stops() > 0 {
 		t.Error(err)
-	}
-}
-
-func killAfter(w *applytest.World, port string) {
-	w.Hook = func(c applytest.Call) error {
-		if c.Port == port && c.Stage == applytest.After {
-			panic(kill{})
-		}
-		return nil
 	}
 }

@@ -6,18 +6,19 @@ import (
 	"testing"
 
 	"github.com/requeen/requeen/apply/applytest"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 func TestARestoreFailsIfItsLastSyncHangs(t *testing.T) {
-	w := withPlaces()
-	q := approved(restorePlan(w, true), t.TempDir())
+	w := runtest.WithPlaces()
+	q := runtest.Approved(runtest.RestorePlan(w, true), t.TempDir())
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "SyncDisks" {
 			return context.DeadlineExceeded
 		}
 		return nil
 	}
-	if _, err, _ := start(w.Process(), q); !errors.Is(err, context.DeadlineExceeded) {
+	if _, err, _ := runtest.Start(w.Process(), q); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v", err)
 	}
 }

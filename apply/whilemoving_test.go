@@ -9,6 +9,7 @@ import (
 
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 )
 
 // large is an archive into which everything takes hours. It tells every minute that something
@@ -52,17 +53,17 @@ func (l large) Copy(ctx context.Context, q apply.CopyRequest, progress func(appl
 func TestABackupMayTakeHours(t *testing.T) {
 	for _, silent := range []int{0, 70} {
 		synctest.Test(t, func(t *testing.T) {
-			w, planned := twoPlaces(t)
+			w, planned := runtest.TwoPlaces(t)
 			process := w.Process()
 			ports := process.Ports()
 			ports.Archive = large{Archive: process, minutes: 5 * 60, silent: silent}
-			_, err := apply.Start(t.Context(), ports, request(planned(), t.TempDir()))
+			_, err := apply.Start(t.Context(), ports, runtest.Request(planned(), t.TempDir()))
 			if silent == 0 {
 				if err != nil {
 					t.Fatal(err)
 				}
-				expectBoth(t, w)
-				mustEnd(t, w, 2)
+				runtest.ExpectBoth(t, w)
+				runtest.MustEnd(t, w, 2)
 				return
 			}
 			if err == nil || !strings.Contains(err.Error(), "nothing of it moved for 1h0m0s") {
@@ -91,11 +92,11 @@ func (s slowHost) RestoreData(ctx context.Context, d apply.DataRestore, progress
 func TestARestoreMayTakeHours(t *testing.T) {
 	for _, silent := range []int{0, 10} {
 		synctest.Test(t, func(t *testing.T) {
-			w := withPlaces()
+			w := runtest.WithPlaces()
 			process := w.Process()
 			ports := process.Ports()
 			ports.Recoverer = slowHost{process, large{minutes: 60, silent: silent}} // of a step with 5 minutes
-			_, err := apply.Start(t.Context(), ports, request(restorePlan(w, true), t.TempDir()))
+			_, err := apply.Start(t.Context(), ports, runtest.Request(runtest.RestorePlan(w, true), t.TempDir()))
 			if silent > 0 {
 				if err == nil || !strings.Contains(err.Error(), "nothing of it moved for 5m0s") {
 					t.Errorf("%v", err)
@@ -105,7 +106,7 @@ func TestARestoreMayTakeHours(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, wrong := range restoreEnds(w) {
+			for _, wrong := range runtest.RestoreEnds(w) {
 				t.Error(wrong)
 			}
 		})
@@ -130,11 +131,11 @@ func (s slowBackup) Prepare(ctx context.Context, op apply.Operation, progress fu
 func TestABackupMayTakeHoursToBeRead(t *testing.T) {
 	for _, silent := range []int{0, 40} {
 		synctest.Test(t, func(t *testing.T) {
-			w := losses[2].make()
+			w := runtest.Losses[2].Make()
 			process := w.Process()
 			ports := process.Ports()
 			ports.Recoverer = slowBackup{process, large{minutes: 90, silent: silent}} // of a step with 30 minutes
-			_, err := apply.Start(t.Context(), ports, approved(recoveryPlan(t, w), t.TempDir()))
+			_, err := apply.Start(t.Context(), ports, runtest.Approved(runtest.RecoveryPlan(t, w), t.TempDir()))
 			if silent > 0 {
 				if err == nil || !strings.Contains(err.Error(), "nothing of it moved for 30m0s") {
 					t.Errorf("%v", err)
@@ -144,7 +145,7 @@ func TestABackupMayTakeHoursToBeRead(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, wrong := range recovered(w) {
+			for _, wrong := range runtest.Recovered(w) {
 				t.Error(wrong)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"github.com/requeen/requeen/apply"
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/testing/runtest"
 	"github.com/requeen/requeen/plan"
 )
 
@@ -17,18 +18,18 @@ import (
 // 0, and nothing was replaced. A backup that is made from the same machine leaves it, for it needs an
 // approval. requeen abandon then has to find it, and to let the services run again.
 func TestACutRestoreStaysOpenBesideABackup(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
-	killAfter(w, "Withheld")
-	if _, _, killed := start(w.Process(), q); !killed {
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	runtest.KillAfter(w, "Withheld")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
-	backup := request(thePlan(w), q.JournalRoot)
+	backup := runtest.Request(runtest.ThePlan(w), q.JournalRoot)
 	backup.Digest = "sha256:" + strings.Repeat("cd", 32)
-	if _, err, _ := start(w.Process(), backup); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), backup); err != nil {
 		t.Fatal(err)
 	}
 	if open, err := apply.Unfinished(q.JournalRoot, applytest.ClusterName); err != nil || len(open) != 1 {
@@ -47,7 +48,7 @@ func TestACutRestoreStaysOpenBesideABackup(t *testing.T) {
 // docker service update --label-rm. The run took the tasks away, and has to bring them back, or to
 // say that it did not.
 func TestLabelsAreReplacedDuringABackup(t *testing.T) {
-	w, p := withData(nil)
+	w, p := runtest.WithData(nil)
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "StoreData" && c.Stage == applytest.After {
 			w.Apps["db"].Recorded = ""
@@ -55,9 +56,9 @@ func TestLabelsAreReplacedDuringABackup(t *testing.T) {
 		return nil
 	}
 	process := w.Process()
-	_, err, _ := start(process, request(p, t.TempDir()))
+	_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 	if wrong := w.AtScale(); len(wrong) > 0 {
-		t.Errorf("the run ended with %v, and %v\n%s", err, wrong, texts(process, apply.Note))
+		t.Errorf("the run ended with %v, and %v\n%s", err, wrong, runtest.Texts(process, apply.Note))
 	}
 	st := w.State()
 	if at := st.Swarm.Service("db"); at.Replicas == 0 {
@@ -71,11 +72,11 @@ func TestLabelsAreReplacedDuringABackup(t *testing.T) {
 // requeen abandon has to let the services run again.
 func TestARestoreThatWasEndedWhileItUnpacked(t *testing.T) {
 	ended := func() (*applytest.World, apply.Request) {
-		w := withPlaces()
+		w := runtest.WithPlaces()
 		w.Places["m2 directory.etc"].Holds = "older"
-		q := request(restorePlan(w, true), t.TempDir())
-		killAfter(w, "UnpackData")
-		if _, _, killed := start(w.Process(), q); !killed {
+		q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+		runtest.KillAfter(w, "UnpackData")
+		if _, _, killed := runtest.Start(w.Process(), q); !killed {
 			t.Fatal("not cut")
 		}
 		w.Hook = nil
@@ -94,7 +95,7 @@ func TestARestoreThatWasEndedWhileItUnpacked(t *testing.T) {
 		if q.Plan.Replaced(open.Intended) {
 			t.Error("requeen apply and backup run take it for one that has replaced something, and ask nobody")
 		}
-		_, err, _ = start(w.Process(), q)
+		_, err, _ = runtest.Start(w.Process(), q)
 		if held := w.Places["m1 volume.pgdata"].Holds; held != "now" {
 			t.Errorf("a day after it was ended the restore has replaced the volume by %s (%v)", held, err)
 		}
@@ -110,14 +111,14 @@ func TestARestoreThatWasEndedWhileItUnpacked(t *testing.T) {
 // TestLabelsAreReplacedDuringARestore: the same while data are unpacked. The swarm's own spec has
 // the scale still, and the run forgets it at its end.
 func TestLabelsAreReplacedDuringARestore(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Hook = func(c applytest.Call) error {
 		if c.Port == "UnpackData" && c.Stage == applytest.After {
 			w.Apps["db"].Recorded, w.Apps["db"].Waits = "", ""
 		}
 		return nil
 	}
-	_, err, _ := start(w.Process(), request(restorePlan(w, true), t.TempDir()))
+	_, err, _ := runtest.Start(w.Process(), runtest.Request(runtest.RestorePlan(w, true), t.TempDir()))
 	if db := w.Apps["db"]; db.Scale != 2 {
 		st := w.State()
 		t.Errorf("the run ended with %v, and db is at %d; the next plan knows of %v and %v", err, db.Scale, st.Swarm.Restores, plan.AtRest(st))
@@ -128,14 +129,14 @@ func TestLabelsAreReplacedDuringARestore(t *testing.T) {
 // said: run requeen apply to finish. A plan file that somebody else applies closes that run.
 func TestACutReturnOfObjectsStaysOpen(t *testing.T) {
 	w := applytest.New(3)
-	q := request(bringsBack(w), t.TempDir())
-	cut := &points{at: 22, do: func() error { panic(kill{}) }}
-	if _, _, killed := start(w.Process(), cut.attach(w, q)); !killed {
+	q := runtest.Request(runtest.BringsBack(w), t.TempDir())
+	cut := &runtest.Points{At: 22, Do: func() error { panic(runtest.Kill{}) }}
+	if _, _, killed := runtest.Start(w.Process(), cut.Attach(w, q)); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
-	if _, err, _ := start(w.Process(), secondRequest(thePlan(w), q.JournalRoot)); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(runtest.ThePlan(w), q.JournalRoot)); err != nil {
 		t.Fatal(err)
 	}
 	if _, found, err := apply.Resume(q.JournalRoot, q.Plan.Cluster); err != nil || !found {
@@ -146,11 +147,11 @@ func TestACutReturnOfObjectsStaysOpen(t *testing.T) {
 // TestARunThatEndsWhileItIsLookedAt: a restore was at work when another process listed the runs, and is
 // interrupted before that one opens its journal. That it was at work approves nothing then.
 func TestARunThatEndsWhileItIsLookedAt(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
-	killAfter(w, "Withheld")
-	if _, _, killed := start(w.Process(), q); !killed {
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	runtest.KillAfter(w, "Withheld")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -160,7 +161,7 @@ func TestARunThatEndsWhileItIsLookedAt(t *testing.T) {
 		}
 	}
 	q.Approval = apply.Approval{Typed: true, AtWork: true}
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	var missing *apply.NotApprovedError
 	if held := w.Places["m1 volume.pgdata"].Holds; !errors.As(err, &missing) || held != "now" {
 		t.Errorf("the volume holds %q: %v", held, err)
@@ -171,10 +172,10 @@ func TestARunThatEndsWhileItIsLookedAt(t *testing.T) {
 // it beside data that are there.
 func emptyPlace(t *testing.T) (*applytest.World, apply.Request) {
 	t.Helper()
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m1 volume.pgdata"].Holds = ""
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	for i, s := range q.Plan.Steps {
 		if s.Kind != plan.RestoreVolume {
 			continue
@@ -194,8 +195,8 @@ func emptyPlace(t *testing.T) (*applytest.World, apply.Request) {
 // plan's hour is over, or once another restore is asked for.
 func TestNobodyIsStartedOnNothing(t *testing.T) {
 	w, q := emptyPlace(t)
-	killAfter(w, "UnpackData")
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "UnpackData")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -216,9 +217,9 @@ func TestNobodyIsStartedOnNothing(t *testing.T) {
 // anything, its services run again, and the run says: run requeen apply again, it goes on from here. The
 // nightly backup comes first, and closes its journal as finished.
 func TestAnInterruptedRestoreStaysOpenBesideABackup(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
 	interrupt := make(chan struct{})
 	q.Interrupt = interrupt
 	w.Hook = func(c applytest.Call) error {
@@ -228,12 +229,12 @@ func TestAnInterruptedRestoreStaysOpenBesideABackup(t *testing.T) {
 		}
 		return nil
 	}
-	_, said, _ := start(w.Process(), q)
+	_, said, _ := runtest.Start(w.Process(), q)
 	if _, found, err := apply.Resume(q.JournalRoot, q.Plan.Cluster); err != nil || !found {
 		t.Fatalf("interrupted: %v, %v, %v", said, found, err)
 	}
 	w.Clock.Advance(2 * time.Minute)
-	if _, err, _ := start(w.Process(), secondRequest(thePlan(w), q.JournalRoot)); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(runtest.ThePlan(w), q.JournalRoot)); err != nil {
 		t.Fatal(err)
 	}
 	if _, found, err := apply.Resume(q.JournalRoot, q.Plan.Cluster); err != nil || !found {
@@ -246,19 +247,19 @@ func TestAnInterruptedRestoreStaysOpenBesideABackup(t *testing.T) {
 // journal here knows nothing of that: given up here, the services run on one half of the backup and one half
 // of what was there.
 func TestGivingUpSeesWhatAColleagueHasReplaced(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
-	killAfter(w, "UnpackData")
-	if _, _, killed := start(w.Process(), q); !killed {
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	runtest.KillAfter(w, "UnpackData")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
-	p := restorePlan(w, true) // the same restore, by what the swarm says of it
-	other := secondRequest(p, t.TempDir())
-	killAfter(w, "RestoreData")
-	if _, err, killed := start(w.Process(), other); !killed {
+	p := runtest.RestorePlan(w, true) // the same restore, by what the swarm says of it
+	other := runtest.SecondRequest(p, t.TempDir())
+	runtest.KillAfter(w, "RestoreData")
+	if _, err, killed := runtest.Start(w.Process(), other); !killed {
 		t.Fatal("the colleague was not cut", err)
 	}
 	w.Hook = nil
@@ -274,17 +275,17 @@ func TestGivingUpSeesWhatAColleagueHasReplaced(t *testing.T) {
 // cut. A plan file that brings one other network out of the same backup closes it as finished.
 func TestOtherObjectsOfTheSameBackupFinishNothing(t *testing.T) {
 	w := applytest.New(3)
-	q := request(bringsBack(w), t.TempDir())
-	cut := &points{at: 22, do: func() error { panic(kill{}) }}
-	if _, _, killed := start(w.Process(), cut.attach(w, q)); !killed {
+	q := runtest.Request(runtest.BringsBack(w), t.TempDir())
+	cut := &runtest.Points{At: 22, Do: func() error { panic(runtest.Kill{}) }}
+	if _, _, killed := runtest.Start(w.Process(), cut.Attach(w, q)); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(2 * time.Minute)
-	other := bringsBack(w)
+	other := runtest.BringsBack(w)
 	other.Steps = other.Steps[:1]
 	other.Steps[0].Objects.Objects = []plan.ObjectBack{{Name: "frontend", ID: "n2"}}
-	if _, err, _ := start(w.Process(), secondRequest(other, q.JournalRoot)); err != nil {
+	if _, err, _ := runtest.Start(w.Process(), runtest.SecondRequest(other, q.JournalRoot)); err != nil {
 		t.Fatal(err)
 	}
 	if _, found, err := apply.Resume(q.JournalRoot, q.Plan.Cluster); err != nil || !found {
@@ -298,8 +299,8 @@ func TestOtherObjectsOfTheSameBackupFinishNothing(t *testing.T) {
 // host is back.
 func TestNobodyIsStartedOnNothingThatIsOutOfSight(t *testing.T) {
 	w, q := emptyPlace(t)
-	killAfter(w, "UnpackData")
-	if _, _, killed := start(w.Process(), q); !killed {
+	runtest.KillAfter(w, "UnpackData")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -315,11 +316,11 @@ func TestNobodyIsStartedOnNothingThatIsOutOfSight(t *testing.T) {
 // TestNobodyIsStartedOnWhatWasLostSince: the data were there when the restore was planned. It is cut, and then the
 // disk is lost: the host is back with an empty one.
 func TestNobodyIsStartedOnWhatWasLostSince(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
-	killAfter(w, "Withheld")
-	if _, _, killed := start(w.Process(), q); !killed {
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	runtest.KillAfter(w, "Withheld")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -342,11 +343,11 @@ func (copiedInto) Lock(_ context.Context, name, _ string, _ uint64) (apply.Lock,
 // TestACopyKeepsNoServiceDown: a restore was cut with its services down, and has replaced nothing. To give it up
 // needs nothing of a repository, and has to wait until a colleague's upload there is at its end.
 func TestACopyKeepsNoServiceDown(t *testing.T) {
-	w := withPlaces()
+	w := runtest.WithPlaces()
 	w.Places["m2 directory.etc"].Holds = "older"
-	q := request(restorePlan(w, true), t.TempDir())
-	killAfter(w, "Withheld")
-	if _, _, killed := start(w.Process(), q); !killed {
+	q := runtest.Request(runtest.RestorePlan(w, true), t.TempDir())
+	runtest.KillAfter(w, "Withheld")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
@@ -362,27 +363,27 @@ func TestACopyKeepsNoServiceDown(t *testing.T) {
 // twice meanwhile without its labels (after one update the engine still knows the spec before). The run takes the
 // tasks away once more, and remembers 0 from then on.
 func TestAScaleThatIsForgottenWhileTasksEnd(t *testing.T) {
-	w, p := withData(nil)
-	once(w, "ServiceQuiesced", applytest.Before, func() { w.Apps["db"].Recorded = "" })
+	w, p := runtest.WithData(nil)
+	runtest.Once(w, "ServiceQuiesced", applytest.Before, func() { w.Apps["db"].Recorded = "" })
 	process := w.Process()
-	_, err, _ := start(process, request(p, t.TempDir()))
+	_, err, _ := runtest.Start(process, runtest.Request(p, t.TempDir()))
 	if db := w.Apps["db"]; db.Scale != 3 {
-		t.Errorf("the run ended with %v, and db has the scale %d, and had 3; the next plan knows of %+v\n%s", err, db.Scale, w.State().Swarm.Services, texts(process, apply.Note))
+		t.Errorf("the run ended with %v, and db has the scale %d, and had 3; the next plan knows of %+v\n%s", err, db.Scale, w.State().Swarm.Services, runtest.Texts(process, apply.Note))
 	}
 }
 
 // TestAScaleThatACutRunForgets: the same once the run was killed. Its journal does not have the scale.
 func TestAScaleThatACutRunForgets(t *testing.T) {
-	w, p := withData(nil)
-	q := request(p, t.TempDir())
-	killAfter(w, "StoreData")
-	if _, _, killed := start(w.Process(), q); !killed {
+	w, p := runtest.WithData(nil)
+	q := runtest.Request(p, t.TempDir())
+	runtest.KillAfter(w, "StoreData")
+	if _, _, killed := runtest.Start(w.Process(), q); !killed {
 		t.Fatal("not cut")
 	}
 	w.Hook = nil
 	w.Clock.Advance(5 * time.Minute)
 	w.Apps["db"].Recorded = ""
-	_, err, _ := start(w.Process(), q)
+	_, err, _ := runtest.Start(w.Process(), q)
 	if db := w.Apps["db"]; db.Scale != 3 {
 		t.Errorf("the run was finished with %v, and db has the scale %d, and had 3", err, db.Scale)
 	}

@@ -1,0 +1,14 @@
+package backup_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/requeen/requeen/apply/internal/runstate"
+	"github.com/requeen/requeen/internal/testing/runtest"
+)
+
+func TestMain(m *testing.M) {
+	runtest.SetUp(runstate.WithFault)
+	os.Exit(m.Run())
+}
