@@ -88,7 +88,7 @@ func TestPlanAfterAWait(t *testing.T) {
 
 // TestAnInterruptWhileTheLockIsAskedFor: an apply with -lock-timeout asks for a lock, which takes ten seconds and more
 // of each try, and somebody presses Ctrl-C meanwhile. A run that finds another one's lock ends with a HeldError then
-// (apply/locks.go: lockOnce), and the next try must not run the plan. backup run sees to that in rest.
+// (apply/internal/locks/locks.go: lockOnce), and the next try must not run the plan. backup run sees to that in rest.
 func TestAnInterruptWhileTheLockIsAskedFor(t *testing.T) {
 	s := newSession(io.Discard, io.Discard)
 	s.LockTimeout = time.Hour
