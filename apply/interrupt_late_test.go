@@ -2,7 +2,6 @@ package apply_test
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/requeen/requeen/apply"
@@ -33,7 +32,7 @@ func TestAnInterruptAfterARecoveryNamesNoStoppedEngine(t *testing.T) {
 	if !errors.As(err, &said) {
 		t.Fatal(err)
 	}
-	if strings.Contains(said.Done, "Docker stays stopped") {
+	if said.Done != nothingIsStopped {
 		t.Errorf("all engines run, none is held, and the run says: %v", said)
 	}
 }

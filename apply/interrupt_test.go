@@ -3,7 +3,6 @@ package apply_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +10,9 @@ import (
 	"github.com/requeen/requeen/apply/applytest"
 	"github.com/requeen/requeen/internal/testing/runtest"
 )
+
+// nothingIsStopped is InterruptedError.Done where every engine runs.
+const nothingIsStopped = "the current step has finished, and no manager is stopped"
 
 // TestAnInterruptSaysWhatIsStopped: Ctrl-C ends a restore of a living swarm once its directory is prepared,
 // and before any engine is stopped. Whoever reads that Docker is down goes on, and rolls the swarm back.
@@ -36,7 +38,7 @@ func TestAnInterruptSaysWhatIsStopped(t *testing.T) {
 	if !errors.As(err, &said) || up != 3 {
 		t.Fatalf("%d engines run: %v", up, err)
 	}
-	if strings.Contains(said.Done, "Docker stays stopped") {
+	if said.Done != nothingIsStopped {
 		t.Errorf("all engines run, and the run says: %v", said)
 	}
 }
