@@ -9,9 +9,11 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/forecast"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -309,26 +311,6 @@ func notWhole(_ *planner, v *cluster.Voter) cluster.Obstacle {
 	return cluster.Obstacle{}
 }
 
-func noRoom(_ *planner, v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRoom() }
-
-func noClock(_ *planner, v *cluster.Voter) cluster.Obstacle {
-	skew := v.Node.Host.ClockSkew
-	switch {
-	case skew > cluster.MaxSkew:
-		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " ahead of this machine's"}
-	case skew < -cluster.MaxSkew:
-		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " behind this machine's"}
-	}
-	return cluster.Obstacle{}
-}
-
-func noSwarmMode(_ *planner, v *cluster.Voter) cluster.Obstacle {
-	if v.Node.Host.HasLiveRestore() {
-		return cluster.Obstacle{Code: diag.LiveRestore, Text: "has live-restore turned on, and then an engine does not start in swarm mode"}
-	}
-	return cluster.Obstacle{}
-}
-
 // noHelper asks for a helper of the host's system where one is needed: for the
 // API of a host that is reached with become, and to hand over the unlock key.
 func noHelper(p *planner, v *cluster.Voter) cluster.Obstacle {
@@ -336,4 +318,14 @@ func noHelper(p *planner, v *cluster.Voter) cluster.Obstacle {
 		return cluster.Obstacle{}
 	}
 	return cluster.Obstacle{Code: diag.HelperMissing, Text: p.helperNeed(v.Node)}
+}
+
+// strays returns the services that the swarm may start without their data while a manager's engine is down.
+func (p *planner) strays(v *cluster.Voter) (names []string) {
+	for _, r := range forecast.Observed(p.cluster).Restart(v.ID).Changes() {
+		if r.Outcome == document.WithoutData {
+			names = append(names, r.Name)
+		}
+	}
+	return names
 }

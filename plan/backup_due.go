@@ -6,80 +6,12 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/schema"
 )
-
-// NewestWith is the newest backup of the same block as another one, in any repository, that
-// holds a source of data; nil where none does.
-func NewestWith(st *state.State, like state.Backup, id string) *state.Backup {
-	in := lineage.Input{Cluster: like.Cluster, SwarmID: like.SwarmID, Now: st.ObservedAt}
-	for i := range st.Repositories {
-		in.Repositories = append(in.Repositories, &st.Repositories[i])
-	}
-	holds := func(b *state.Backup) bool { return b.Holds(id) }
-	if listed := like.Source(id); listed != nil {
-		holds = func(b *state.Backup) bool { return b.CopyOf(*listed) != nil }
-	}
-	selector := lineage.NewSelector(in, &state.Swarm{Epoch: like.Epoch, ParentEpoch: like.ParentEpoch})
-	if best := selector.WithPartial().Likeliest(func(b *state.Backup) bool { return b.Backup == like.Backup && holds(b) }); best != nil {
-		return best.Backup
-	}
-	return nil
-}
-
-// dataBack looks again at the data that could not be read, once the plan has brought nodes
-// back.
-func (p *planner) dataBack(needs []*cluster.Need) {
-	if p.plan.Recovery != nil {
-		return // no manager is stopped beside that
-	}
-	for _, n := range p.wanted(needs) {
-		if n.Newest == nil || n.Due || n.Unmet {
-			continue
-		}
-		if p.cluster.DataDue(n, p.in.Now); n.Due {
-			p.mayStore(n)
-		}
-	}
-}
-
-// lateData are the unmet goals of data of which no young backup is there, and which this
-// plan does not read.
-func (p *planner) lateData(needs []*cluster.Need) {
-	if !p.cluster.Usable() || p.plan.Recovery != nil || len(p.busy) > 0 {
-		return
-	}
-	for _, n := range p.wanted(needs) {
-		if slices.Contains(p.plan.FirstBackups, n.Block.Name) {
-			continue // that backup is planned once the services run
-		}
-		if n.Repo == nil || n.Unmet {
-			continue
-		}
-		var withoutRestic []cluster.Coverage
-		for _, s := range n.Coverage {
-			isUnread := s.Late && !p.reads(n.Block.Name, s.ID())
-			switch {
-			case isUnread && p.cluster.ResticLack(s.Source).Exists():
-				withoutRestic = append(withoutRestic, s)
-			case isUnread || s.Elsewhere != "":
-				p.unmet(p.lateSource(n, s))
-			}
-		}
-		p.lateForRestic(n, withoutRestic)
-	}
-}
-
-// reads tells whether the plan reads a source of data for a backup.
-func (p *planner) reads(backup, id string) bool {
-	return slices.ContainsFunc(p.plan.Steps, func(s Step) bool {
-		return s.Kind == ArchiveData && s.Backup == backup && slices.ContainsFunc(s.Data.Sources, func(d DataSource) bool { return d.ID() == id && d.LeftOut == "" })
-	})
-}
 
 func sourceGoal(n *cluster.Need, s cluster.Coverage) cluster.Goal {
 	return cluster.Goal{Aspect: cluster.Read, Subject: s.ID(),
@@ -134,55 +66,6 @@ func unsureNeed(n *cluster.Need) Unmet {
 		Remedy: cmp.Or(n.Unsure.Problem.Remedy, diag.Remedy(diag.FreshnessUnknown))}
 }
 
-// unreadHazard tells of the backups that the storage did not give.
-func (p *planner) unreadHazard(r *state.Repository) {
-	var list []string
-	var first *state.Problem
-	for i := range r.Backups {
-		if b := &r.Backups[i]; cluster.Unread(b) {
-			list = append(list, b.ID)
-			if first == nil {
-				first = b.Problem
-			}
-		}
-	}
-	if first == nil {
-		return
-	}
-	p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.BackupUnread, Remedy: cmp.Or(first.Remedy, diag.Remedy(diag.BackupUnread)),
-		Text: words.Sentence(fmt.Sprintf("%s in repository %q can't be read now, so %s neither used nor deleted: %s (%s)",
-			words.Count(len(list), "backup", "backups"), r.Name, words.Plural(len(list), "it is", "they are"), words.Some(list), words.Clause(first.Text)))})
-}
-
-// notHealthy says that no manager is stopped for a backup as the cluster is,
-// unless what a cut run left was the cause and the plan mends it.
-func (p *planner) notHealthy(needs []*cluster.Need) {
-	if p.cluster.Usable() {
-		p.afterRecovery(needs)
-		return
-	}
-	mended, told := p.mended() || p.plan.Recovery != nil, p.judged
-	reason := fmt.Sprintf("The cluster is %s: %s", p.cluster.Condition.Name, words.Sentence(p.cluster.Condition.Reason))
-	if !mended && !told {
-		p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Because: cluster.Cause{Of: cluster.ConditionReason},
-			Reason: reason, Remedy: p.cluster.ByHand()})
-	}
-	for _, n := range needs {
-		if !n.Due || n.Met || n.Unmet {
-			continue
-		}
-		u := Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Bring the swarm back first, then plan again.",
-			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.cluster.Condition.Name)}
-		if p.plan.Recovery.MakesCluster() && n.Repo != nil && !p.in.NoLock {
-			u.Reason = words.Capital(n.Reason) + ". Once its managers are back, the next plan picks one to copy."
-		}
-		if mended {
-			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
-		}
-		p.unmetNeed(n, u)
-	}
-}
-
 // afterRecovery says which backups wait for nodes that come back into a swarm that
 // answers.
 func (p *planner) afterRecovery(needs []*cluster.Need) {
@@ -192,11 +75,6 @@ func (p *planner) afterRecovery(needs []*cluster.Need) {
 				Reason: words.Capital(n.Reason) + ". This plan brings nodes back, and stops no manager at the same time."})
 		}
 	}
-}
-
-// mended tells whether the steps so far bring a quorum back.
-func (p *planner) mended() bool {
-	return len(p.plan.Steps) > 0 && p.cluster.Observed.Swarm == nil && p.cluster.Tally().Spare() >= 0
 }
 
 // lateFoundRemedy says what to do about a found source that can't be read.
@@ -220,4 +98,41 @@ func (p *planner) lateForRestic(n *cluster.Need, late []cluster.Coverage) {
 		p.unmet(Unmet{Code: diag.ResticMissing, About: goal, Node: lack.Node, Remedy: lack.Remedy,
 			Reason: fmt.Sprintf("%s can't be backed up, because %s.", words.Few(ids, 8), lack.Reason)})
 	}
+}
+
+// blockView returns a backup block with all its sources as Data, also the found ones.
+func blockView(c *cluster.Cluster, b schema.Backup) schema.Backup {
+	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
+	for i, s := range c.SourcesOf(b.Name) {
+		if s.Found {
+			b.Data = append(b.Data, schema.Data{Kind: s.Kind, Name: s.Name, Volume: s.Volume, Path: s.Path, Exclude: s.Exclude, Timeout: s.Timeout,
+				OnError: schema.OnErrorContinue, Found: true, Range: b.Applications.Range})
+		}
+		b.Data[i].Node, b.Data[i].Incremental = s.Node, s.Incremental
+	}
+	return b
+}
+
+// lockNeeded is the unmet goal of a backup that is due while no lock may be taken.
+func lockNeeded(n *cluster.Need) Unmet {
+	return Unmet{Code: diag.LockNeeded, About: n.Goal(),
+		Reason: fmt.Sprintf("%s. A new one needs the lock of repository %q, which -lock=false does not take: without it, two runs could stop two managers.", words.Capital(n.Reason), n.Block.Repository),
+		Remedy: diag.Remedy(diag.LockNeeded)}
+}
+
+func (p *planner) makeQuick(n *cluster.Need) {
+	n.MakeQuick(p.in.Quick)
+	if unmatched := p.cluster.UnmatchedPatterns(n.Quick, n.Block.Included()); len(unmatched) > 0 {
+		names := lists.Filter(p.cluster.ApplicationNames(), func(name string) bool { return state.Includes(n.Block.Included(), name) })
+		p.unmetNeed(n, Unmet{Code: diag.BackupPartial, About: n.Goal(), Reason: fmt.Sprintf("Backup %q takes no %s.", n.Block.Name, words.List(unmatched)),
+			Remedy: "Name one of its applications: " + words.Few(names, 20) + "."})
+	}
+}
+
+func includedContainers(list []state.BackupContainer, only []string) []state.BackupContainer {
+	return slices.DeleteFunc(list, func(c state.BackupContainer) bool { return !state.Includes(only, c.Application) })
+}
+
+func (p *planner) includedHomeless(only []string) []state.Database {
+	return lists.Filter(p.cluster.Homeless(), func(db state.Database) bool { return state.Includes(only, p.cluster.ApplicationOf(db.Name)) })
 }

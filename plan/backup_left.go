@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
@@ -10,6 +11,7 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/data"
 )
 
 // askedAdoption is how old the copy of a cut run may be to stand in for a
@@ -257,34 +259,73 @@ func (p *planner) whyNot(l leftover) string {
 	return "its copy is too old, or can't be opened"
 }
 
-// upToRun leaves a goal to the run that is at work, where one is: what it has begun looks like
-// what a cut one has left. A backup's run does not bring a manager back.
-func (p *planner) upToRun(goal cluster.Goal) bool {
-	l := p.cluster.AtWork()
-	if l == nil {
-		return false
-	}
-	p.unmet(Unmet{Code: diag.RunInProgress, About: goal,
-		Reason: fmt.Sprintf("%s has been at work on the cluster since %s and may be about to do this. The next plan does what is left.", l.Owner, words.Time(l.CreatedAt)),
-		Remedy: "Wait for that run to end, then plan again."})
-	return true
-}
-
-// lockHazard tells of a run that is at work, for which an apply would have to wait.
-func (p *planner) lockHazard() {
-	l := p.cluster.AtWork()
-	if l == nil {
+// resumeLeft gives services their scale back that a run was cut before it could: what
+// they are to have stands in the swarm, whoever began the run and wherever its journal
+// is. A run that is at work gives them back itself. Services whose data is still to be
+// restored wait for that.
+func (p *planner) resumeLeft() {
+	names, traces := p.cluster.AtRest(), p.cluster.RestTraces()
+	if len(names)+len(traces) == 0 || p.in.Restore != "" || len(names) == 0 && p.cluster.AtWork() != nil ||
+		len(names) > 0 && p.upToRun(cluster.Goal{Value: "scale " + words.List(names) + " back up"}) {
 		return
 	}
-	then := "Until that run ends, apply refuses to start"
-	if p.in.NoLock {
-		then = "With -lock=false, apply does not wait for that run, which may be at work on the same hosts"
+	via := p.cluster.Node(p.cluster.Observed.Swarm.SeenFrom)
+	if via == nil || via.Doubt != nil || via.Host.Looked != state.Present {
+		via = p.cluster.Through()
 	}
-	p.held(l, "%s has locked the cluster since %s. %s", l.Owner, words.Time(l.CreatedAt), then)
+	if via == nil && len(names) == 0 {
+		return
+	}
+	if via == nil {
+		p.unmet(Unmet{Code: diag.LeftoverStuck, About: cluster.Goal{Value: "scale " + words.List(names) + " back up"},
+			Reason: words.Sentence(fmt.Sprintf("An interrupted run left %s scaled to 0, and no manager can be reached to scale %s back up", words.List(names), words.Plural(len(names), "it", "them"))),
+			Remedy: fmt.Sprintf("Make the host of a manager reachable, then plan again. Or type for each service, on a manager: docker service update --label-rm %s --replicas N NAME (N is the value of that label; for a global service, use --constraint-rm %s instead of --replicas)",
+				state.ScaleLabel, state.ScaleConstraint)})
+		return
+	}
+	repository := ""
+	if !p.in.NoLock && p.in.AsOf == "" {
+		repository = p.dataRepository()
+	}
+	var reasons []string
+	if len(names) > 0 {
+		reasons = append(reasons, words.Sentence(fmt.Sprintf("Scales %s back up: an interrupted run left %s without tasks",
+			words.List(names), words.Plural(len(names), "it", "them"))))
+	}
+	if len(traces) > 0 {
+		reasons = append(reasons, words.Sentence(fmt.Sprintf("Updates %s without touching %s tasks. Until then, docker service rollback would scale %s to 0, as the last backup did for a while",
+			words.List(traces), words.Plural(len(traces), "its", "their"), words.Plural(len(traces), "it", "them"))))
+	}
+	p.add(via, Step{Kind: Resume, Repository: repository, Data: &DataWork{Services: append(names, traces...)}, Risk: Safe, TimeoutSeconds: seconds(data.ResumeTimeout),
+		Reason: strings.Join(reasons, " ")})
 }
 
-// held tells of a lock, with what removes this one.
-func (p *planner) held(l *state.Lock, format string, args ...any) {
-	p.hazard(diag.LockHeld, 0, "", format, args...)
-	p.plan.Hazards[len(p.plan.Hazards)-1].Remedy = fmt.Sprintf("Wait for it. If its machine is gone for good: requeen force-unlock %d", l.Number)
+// dataRepository is the repository under whose lock services get their scale back, beside
+// the cluster's: one that is locked by a run of an older release, which shows by that alone
+// that it is at work; else that of the first backup with data, or of the first, that can be
+// used and is free. Where there is none the cluster's lock is enough: no service stays down
+// for a repository that is away, or into which a copy is being made for hours.
+func (p *planner) dataRepository() string {
+	var names, others []string
+	for _, b := range cluster.SortedBackups(p.cluster.Declared) {
+		if len(p.cluster.SourcesOf(b.Name)) > 0 {
+			names = append(names, b.Places()...)
+		} else {
+			others = append(others, b.Places()...)
+		}
+	}
+	for _, name := range append(slices.Clone(names), others...) {
+		if r := p.cluster.Observed.Repository(name); r != nil && r.Lock != nil && !r.Lock.Cluster {
+			return name
+		}
+	}
+	if len(names) == 0 { // the lock of another's repository would keep nobody away
+		names = others
+	}
+	for _, name := range names {
+		if r := p.cluster.Observed.Repository(name); r != nil && r.Looked == state.Present && r.Lock == nil {
+			return name
+		}
+	}
+	return ""
 }

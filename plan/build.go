@@ -1,75 +1,47 @@
 package plan
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/forecast"
-	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 	"github.com/requeen/requeen/plan/internal/restore"
 	"github.com/requeen/requeen/plan/simulation"
 	"github.com/requeen/requeen/schema"
 )
 
-// Input is all that a plan is made from.
-type Input struct {
-	Config *schema.Config
-	State  *state.State
-	Now    time.Time // read once by the caller; stored as PlannedAt
-	// Zone is that of the days and clock times in Restore; nil = UTC.
-	Zone        *time.Location
-	ToolVersion string
-	Backup      bool // every backup is asked for, whatever the age of the newest
-	// Made are the backup blocks whose backup was asked for and is there already, since an interrupted
-	// run with the same request was finished.
-	Made []string
-	// Quick limits the backups that are asked for to these applications, such as application.shop. Such a backup
-	// counts for nothing in its block.
-	Quick []string
-	// Restore asks for a restore of this backup (an ID, "latest", or a time such as "yesterday"), also where
-	// the swarm is well; Onto names the manager, "" leaves it to the configuration.
-	Restore, Onto string
-	// Only and Exclude say which parts of a backup are restored: PartSwarm, and its data
-	// by kind and name; without Only all that is not excluded.
-	Only, Exclude []string
-	// SkipBackup rolls applications back without a backup of what is replaced (-skip-backup).
-	SkipBackup bool
-	// Files are the clean, relative paths that are put back into the one volume or directory of Only (-files).
-	Files []string
-	// Targets make the plan a partial one: names of declared nodes, and "backup."
-	// with the name of a declared backup (-target).
-	Targets []string
-	// NoLock plans what runs without any repository's lock (-lock=false): nothing
-	// is written to a repository then, and nothing that another run may be storing
-	// is removed from a host.
-	NoLock bool
-	// AsOf is set where the repositories were observed as they once were (-as-of). No step writes to one.
-	AsOf string
-	// Prune plans the removal of backups that no rule keeps, and nothing else
-	// (backup prune).
-	Prune bool
-	// First plans the first backups after a recovery (Plan.FirstBackups): they stop no manager, and no
-	// backup is removed.
-	First bool
-	// Schedules plans these schedules, which follow a recovery (Plan.LaterSchedules), and nothing else.
-	Schedules []LaterSchedule
-	// Move is what the plan does for a move.
-	Move MoveRequest
-	// HelperSystems are the systems ("linux/amd64") for which a helper is at
-	// hand; nil says that there is one for any.
-	HelperSystems []string
-	// HelperLacks say why there is none for other systems, by system.
-	HelperLacks map[string]HelperLack
-	// Here is what is at hand where the plan is made.
-	Here Here
+// notHealthy says that no manager is stopped for a backup as the cluster is,
+// unless what a cut run left was the cause and the plan mends it.
+func (p *planner) notHealthy(needs []*cluster.Need) {
+	if p.cluster.Usable() {
+		p.afterRecovery(needs)
+		return
+	}
+	mended, told := p.mended() || p.plan.Recovery != nil, p.judged
+	reason := fmt.Sprintf("The cluster is %s: %s", p.cluster.Condition.Name, words.Sentence(p.cluster.Condition.Reason))
+	if !mended && !told {
+		p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Because: cluster.Cause{Of: cluster.ConditionReason},
+			Reason: reason, Remedy: p.cluster.ByHand()})
+	}
+	for _, n := range needs {
+		if !n.Due || n.Met || n.Unmet {
+			continue
+		}
+		u := Unmet{Code: diag.NotHealthy, About: n.Goal(), Remedy: "Bring the swarm back first, then plan again.",
+			Reason: fmt.Sprintf("%s. The cluster is %s, and a new backup needs a leader that answers.", words.Capital(n.Reason), p.cluster.Condition.Name)}
+		if p.plan.Recovery.MakesCluster() && n.Repo != nil && !p.in.NoLock {
+			u.Reason = words.Capital(n.Reason) + ". Once its managers are back, the next plan picks one to copy."
+		}
+		if mended {
+			u.Remedy = "Run requeen apply to bring the swarm back, then plan again."
+		}
+		p.unmetNeed(n, u)
+	}
 }
 
 // planner puts a plan together: the steps so far, and where they lead.
@@ -322,99 +294,101 @@ func (p *planner) endFromPast(needs []*cluster.Need) {
 	p.schedules()
 }
 
-// mayStore says of a backup that is due where nothing can be stored for it.
-func (p *planner) mayStore(n *cluster.Need) {
-	if p.in.NoLock {
-		p.unmetNeed(n, lockNeeded(n))
-	} else if u := p.signNeeded(n); u != nil {
-		p.unmetNeed(n, *u)
-	}
-}
+// engineKinds are the steps that can't be done without the engine of their own nodes.
+var engineKinds = []Kind{Retain, Init, Join, Leave, Unlock, RestoreVolume, LoadImage, MakeMounts, StopContainers, RestoreContainers}
 
-// backup plans one new backup: a manager is stopped, copied and brought back,
-// and the copy verified.
-func (p *planner) backup(n *cluster.Need) {
-	if len(p.busy) > 0 {
-		p.unmetNeed(n, Unmet{Code: diag.RunInProgress, About: n.Goal(),
-			Reason: words.Capital(n.Reason) + ". No manager is stopped while another run is at work on " + words.List(p.busy) + ".",
-			Remedy: diag.Remedy(diag.RunInProgress)})
-		return
-	}
-	c, u := p.choose(n)
-	if u == nil {
-		u = p.data.BackupUnmet(n)
-	}
-	if u == nil && p.cluster.Autolocked(c.voter.Node) && !p.cluster.KeyKnown() {
-		u = p.noKey(n.Goal(), c.voter.Node)
-		if isLive(n) {
-			u.Reason = fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, a copy of %s can't be checked.",
-				keyWord(p.cluster.Declared.Cluster.UnlockKey), c.voter.Node.Declared.Name)
+// decideWithHelpers decides, and plans nothing if a step would fail for want of the program. An engine that is
+// stopped now is not asked when it is observed, so a recovery would find that out halfway.
+func (p *planner) decideWithHelpers() []*cluster.Need {
+	before, empty := *p, *p.plan
+	needs := p.decide()
+	var lacking []*cluster.Node
+	for _, s := range p.plan.Steps {
+		if !slices.Contains(engineKinds, s.Kind) {
+			continue
+		}
+		for _, name := range append([]string{s.Node}, s.With...) {
+			if n := p.cluster.Node(name); p.isUnrelayed(n) && !slices.Contains(lacking, n) {
+				lacking = append(lacking, n)
+			}
 		}
 	}
-	if u != nil {
-		p.unmetNeed(n, *u)
-		return
+	if len(lacking) == 0 || p.err != nil {
+		return needs
 	}
-	if !isLive(n) {
-		p.copyLiveIfNeeded(n, &c)
+	*p, *p.plan = before, empty
+	p.sim = simulation.Begin(p.cluster)
+	for _, n := range lacking {
+		p.unmet(p.helperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
 	}
-	n.Met = true
-	p.data.BackupSteps(n, c.voter.Node)
-	p.backupSteps(n, c)
+	return nil
 }
 
-func (p *planner) noKey(goal cluster.Goal, n *cluster.Node) *Unmet {
-	return &Unmet{Code: diag.NoUnlockKey, About: goal, Node: n.Declared.Name,
-		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
-			keyWord(p.cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
-		Remedy: diag.Remedy(diag.NoUnlockKey) + p.keyBeside()}
-}
-
-func keyWord(s schema.Secret) string {
-	if s.Set() {
-		return "set to a value that is not known here"
+// orNothing plans a restore that was asked for, and no step at all where it can't be planned: a
+// backup of the state that somebody wants to leave would be the newest one afterwards.
+func (p *planner) orNothing(needs []*cluster.Need, restore func()) bool {
+	before := len(p.plan.Steps)
+	if restore(); len(p.plan.Steps) > before {
+		return true
 	}
-	return "not set"
-}
-
-// causeFirst puts a swarm without a leader above backups, which wait for one.
-func (p *planner) causeFirst() {
-	list := p.plan.Unmet
-	lost := slices.IndexFunc(list, func(u Unmet) bool { return u.About == GoalLeader(p.in.Config) })
-	if lost > 0 && !slices.ContainsFunc(list[:lost], func(u Unmet) bool { return u.About.Aspect != cluster.Stored }) {
-		p.plan.Unmet = slices.Concat(list[lost:lost+1], list[:lost], list[lost+1:])
+	p.plan.Steps, p.sim = p.plan.Steps[:0], simulation.Begin(p.cluster)
+	for _, n := range needs {
+		n.Met = false // by what a cut run had left
 	}
+	p.plan.Hazards = slices.DeleteFunc(p.plan.Hazards, func(h Hazard) bool { return h.Step > 0 })
+	return false
 }
 
-func (p *planner) unmet(u Unmet) { p.plan.Unmet = append(p.plan.Unmet, u.Worded()) }
+// recovering plans how a swarm comes back that has lost its quorum, its disks or its data. What
+// other parts ask of recoveries is the planner's own.
+type recovering struct{ *planner }
 
-func (p *planner) unmetNeed(n *cluster.Need, u Unmet) {
-	n.Unmet = true
-	p.unmet(u)
+// beginRestores sets up the planners of the applications' part.
+func (p *planner) beginRestores() {
+	in := p.in
+	p.restores = restore.NewPlanner(restore.Input{Now: in.Now, Zone: in.Zone, Restore: in.Restore, Onto: in.Onto, Only: in.Only, Exclude: in.Exclude, Files: in.Files,
+		SkipBackup: in.SkipBackup, NoLock: in.NoLock, Prune: in.Prune, HasTargets: p.partial(), CannotDecrypt: in.Here.CannotDecrypt}, p.cluster, p.plan, swarmPlanner{p})
+	resolved := p.restores.Resolved()
+	p.in.Restore, p.in.Only, p.in.Exclude, p.data = resolved.Restore, resolved.Only, resolved.Exclude, p.restores.Data()
 }
 
-// add appends a step on a declared node: its place, margin and binding are found here.
-func (p *planner) add(n *cluster.Node, s Step) int {
-	s.Node, s.NodeID = n.Declared.Name, cmp.Or(n.NodeID(), n.State.NodeID)
-	return p.append(s)
+// wantsPart reports whether a part of a backup is to be restored.
+func (p *planner) wantsPart(part string) bool { return p.in.wantsPart(part) }
+
+func (in Input) wantsPart(part string) bool {
+	return data.Request{Only: in.Only, Exclude: in.Exclude}.Wants(part)
 }
 
-// append gives a step its place and margin.
-func (p *planner) append(s Step) int {
-	s.ID, s.Reason = len(p.plan.Steps)+1, diag.Hide(s.Reason) // a command in it may hold a key
-	if err := p.sim.Step(s); err != nil && p.err == nil {
-		p.err = err
+// swarmPlanner implements restore.Swarm.
+type swarmPlanner struct{ p *planner }
+
+func (s swarmPlanner) Add(n *cluster.Node, step Step) int { return s.p.add(n, step) }
+
+func (s swarmPlanner) IsBusy() bool { return len(s.p.busy) > 0 }
+
+func (s swarmPlanner) LeavesToRun(goal cluster.Goal) bool { return s.p.upToRun(goal) }
+
+func (s swarmPlanner) EmptyHosts() []*cluster.Node { return s.p.emptyHosts() }
+
+func (s swarmPlanner) CanJoin(n *cluster.Node) bool { return unjoinable(s.p.cluster, n) == nil }
+
+func (s swarmPlanner) HelperLack(goal cluster.Goal, n *cluster.Node) *Unmet {
+	if !s.p.isKnownToLackHelper(n) {
+		return nil
 	}
-	s.Margin = p.sim.Margin()
-	p.plan.Steps = append(p.plan.Steps, s)
-	return s.ID
+	return new(s.p.helperUnmet(goal, n))
 }
 
-// expires bounds a plan that destroys and is no recovery's, and one that brings back what there was:
-// weeks later a service or a job of those days is to start for nobody.
-func (p *planner) expires() {
-	bounded := func(s Step) bool { return s.Destroys() || s.BringsObjects() }
-	if slices.ContainsFunc(p.plan.Steps, bounded) && p.plan.BegunUntil().IsZero() {
-		p.plan.Expires = p.plan.PlannedAt.Add(document.Expiry)
+// wanted are the backups that are planned where they are due.
+func (p *planner) wanted(needs []*cluster.Need) []*cluster.Need {
+	if !p.partial() {
+		return needs
 	}
+	var list []*cluster.Need
+	for _, n := range needs {
+		if slices.Contains(p.in.Targets, TargetBackup+n.Block.Name) {
+			list = append(list, n)
+		}
+	}
+	return list
 }

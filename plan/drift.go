@@ -182,16 +182,3 @@ func Freshnesses(cfg *schema.Config, st *state.State, now time.Time) []Freshness
 	}
 	return list
 }
-
-// blockView returns a backup block with all its sources as Data, also the found ones.
-func blockView(c *cluster.Cluster, b schema.Backup) schema.Backup {
-	b.Data = slices.DeleteFunc(slices.Clone(b.Data), func(d schema.Data) bool { return d.Found })
-	for i, s := range c.SourcesOf(b.Name) {
-		if s.Found {
-			b.Data = append(b.Data, schema.Data{Kind: s.Kind, Name: s.Name, Volume: s.Volume, Path: s.Path, Exclude: s.Exclude, Timeout: s.Timeout,
-				OnError: schema.OnErrorContinue, Found: true, Range: b.Applications.Range})
-		}
-		b.Data[i].Node, b.Data[i].Incremental = s.Node, s.Incremental
-	}
-	return b
-}

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,71 +10,7 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/simulation"
 )
-
-// orNothing plans a restore that was asked for, and no step at all where it can't be planned: a
-// backup of the state that somebody wants to leave would be the newest one afterwards.
-func (p *planner) orNothing(needs []*cluster.Need, restore func()) bool {
-	before := len(p.plan.Steps)
-	if restore(); len(p.plan.Steps) > before {
-		return true
-	}
-	p.plan.Steps, p.sim = p.plan.Steps[:0], simulation.Begin(p.cluster)
-	for _, n := range needs {
-		n.Met = false // by what a cut run had left
-	}
-	p.plan.Hazards = slices.DeleteFunc(p.plan.Hazards, func(h Hazard) bool { return h.Step > 0 })
-	return false
-}
-
-// restoreAsked plans the restore that the operator asks for, which goes back in
-// time where the swarm is well.
-func (p *recovering) restoreAsked() {
-	if len(p.busy) > 0 {
-		return
-	}
-	goal := cluster.RestoreGoal(p.in.Restore)
-	if id, name := halfMade(p.cluster); id != "" {
-		onto := "NODE"
-		if p.in.Onto != "" && p.in.Onto != name {
-			onto = p.in.Onto
-		}
-		p.unmet(Unmet{Code: diag.LeftoverStuck, About: goal, Node: name,
-			Reason: fmt.Sprintf("Recovery %s was interrupted after it had replaced a manager's state, and %s waits for it. It must be finished before another one can start.", id, name),
-			Remedy: fmt.Sprintf("Finish it first: requeen apply, without -restore. Then plan this restore again. If Docker does not start on %[1]s any more, switch %[1]s off instead, and restore on another manager: %[2]s", name, p.restores.Command(p.in.Restore, onto))})
-		return
-	}
-	if p.unplaced(goal) {
-		return
-	}
-	if p.in.Restore == "latest" && p.restores.RefusesClock(goal) {
-		return
-	}
-	c, why := p.restores.AskedBackup()
-	if c == nil {
-		p.unmet(p.restores.NoBackup(goal, why))
-		return
-	}
-	if p.restores.RefusesPartial(goal, c.Backup, nil) {
-		return
-	}
-	c = p.restores.WithNewer(c)
-	target := p.restorable(c, "You asked to restore backup "+c.Backup.ID)
-	if target == nil {
-		return
-	}
-	for _, v := range p.cluster.Voters {
-		if v.Up && (v.Node == nil || v.Node != target && !v.Node.Fenceable()) {
-			p.unmet(Unmet{Code: diag.UndeclaredManager, About: goal,
-				Reason: fmt.Sprintf("Manager %s is up, and requeen can't stop it. After the restore there would be two swarms with the same ID.", v.Label()),
-				Remedy: "Declare it with a connection, or demote and remove it. Then plan again."})
-			return
-		}
-	}
-	p.sim.GivenUp = true
-	p.restoreSteps(c, target)
-}
 
 // halfMade is a recovery that has replaced a swarm directory and is not at its end:
 // its cluster is not made yet, or it still holds managers that are to join. The
@@ -142,18 +79,55 @@ func (p *planner) leftHazards() {
 	}
 }
 
-// madeAnew says so where the swarm that answers was begun after a backup of it was taken. So does a
-// manager start that has lost its raft log and kept its certificates: with the same ID, and empty.
-func (p *planner) madeAnew() {
-	if !p.cluster.Usable() {
-		return
+// checkedFrom is the manager that the commands are told of: the one out of which
+// the cluster is made, else the last that comes back; nil where nothing does.
+func (p *planner) checkedFrom() *cluster.Node {
+	r := p.plan.Recovery
+	if r == nil {
+		return nil
 	}
-	s := p.cluster.Observed.Swarm
-	c := p.restores.NewestUsable(func(b *state.Backup) bool { return b.Epoch == s.Epoch || s.Epoch == "" })
-	if c == nil || !s.CreatedAt.After(c.Backup.TakenAt.Add(cluster.MaxSkew)) {
-		return
+	var last *cluster.Node
+	for _, s := range p.plan.Steps {
+		n := p.cluster.Node(s.Node)
+		if s.OfRecovery() && (last == nil || n.IsManager()) {
+			last = n
+		}
 	}
-	p.unmet(Unmet{Code: diag.NotHealthy, About: cluster.Goal{Value: "the swarm holds what it held before"},
-		Reason: fmt.Sprintf("The swarm has the same ID as in backup %s, but it is a new one%s. That happens when a manager starts without its raft log.", c.Backup.ID, cluster.BegunWords(p.cluster.Observed)),
-		Remedy: "To restore the old swarm and keep the current application data: requeen plan -only=swarm -restore=latest. To keep the new swarm instead, deploy everything again, then type: requeen apply -backup, and requeen plan -only=swarm -restore=ID with the ID of that new backup."})
+	if last != nil && r.Node != "" {
+		return p.cluster.Node(r.Node)
+	}
+	return last
+}
+
+// otherSwarmHazard reports a copy of the swarm on other hosts that has made a backup since the swarm's own last one.
+func (p *planner) otherSwarmHazard() {
+	if b := p.cluster.StoredByAnother(); b != nil && p.in.Restore == "" {
+		p.hazard(diag.OtherSwarmStores, 0, "", "Another copy of this swarm has made backup %s on %s, as after a trial. It does not count for this one", b.ID, cmp.Or(b.Address, b.Node))
+	}
+}
+
+// recoverySummary says out of what the swarm is brought back, and names the steps where these are few kinds.
+func (p *planner) recoverySummary() string {
+	r := p.plan.Recovery
+	if r == nil {
+		return ""
+	}
+	var parts []string
+	steps := 0
+	for _, s := range p.plan.Steps {
+		if s.OfRecovery() || s.RestoresData() || s.BringsObjects() {
+			steps++
+		}
+		word := verb(s) + " " + words.List(append([]string{s.Node}, s.With...))
+		if s.OfRecovery() && (len(parts) == 0 || parts[len(parts)-1] != word) {
+			parts = append(parts, word)
+		}
+	}
+	list, in := strings.Join(parts, ", "), ", in "+words.Count(steps, "step", "steps")
+	what := map[Rung]string{
+		RungStart: "1 recovery, with the existing managers: " + list, RungForce: "1 recovery, from the state of " + r.Node + in,
+		RungRestore: "1 recovery, from backup " + r.Backup + in, RungGrow: "nodes come back: " + list,
+	}[r.Rung]
+	m := p.plan.Steps[len(p.plan.Steps)-1].Margin
+	return fmt.Sprintf("%s; then %d of %s, quorum %d", what, m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum)
 }

@@ -279,15 +279,3 @@ func (p *recovering) unknownContainers(step int, store *state.Store) {
 		p.hazard(diag.ContainersUnknown, step, "", "%s could not be checked: the new cluster may kill containers there", words.List(hosts))
 	}
 }
-
-// othersEnd tells of containers that are not the swarm's and end with a survivor's
-// engine: those of tasks are among the endings. Forcing the engine as it runs would
-// save no task: it removes those of the swarm all the same, and waits for an election
-// (docs/background/engine-versions.md).
-func (p *planner) othersEnd(step int, n *cluster.Node) {
-	if n.Host.ContainersLooked != state.Present {
-		return // which is told
-	}
-	tasks := lists.Count(n.Host.Containers, isUp)
-	p.outsidersEnd(step, n, tasks)
-}

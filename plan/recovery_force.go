@@ -3,15 +3,14 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
+	"github.com/requeen/requeen/plan/internal/newhost"
 	"github.com/requeen/requeen/schema"
 )
 
@@ -66,33 +65,6 @@ func (p *recovering) rungForce(list []*cluster.Node) {
 	p.forceApplications(best)
 }
 
-// saveStep stores what a held host holds, where a repository can be used. Where
-// none can, the set-aside on the host is the only copy, and the run has no lock
-// that others see.
-func (p *recovering) saveStep(n *cluster.Node) {
-	r := p.plan.Recovery
-	if p.in.AsOf != "" {
-		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "The repositories are only read (-as-of), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
-		return
-	}
-	if p.in.NoLock {
-		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository is locked (-lock=false), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
-		return
-	}
-	if r.Repository == "" {
-		if len(p.cluster.Declared.Repositories) > 0 {
-			p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository can be used now, so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
-		}
-		return
-	}
-	if why := p.cannotSign(r.Repository); why != "" {
-		p.saveUnsigned(n, why)
-		return
-	}
-	s := p.step(n, Save, Safe, saveTimeout, "Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
-	s.Repository = r.Repository
-}
-
 // goOn plans what is left of a recovery that was cut after the prepared directory
 // had taken its place.
 func (p *recovering) goOn(target *cluster.Node, list []*cluster.Node) bool {
@@ -130,16 +102,6 @@ func (p *recovering) endSwap() bool {
 		return true
 	}
 	return false
-}
-
-// declaredAddresses are those with which the new cluster is made.
-func (p *recovering) declaredAddresses(r *Recovery, n *cluster.Node) {
-	r.Address = net.JoinHostPort(n.Declared.Address, "2377")
-	r.ListenAddr = cmp.Or(p.cluster.Declared.Cluster.ListenAddr, cmp.Or(n.Host.SwarmDir.ListenAddr, cluster.DefaultListen))
-	r.DataPathAddr = cmp.Or(p.cluster.Declared.Cluster.DataPathAddr, n.Host.SwarmDir.DataPathAddr)
-	if _, port, err := net.SplitHostPort(r.ListenAddr); err == nil {
-		r.Address = net.JoinHostPort(n.Declared.Address, port)
-	}
 }
 
 // safetyRepository is where the survivor's copy goes: the first usable one that a
@@ -202,76 +164,91 @@ func position(r *state.RaftReport) string {
 	return fmt.Sprintf("log term %d, index %d", r.Term, r.Index)
 }
 
-// recoveryHazards tells what approving the swap means.
-func (p *recovering) recoveryHazards(step int, target *cluster.Node, survivors []*cluster.Node) {
-	r := p.plan.Recovery
-	if r.Rung == RungForce {
-		unread, read, enough := p.unreadLogs(survivors)
-		whole := ""
-		if log := target.Host.SwarmDir.Raft; enough && cluster.Missing(target) != "" && log.Damage == nil && p.backupBeyond(log) == nil {
-			whole = fmt.Sprintf(". Its swarm directory lacks %s, but the log makes up for that: nothing is lost", cluster.Missing(target))
-		}
-		p.hazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
-		if !enough {
-			p.hazard(diag.WritesMayBeLost, step, target.Declared.Name, "Recent changes may be lost. Only %d of %d managers' logs could be read, too few to be sure that %s has everything. Not read: %s",
-				read, p.cluster.Members(), target.Declared.Name, words.List(unread))
-		}
-		p.behindBackup(step, target)
+// heldSurvivor tells whether the manager with the newest state is held by a former recovery that has made its cluster,
+// or may have made it out of sight: no later one can do anything there, and to go on with that one could make a second
+// cluster of its epoch.
+func (p *recovering) heldSurvivor(n *cluster.Node) bool {
+	id := n.FencedBy()
+	if id == "" || p.cluster.Cut()[id] && (n.Phase(id) != state.RecoveryFenced || p.cluster.SeenCut(id)) {
+		return false
 	}
-	p.unfencedHazards(step)
+	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name, strings.Join(n.Host.Service.Holds, " "))
+	if first := p.ruleOutNewer(n); first != "" {
+		remedy = words.Capital(first) + ". Then plan again."
+	}
+	p.stays(n, fmt.Sprintf("%s has the newest state that is left, but the interrupted recovery %s keeps its engine from starting.", n.Declared.Name, id), remedy)
+	return true
 }
 
-func (p *recovering) comparison() string {
-	var parts []string
-	for _, s := range p.plan.Recovery.Survivors {
-		text := fmt.Sprintf("%s: log term %d, index %d", s.Node, s.Term, s.Index)
-		if !s.Chosen {
-			text += fmt.Sprintf("; using it instead would lose %s", s.Loses)
+// forceApplications brings the applications back after a new cluster was made of a survivor.
+func (p *recovering) forceApplications(survivor *cluster.Node) {
+	if c := p.restores.FirstCopy(p.restores.NewestUsable(p.restores.ProtectsApplications)); c != nil {
+		p.restores.AfterForce(c, survivor, p.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
+	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
+		p.restores.AwaitUnprotected(survivor, p.recoveredTarget(&state.Backup{}, store))
+	}
+}
+
+// compared puts the survivors into the plan with what choosing each would lose.
+func (p *recovering) compared(list []*cluster.Node) {
+	best := list[0].Host.SwarmDir.Raft
+	for i, n := range list {
+		r := n.Host.SwarmDir.Raft
+		s := Survivor{Node: n.Declared.Name, NodeID: n.NodeID(), Epoch: r.Epoch, Term: r.Term, Index: r.Index, Commit: r.Commit, Chosen: i == 0}
+		switch {
+		case i == 0:
+		case r.Index < best.Index:
+			s.Loses = fmt.Sprintf("entries %d to %d, which %s has", r.Index+1, best.Index, list[0].Declared.Name)
+		case r.Term < best.Term:
+			s.Loses = fmt.Sprintf("the changes of term %d, which %s has", best.Term, list[0].Declared.Name)
+		default:
+			s.Loses = "nothing"
 		}
-		parts = append(parts, text)
+		p.plan.Recovery.Survivors = append(p.plan.Recovery.Survivors, s)
 	}
-	return strings.Join(parts, ". ")
 }
 
-// behindBackup tells of a backup of the same epoch that reaches further.
-func (p *recovering) behindBackup(step int, target *cluster.Node) {
-	log := target.Host.SwarmDir.Raft
-	if c := p.backupBeyond(log); c != nil {
-		b := c.Backup
-		p.hazard(diag.SurvivorBehind, step, target.Declared.Name, "Backup %s in repository %q is newer (log term %d, index %d) than the state of %s (term %d, index %d)",
-			b.ID, c.Repository, b.Raft.Term, b.Raft.Index, target.Declared.Name, log.Term, log.Index)
-		return
+// notReadyToForce says what has to be mended on the survivor's host before its engine is
+// stopped, nil where nothing has (safety rule 25): what shows only then costs the
+// containers that run there.
+func (p *recovering) notReadyToForce(n *cluster.Node) *Unmet {
+	if u := cantStart(n, diag.NotHealthy, p.goalLeader(), cluster.OfDirectory); u != nil && !p.cluster.Swapped(n) {
+		return u
 	}
-	p.damagedHazard(step, target)
-}
-
-// backupBeyond is a backup of a log's epoch that reaches further than the log, nil where
-// there is none.
-func (p *recovering) backupBeyond(log *state.RaftReport) *lineage.Candidate {
-	for _, r := range p.cluster.Observed.Repositories {
-		for i := range r.Backups {
-			b := &r.Backups[i]
-			if lineage.Fault(b, p.in.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.cluster.Identity.ID || b.Epoch != log.Epoch {
-				continue
-			}
-			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
-			if b.Raft.Term > log.Term || b.Raft.Term == log.Term && b.Raft.Index > log.Index || b.Raft.Commit > log.Index {
-				return &lineage.Candidate{Backup: b, Repository: r.Name}
-			}
+	looks := []func(*planner, *cluster.Voter) cluster.Obstacle{noClock, noSwarmMode}
+	if d := n.Host.SwarmDir; d.FreeBytes > 0 || d.TotalBytes > 0 {
+		looks = append(looks, noRoom)
+	}
+	if _, known := n.Host.SwarmDir.RootRoom(); known {
+		looks = append(looks, func(_ *planner, v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRootRoom() })
+	}
+	for _, look := range looks {
+		if o := look(p.planner, &cluster.Voter{Node: n}); o.Code != "" && !p.cluster.Swapped(n) {
+			return &Unmet{Code: o.Code, About: p.goalLeader(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
+				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
 		}
 	}
-	return nil
+	if m := newhost.LackedAddress(p.cluster.Declared.Cluster, &n.Host); m != nil {
+		return &Unmet{Code: diag.HostUnfit, About: p.goalLeader(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
+	}
+	return p.withoutCertificate(n)
 }
 
-// damagedHazard tells what is lost where the new cluster is made of a damaged log.
-func (p *recovering) damagedHazard(step int, target *cluster.Node) {
-	log := target.Host.SwarmDir.Raft
-	if log.Damage == nil {
-		return
+// withoutCertificate says so where a survivor has lost its node certificate and requeen can't issue
+// another one, nil where it can: the CA is in the log.
+func (p *recovering) withoutCertificate(n *cluster.Node) *Unmet {
+	log, why := n.Host.SwarmDir.Raft, ""
+	switch {
+	case n.Host.SwarmDir.NodeID != "":
+		return nil
+	case log.ExternalCA:
+		why = "the swarm uses an external CA, and only that can issue a new one"
+	case log.RootRotating:
+		why = "the swarm's CA was being replaced, so a new certificate may not be trusted"
+	default:
+		return nil
 	}
-	lost := "Later changes are lost"
-	if log.Damage.Committed > log.Index {
-		lost = fmt.Sprintf("The entries after that, up to %d, were committed and are lost", log.Damage.Committed)
-	}
-	p.hazard(diag.WritesMayBeLost, step, target.Declared.Name, "%s's raft log is damaged and can be read only up to entry %d. %s. No backup is newer", target.Declared.Name, log.Index, lost)
+	return &Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Node: n.Declared.Name,
+		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
+		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " there, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewest()}
 }

@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
@@ -11,6 +13,17 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
+
+// withoutCrashed leaves out the nodes whose engines fail for a cause that a join does not remove.
+func (p *planner) withoutCrashed(list []*cluster.Node) []*cluster.Node {
+	return slices.DeleteFunc(list, func(n *cluster.Node) bool {
+		u := cantStart(n, diag.NodeDiffers, goalBack(n), cluster.OfDirectory, cluster.OfObjects)
+		if u != nil && !p.cluster.StaysAway(n) { // of which startAway says it
+			p.unmet(*u)
+		}
+		return u != nil
+	})
+}
 
 // grow brings declared nodes back into a swarm that answers: managers that a
 // recovery fenced, managers that hold this cluster's certificates and are in no
@@ -324,4 +337,110 @@ func (p *recovering) growWorker(n *cluster.Node) {
 	if old := p.strayEntry(n); old != "" {
 		p.replaceEntry(n, old)
 	}
+}
+
+// unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
+// constraints are planned for the nodes of the swarm, so they join first.
+func (p *planner) unjoinedWorkers() []*cluster.Node {
+	if p.restores.UnfinishedFrom() == nil || p.restores.Refills() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(p.cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
+}
+
+// withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
+// recovery was interrupted before it removed them. Their hostnames may differ.
+func (p *planner) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
+	from := p.restores.UnfinishedFrom()
+	if from == nil {
+		return left
+	}
+	for _, f := range p.cluster.FormerNodes(from.Backup, nil) {
+		old, n := p.cluster.EntryOf(f.NodeID), f.Successor
+		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
+		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.cluster.InSwarm(n)
+		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
+			left[n] = append(left[n], old.ID)
+		}
+	}
+	return left
+}
+
+// useless says why an engine that is started on the state that a manager's disk holds takes no part
+// in the swarm: the state is damaged, or lacks a part. It is empty where nothing of the kind is known.
+func useless(n *cluster.Node) string {
+	switch d := n.Host.SwarmDir; {
+	case n.Host.Looked != state.Present || d.Presence != state.Present || d.Bare() || n.UsesLog():
+	case cluster.Missing(n) != "":
+		return "its swarm directory lacks " + cluster.Missing(n)
+	case d.HasRaft && !d.Remembers() && n.FencedBy() == "":
+		return "its swarm directory has no readable docker-state.json, without which an engine forgets its swarm"
+	}
+	return cluster.Damage(n)
+}
+
+// joinsAnew tells whether a manager of the swarm that answers is down for good on the state
+// that it has, while the others hold all that it held.
+func (p *recovering) joinsAnew(n *cluster.Node) bool {
+	v := p.cluster.VoterOf(n)
+	return v != nil && !v.Up && (useless(n) != "" && !p.full(v) || n.FencedBy() != "" && onlyHeld(n) == "")
+}
+
+// full tells whether a manager's disk has no room for a raft log: an engine can't repair its own
+// there, and a join that fails erases the swarm directory.
+func (p *planner) full(v *cluster.Voter) bool {
+	d := v.Node.Host.SwarmDir
+	return (d.FreeBytes > 0 || d.TotalBytes > 0) && noRoom(p, v).Code != ""
+}
+
+// damagedWords say why a manager is held whose state is useless; they take its name.
+func damagedWords(n *cluster.Node) (why string, risk Risk) {
+	reason := cmp.Or(useless(n), "an interrupted recovery has stopped its engine and moved its state aside")
+	why = "%s is a manager, but takes no part in the swarm: " + strings.ReplaceAll(strings.TrimSuffix(reason, "."), "%", "%%") +
+		". Moves its state aside, without deleting it. It gets a new copy from the other managers, so nothing is lost"
+	if n.Host.Engine.Answered != state.Present {
+		return why, Safe
+	}
+	return why + ". Stops its engine for that, which ends its containers", Interrupts
+}
+
+// deliverKey plans the delivery of a key that a recovery made anew before it was cut:
+// until then only the live managers know it. Under that recovery's own ID it is not
+// made anew once more.
+func (p *planner) deliverKey() {
+	cut := p.cluster.Observed.Swarm.KeyUndelivered
+	v := p.cluster.Leader()
+	if cut == "" || v == nil || v.Node == nil {
+		return
+	}
+	leader := v.Node
+	if p.sim.Margin().Spare < 0 {
+		p.unmet(Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
+			Reason: "Recovery " + cut + " replaced the unlock key and was then interrupted. Only the running managers know the new key, and too few of them are up to continue.",
+			Remedy: "Bring the other managers back, then plan again. Until then, keep what this prints on a manager: docker swarm unlock-key"})
+		return
+	}
+	if p.plan.Recovery == nil {
+		p.begin(RungGrow, "").ID = cut
+	}
+	to, lacking := p.keyTo()
+	if to == nil {
+		p.plan.Recovery = p.onlyWithSteps()
+		p.unmet(Unmet{Code: diag.KeyNotDelivered, About: cluster.Goal{Value: "the unlock key is saved"},
+			Reason: words.Sentence("Recovery " + cut + " replaced the unlock key and was then interrupted. Only the running managers know the new key, and it can't be saved, because " + lacking),
+			Remedy: "Set recovery { unlock_key_to }, then apply. Until then, keep what this prints on a manager: docker swarm unlock-key"})
+		return
+	}
+	s := p.step(leader, RotateUnlockKey, Safe, keyTimeout, "Saves the new unlock key. Recovery %s was interrupted before it did so, and only the running managers know the key. It %s", cut, keyGoes(to))
+	s.KeyTo = to
+}
+
+// onlyWithSteps is the plan's recovery, nil where no step belongs to it.
+func (p *planner) onlyWithSteps() *Recovery {
+	for _, s := range p.plan.Steps {
+		if s.OfRecovery() {
+			return p.plan.Recovery
+		}
+	}
+	return nil
 }

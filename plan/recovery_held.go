@@ -83,73 +83,6 @@ func (p *recovering) mostHeld() string {
 	return most
 }
 
-// letGoBefore tells whether an engine has to be restarted that the recovery has let go already which holds the others:
-// it can't stop that one again, and the plan is its own.
-func (p *recovering) letGoBefore(n *cluster.Node) bool {
-	return n.State.State == NodeOrphaned && n.Phase(p.mostHeld()) == state.RecoveryLifted
-}
-
-func restartFirst(n *cluster.Node) *Unmet {
-	return &Unmet{Code: diag.NodeDiffers, Node: n.Declared.Name,
-		Reason: fmt.Sprintf("%[1]s's engine runs, but has lost its swarm. The state of %[1]s is complete, and the other managers can start only together with it.", n.Declared.Name),
-		Remedy: fmt.Sprintf("Restart its engine, then plan again. On %s: systemctl restart %s", n.Declared.Name, n.Unit())}
-}
-
-// mayHaveJoined tells of managers that a former recovery holds with a complete state, where the quorum lacks so many:
-// somebody may have joined them by hand, and then they only have to start. Or somebody has put their old state back,
-// with which they must not.
-func (p *recovering) mayHaveJoined(lack int) {
-	var list []*cluster.Node
-	for _, n := range p.cluster.Managers() {
-		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.cluster, n) && !p.cluster.LeftBehind()(n) {
-			list = append(list, n)
-		}
-	}
-	if len(list) < lack {
-		return
-	}
-	for _, n := range list {
-		id, name := n.FencedBy(), n.Declared.Name
-		if joinedWhileHeld(n) {
-			p.stays(n, fmt.Sprintf("Someone joined %s to the swarm by hand, and the interrupted recovery %s still keeps its engine from starting. It can start once it is certain that there is no newer cluster.", name, id),
-				words.Capital(p.ruleOutNewer(n))+". Then plan again.")
-			continue
-		}
-		p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
-			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, and nobody copied it there, someone joined %s after that recovery. If not, the state is from before it, and may start only if the new cluster is gone for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
-				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
-	}
-}
-
-// heldBefore tells whether a former recovery holds a manager, which was cut once it had made
-// its cluster. Only that one can let it go: it stays held, and comes back once this
-// recovery is over.
-func (p *recovering) heldBefore(n *cluster.Node) bool {
-	id := n.FencedBy()
-	if id == "" || id == p.plan.Recovery.ID {
-		return false
-	}
-	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, so it can't join with this plan.", id, n.Declared.Name),
-		"Run requeen apply to bring the swarm back, then plan again.")
-	return true
-}
-
-// heldSurvivor tells whether the manager with the newest state is held by a former recovery that has made its cluster,
-// or may have made it out of sight: no later one can do anything there, and to go on with that one could make a second
-// cluster of its epoch.
-func (p *recovering) heldSurvivor(n *cluster.Node) bool {
-	id := n.FencedBy()
-	if id == "" || p.cluster.Cut()[id] && (n.Phase(id) != state.RecoveryFenced || p.cluster.SeenCut(id)) {
-		return false
-	}
-	remedy := fmt.Sprintf("Let its engine start again, then plan again. On %s: rm %s", n.Declared.Name, strings.Join(n.Host.Service.Holds, " "))
-	if first := p.ruleOutNewer(n); first != "" {
-		remedy = words.Capital(first) + ". Then plan again."
-	}
-	p.stays(n, fmt.Sprintf("%s has the newest state that is left, but the interrupted recovery %s keeps its engine from starting.", n.Declared.Name, id), remedy)
-	return true
-}
-
 // stays says why a manager stays held, unless that was said.
 func (p *recovering) stays(n *cluster.Node, reason, remedy string) {
 	said := func(u Unmet) bool { return u.Code == diag.LeftoverStuck && u.Node == n.Declared.Name }
@@ -160,4 +93,88 @@ func (p *recovering) stays(n *cluster.Node, reason, remedy string) {
 
 func goalManager(n *cluster.Node) cluster.Goal {
 	return cluster.Goal{Value: n.Declared.Name + " is a manager of the swarm"}
+}
+
+// ofSeveralEpochs tells whether managers hold state of more than one.
+func ofSeveralEpochs(list []*cluster.Node) bool {
+	seen := map[string]bool{}
+	for _, n := range list {
+		if epoch, known := n.Epoch(); known {
+			seen[epoch] = true
+		}
+	}
+	return len(seen) > 1
+}
+
+// holdsOneOfTwo tells whether a host holds one of several versions of the swarm. Those of one alone may be a quorum, as
+// where each of two managers was made a new cluster while the other one was out of reach. A version that only
+// backups show counts while no swarm answers, unless it has long made none: its hosts may be out of reach, and alive.
+func (p *planner) holdsOneOfTwo() bool {
+	l, cut := p.cluster.Lineage(), p.cluster.Cut()
+	var held, others []string
+	for _, epoch := range l.Newest() {
+		switch {
+		case cut[epoch]:
+		case len(l[epoch].Holders) > 0:
+			held = append(held, epoch)
+		default:
+			others = append(others, epoch)
+		}
+	}
+	if len(held) != 1 || p.cluster.Observed.Swarm != nil {
+		return len(held) > 1
+	}
+	return slices.ContainsFunc(others, func(epoch string) bool { return !l.Outlived(epoch, held[0]) })
+}
+
+// chooseVersion leaves it to a person which version of the swarm lives on, and tells whether there are several.
+func (p *recovering) chooseVersion() bool {
+	l := p.cluster.Lineage()
+	var seen []string
+	for _, epoch := range l.Newest() {
+		on := "in " + l[epoch].Where
+		if names := l[epoch].Holders; len(names) > 0 {
+			on = "on " + words.List(names)
+		} else if l[epoch].Shown {
+			on = "on " + l[epoch].Where
+		}
+		seen = append(seen, cluster.EpochName(epoch)+" "+on)
+	}
+	if len(seen) < 2 {
+		return false
+	}
+	reason := "There are two versions of the swarm, and nothing shows that one came from the other: "
+	remedy := "Decide which one to keep. Keep the engines of the other stopped, move its swarm directories aside, and move its backups out of the repository. Then plan again."
+	if len(seen) > 2 {
+		reason = fmt.Sprintf("There are %d versions of the swarm, and nothing shows that one came from another: ", len(seen))
+		remedy = "Decide which one to keep. Keep the engines of all others stopped, move their swarm directories aside, and move their backups out of the repository. Then plan again."
+	}
+	p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Reason: words.Sentence(reason + strings.Join(seen, "; ")), Remedy: remedy})
+	return true
+}
+
+// ofNewestEpoch leaves the survivors that are of the newest epoch that anything
+// shows, and says so of the others. It is false where the history was split, so
+// that nobody but a person can choose.
+func (p *recovering) ofNewestEpoch(list []*cluster.Node) ([]*cluster.Node, bool) {
+	if p.chooseVersion() {
+		return nil, false
+	}
+	l := p.cluster.Lineage()
+	newest := l.Newest()
+	var kept []*cluster.Node
+	for _, n := range list {
+		epoch, known := n.Epoch()
+		if !known || len(newest) != 1 || epoch == newest[0] {
+			kept = append(kept, n)
+			continue
+		}
+		h := Hazard{Code: diag.SurvivorBehind, Node: n.Declared.Name, Remedy: diag.Remedy(diag.SurvivorBehind),
+			Text: fmt.Sprintf("%s has only old state, from %s, and can't be used: %s is from %s.", n.Declared.Name, cluster.EpochName(epoch), l[newest[0]].Where, cluster.EpochName(newest[0]))}
+		if !l[newest[0]].Shown {
+			h.Remedy = "Approve this if the swarm was really recovered then. If that recovery was only a trial on other machines, move its backups out of the repository, then plan again."
+		}
+		p.plan.Hazards = append(p.plan.Hazards, h)
+	}
+	return kept, true
 }

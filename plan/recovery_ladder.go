@@ -11,7 +11,6 @@ import (
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/schema"
 )
 
 // How long the steps of a recovery may take, their waits included.
@@ -26,64 +25,6 @@ const (
 	keyTimeout     = 180 * time.Second
 	checkTimeout   = 300 * time.Second
 )
-
-// recovering plans how a swarm comes back that has lost its quorum, its disks or its data. What
-// other parts ask of recoveries is the planner's own.
-type recovering struct{ *planner }
-
-// recover takes the lowest rung of the ladder that brings a swarm back that has
-// no leader, and says why the lower ones do not.
-func (p *recovering) recover() {
-	if p.cluster.Usable() || p.mended() || len(p.busy) > 0 {
-		return
-	}
-	before := len(p.plan.Unmet)
-	defer func() { p.judged = len(p.plan.Unmet) > before }()
-	if p.endSwap() {
-		return
-	}
-	switch p.cluster.Condition.Name {
-	case Foreign:
-		if p.cluster.Identity.Problem == nil && p.cluster.Identity.Replaces == "" && p.cluster.Observed.Swarm == nil {
-			p.rungStart() // the others may be a quorum; who is elsewhere could not be fenced
-		}
-		return
-	case Forked, Split:
-		return
-	case Unknown:
-		if !p.cluster.OnlyOutOfReach() {
-			if !p.unplaced(p.goalLeader()) && !p.restoreCut() && (!p.cluster.LogsLost() || !p.closedLog()) {
-				p.silent()
-			}
-			return
-		}
-	case AbsentAll:
-		if len(p.cluster.InState(NodeDamaged)) > 0 && p.restoreCut() {
-			return
-		}
-	}
-	if p.rungStart() {
-		return
-	}
-	if p.unplaced(p.goalLeader()) || !p.lostForGood() {
-		return
-	}
-	list, one := p.ofNewestEpoch(p.cluster.Survivors())
-	if !one {
-		return
-	}
-	if out, by := p.cluster.LeftOut(); out != nil {
-		p.unmet(p.chooseState(out, by))
-		return
-	}
-	if len(list) == 0 || p.cluster.Allowed(schema.AllowRestore) && list[0].Host.SwarmDir.Raft.Damage != nil && p.backupBeyond(list[0].Host.SwarmDir.Raft) != nil {
-		if !p.closedLog() && !p.managedElsewhere() {
-			p.rungRestore()
-		}
-		return
-	}
-	p.rungForce(list)
-}
 
 // begin opens the plan's recovery. Its ID is made of what the plan is made of,
 // so that equal inputs give equal plans.
@@ -100,13 +41,6 @@ func (p *planner) begin(rung Rung, node string) *Recovery {
 	}
 	p.plan.Recovery, p.sim.Rung = r, rung
 	return r
-}
-
-func (p *planner) goalLeader() cluster.Goal { return GoalLeader(p.cluster.Declared) }
-
-// GoalLeader is the goal of a plan that the swarm is brought back.
-func GoalLeader(cfg *schema.Config) cluster.Goal {
-	return cluster.Goal{Aspect: cluster.Led, Subject: cfg.Cluster.Name}
 }
 
 // forbidden says that a rung would serve and is not allowed.
@@ -141,10 +75,81 @@ func (p *recovering) unplaced(goal cluster.Goal) bool {
 	return found
 }
 
-func (p *recovering) begunHazard(step int, target *cluster.Node) {
-	if p.cluster.Identity.Replaces == "" {
-		return
+// managedElsewhere says so where the declared managers are workers of a swarm, and tells whether they
+// are. To restore a backup would make a second swarm beside the one that its other managers lead.
+func (p *recovering) managedElsewhere() bool {
+	list := p.cluster.WorkersAlone()
+	if len(list) == 0 {
+		return false
 	}
-	p.hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. That swarm ends, and its state is moved aside. Approve this only if it was started by mistake (docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
-		p.cluster.Identity.Replaces, cluster.BegunWords(p.cluster.Observed))
+	remedy := `Correct the configuration: the nodes that manage the swarm need role = "manager" and their right addresses.`
+	if away := p.cluster.UnseenManagers(); len(away) > 0 {
+		remedy += " Or make " + cluster.Names(away) + " reachable."
+	}
+	p.unmet(Unmet{Code: diag.UndeclaredManager, About: p.goalLeader(),
+		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.", cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
+		Remedy: remedy + " If all its managers are lost for good: requeen plan -restore=latest"})
+	return true
+}
+
+// patience is for how long no leader must have been seen before a quorum is
+// called lost where the disks don't tell (safety rule 27).
+const patience = 120 * time.Second
+
+// lostForGood tells whether the quorum can be called lost: at once where that is certain,
+// else after patience. Where it can't yet, it says until when to wait.
+func (p *recovering) lostForGood() bool {
+	if stall := p.cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.cluster.Needed() {
+		p.unmet(Unmet{Code: diag.Stalled, About: p.goalLeader(), Node: stall.Leader,
+			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.", stall.Leader, words.List(stall.Behind)),
+			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. Or stop Docker there, so that the others elect a leader.", stall.Leader)})
+		return false
+	}
+	if p.cluster.Condition.Name == Stalled {
+		return !p.waits(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
+	}
+	return p.cluster.Lost() || !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
+}
+
+// waits tells whether it is too early to judge, and says until when.
+func (p *recovering) waits(why string) bool {
+	since := p.cluster.Observed.FirstLookedAt
+	if since.IsZero() {
+		since = p.cluster.Observed.ObservedAt
+	}
+	until := since.Add(patience)
+	if !p.in.Now.Before(until) {
+		return false
+	}
+	p.plan.UndecidedUntil = until.UTC()
+	p.undecided(fmt.Sprintf("%s. It is too early to call the swarm lost before %s", why, until.UTC().Format("15:04:05 UTC")),
+		"Wait until then; requeen plan does so by itself. Or bring those managers back.")
+	return true
+}
+
+// silent waits for engines that run and give no answer: for some time after a
+// quorum was lost an engine answers nobody.
+func (p *recovering) silent() {
+	for _, n := range p.cluster.Managers() {
+		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
+			p.waits(fmt.Sprintf("An engine does not answer for some time after the quorum is lost (%s)", p.gone()))
+			return
+		}
+	}
+}
+
+// closedLog says so where a manager has a raft log that could not be read, and tells
+// whether one has: it may reach further than every backup (safety rule 4).
+func (p *recovering) closedLog() bool {
+	found := false
+	for _, n := range p.cluster.Managers() {
+		if !cluster.HoldsUnread(n) {
+			continue
+		}
+		found = true
+		p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Node: n.Declared.Name, Because: n.Cause(cluster.LogProblem),
+			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name, words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
+			Remedy: "Fix what the message names, then plan again. If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
+	}
+	return found
 }

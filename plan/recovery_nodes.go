@@ -11,6 +11,43 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// replaceEntry plans what becomes of the entry that a host had under another ID:
+// its labels and availability go to the new one, then it is removed. The host is
+// back under the new ID, so nothing is lost with it.
+func (p *recovering) replaceEntry(n *cluster.Node, old string) {
+	p.takeEntry(n, old)
+	p.add(n, Step{Kind: RemoveNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout), Entry: old,
+		Reason: fmt.Sprintf("Removes the old entry %s of %s, which is back under a new node ID.", old, n.Declared.Name)})
+}
+
+// takeEntry gives a node's new entry what its old one had.
+func (p *recovering) takeEntry(n *cluster.Node, old string) {
+	p.add(n, Step{Kind: UpdateNode, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(nodeTimeout), Entry: old,
+		Join:   &JoinAs{Role: n.Declared.Role, Labels: n.Declared.Labels, Availability: n.Declared.Availability},
+		Reason: fmt.Sprintf("%s has a new node ID. Gives it the declared labels and availability, or else those of its old entry %s.", n.Declared.Name, old)})
+}
+
+// oldEntry is the node ID that a survivor's log has at a host's address, "" where
+// none fits. A prepared log names one member, and lists the managers that there were.
+func oldEntry(n *cluster.Node, survivors []*cluster.Node) string {
+	for _, s := range survivors {
+		for _, m := range s.Host.SwarmDir.Raft.Members {
+			if cluster.SameHost(m.Addr, n.Declared.Address) {
+				return m.NodeID
+			}
+		}
+		if s.Host.SwarmDir.Store == nil {
+			continue
+		}
+		for _, id := range s.Host.SwarmDir.Raft.ManagerNodes {
+			if cluster.SameHost(s.Host.SwarmDir.Store.Nodes[id].Addr, n.Declared.Address) {
+				return id
+			}
+		}
+	}
+	return ""
+}
+
 // completeNodes plans the nodes that applications need after a new cluster is made of a store, which may be nil.
 // It returns the resulting swarm.
 func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Target {
@@ -18,15 +55,6 @@ func (p *recovering) completeNodes(b *state.Backup, store *state.Store) *data.Ta
 	p.joinNewWorkers()
 	p.replaceLostNodes(b, store)
 	return p.recoveredTarget(b, store)
-}
-
-// forceApplications brings the applications back after a new cluster was made of a survivor.
-func (p *recovering) forceApplications(survivor *cluster.Node) {
-	if c := p.restores.FirstCopy(p.restores.NewestUsable(p.restores.ProtectsApplications)); c != nil {
-		p.restores.AfterForce(c, survivor, p.completeNodes(c.Backup, survivor.Host.SwarmDir.Store))
-	} else if store := survivor.Host.SwarmDir.Store; store != nil && len(store.Applications) > 0 {
-		p.restores.AwaitUnprotected(survivor, p.recoveredTarget(&state.Backup{}, store))
-	}
 }
 
 // joinNewWorkers plans that the declared workers join that are in no swarm.
@@ -151,31 +179,4 @@ func (p *recovering) recoveredID(n *cluster.Node, b *state.Backup) string {
 // joinsAsNew reports whether a step lets a node join without its certificates.
 func (p *planner) joinsAsNew(n *cluster.Node) bool {
 	return slices.ContainsFunc(p.plan.Steps, func(s Step) bool { return s.Kind == Join && s.Node == n.Declared.Name && !s.Join.Keep })
-}
-
-// unjoinedWorkers returns the new workers that an interrupted recovery was still to join. Images and
-// constraints are planned for the nodes of the swarm, so they join first.
-func (p *planner) unjoinedWorkers() []*cluster.Node {
-	if p.restores.UnfinishedFrom() == nil || p.restores.Refills() {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(p.cluster.Workers()), func(n *cluster.Node) bool { return !isNewWorker(n) })
-}
-
-// withLostEntries adds the entries of lost workers whose successors are in the swarm, where a
-// recovery was interrupted before it removed them. Their hostnames may differ.
-func (p *planner) withLostEntries(left map[*cluster.Node][]string) map[*cluster.Node][]string {
-	from := p.restores.UnfinishedFrom()
-	if from == nil {
-		return left
-	}
-	for _, f := range p.cluster.FormerNodes(from.Backup, nil) {
-		old, n := p.cluster.EntryOf(f.NodeID), f.Successor
-		isLost := old != nil && old.Lost() && !cluster.IsVoter(old)
-		isSucceeded := n.MatchedBy == cluster.ByNodeID && n.Entry != old && p.cluster.InSwarm(n)
-		if isLost && isSucceeded && !slices.Contains(left[n], old.ID) {
-			left[n] = append(left[n], old.ID)
-		}
-	}
-	return left
 }

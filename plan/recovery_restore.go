@@ -18,25 +18,125 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
-const retainTimeout = 60 * time.Second
+// otherCopies says of a backup's repositories that come before the one that it is
+// restored from why they are not the ones, "" where there is none.
+func (p *planner) otherCopies(c *lineage.Candidate) string {
+	block := p.cluster.Declared.Backup(c.Backup.Backup)
+	if block == nil || len(block.Copies) == 0 {
+		return ""
+	}
+	var parts []string
+	for _, name := range block.Copies[:max(slices.Index(block.Copies, c.Repository), 0)] {
+		r := p.cluster.Observed.Repository(name)
+		why := "it can't be read now"
+		if r != nil && r.Looked == state.Present {
+			why = "it does not have this backup"
+			if b := p.restores.CopyIn(r, c.Backup); b != nil {
+				why = cmp.Or(p.restores.CopyFault(r, b), "another one was chosen")
+			}
+		}
+		parts = append(parts, fmt.Sprintf("%q (%s)", name, words.Clause(why)))
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". Takes it from repository %q. Not usable: %s", c.Repository, words.List(parts))
+}
 
-// retain plans, before anything is stopped, that the anonymous volumes stay which
-// the new cluster's first word would remove: nil where what it removes could not
-// be found out.
-func (p *recovering) retain(store *state.Store, replaced []string) {
-	if store == nil {
+// bootedWords say of a backup that is restored whether an engine has booted it before.
+func bootedWords(b *state.Backup, now time.Time) string {
+	if b.Checked == nil || b.Checked.Drill == nil || b.Checked.Drill.Untried != "" {
+		return "No drill has tested this backup yet"
+	}
+	d := b.Checked.Drill
+	if !d.Whole() {
+		return fmt.Sprintf("This backup failed its drill %s ago: %s", words.Span(max(now.Sub(d.At), 0)), words.Clause(d.Problem))
+	}
+	return fmt.Sprintf("This backup passed a drill %s ago, with engine %s", words.Span(max(now.Sub(d.At), 0)), d.EngineVersion)
+}
+
+// readmitted tells of nodes that were removed from the living swarm since the backup was
+// taken: the state that is brought back lists them, and has forgotten that their
+// certificates were revoked (safety rule 14).
+func (p *recovering) readmitted(step int, store *state.Store) {
+	if store == nil || p.cluster.Observed.Swarm == nil || p.cluster.Identity.Replaces != "" {
 		return
 	}
-	volumes := map[string]int{}
-	for _, e := range p.endings(store, replaced) {
-		volumes[e.Node] += len(e.AnonymousVolumes)
-	}
-	for _, n := range p.cluster.Nodes {
-		if count := volumes[n.Declared.Name]; count > 0 {
-			p.step(n, Retain, Safe, retainTimeout, "Protects %s, which the new cluster would delete together with their containers. Running containers are not touched",
-				words.Count(count, "anonymous volume", "anonymous volumes"))
+	var names []string
+	for id, n := range store.Nodes {
+		if !slices.ContainsFunc(p.cluster.Observed.Swarm.Nodes, func(m state.SwarmNode) bool { return m.ID == id || m.Hostname == n.Hostname }) {
+			names = append(names, cmp.Or(n.Hostname, id))
 		}
 	}
+	if len(names) > 0 {
+		slices.Sort(names)
+		p.hazard(diag.NodesReadmitted, step, "", "These nodes were removed from the swarm, and can join it again after the restore: %s", words.Some(names))
+	}
+}
+
+// keyLacks returns the keys and the rights that the restore of a backup needs, and that this machine lacks.
+func (p *planner) keyLacks(c *lineage.Candidate) (lacks []Unmet) {
+	b, key := c.Backup, p.cluster.Declared.Cluster.UnlockKey
+	if why := p.restores.IdentityLack(c); why != "" {
+		lacks = append(lacks, Unmet{Code: diag.BackupUnfit, About: cluster.Goal{Value: "decrypt backup " + b.ID}, Reason: why,
+			Remedy: fmt.Sprintf("Put a readable copy of the identity there, or correct identity in repository %q. Then plan again.", c.Repository)})
+	}
+	if why := p.in.Here.CannotStore[c.Repository]; why != "" && !p.in.NoLock {
+		lacks = append(lacks, Unmet{Code: diag.RepositoryUnusable, About: cluster.Goal{Value: fmt.Sprintf("lock repository %q", c.Repository)},
+			Reason: words.Sentence(fmt.Sprintf("This machine can read repository %q, but %s", c.Repository, why)),
+			Remedy: "Use a login that may write there, then plan again. To restore without a lock, and without a new backup: requeen apply -lock=false"})
+	}
+	if p.in.Here.Known && b.Autolocked && !b.KeyEscrowed() && isMissing(key) {
+		lacks = append(lacks, Unmet{Code: diag.NoUnlockKey, About: cluster.Goal{Value: "unlock backup " + b.ID},
+			Reason: fmt.Sprintf("Backup %s is from an auto-locked swarm, and cluster.unlock_key has no value here.", b.ID),
+			Remedy: "Set its variable to the key from the backup's time, then plan again."})
+	}
+	return lacks
+}
+
+// programLacks returns the stored images that no host can run, and the hosts whose engines can't be reached for
+// want of requeen's program.
+func (p *planner) programLacks(c *lineage.Candidate) (lacks []Unmet) {
+	for _, n := range p.cluster.Nodes {
+		if n.Doubt == nil && n.Fresh() && p.isUnrelayed(n) { // decideWithHelpers finds the others by their steps
+			lacks = append(lacks, p.helperUnmet(cluster.Goal{Value: "reach the engine of " + n.Declared.Name}, n))
+		}
+	}
+	images := lists.Filter(c.Backup.Data, func(d state.BackupData) bool { return d.Image != nil && !d.Missing })
+	foreign := lists.Filter(images, func(d state.BackupData) bool {
+		return p.wantsPart(d.ID()) && !slices.ContainsFunc(images, func(variant state.BackupData) bool {
+			return variant.Image.Reference == d.Image.Reference && p.canRun(variant.Image.Platform)
+		})
+	})
+	if len(foreign) == 0 {
+		return lacks
+	}
+	ids := lists.Set(lists.Map(foreign, state.BackupData.ID))
+	platforms := lists.Set(lists.Map(foreign, func(d state.BackupData) string { return d.Image.Platform }))
+	systems := lists.Set(lists.Map(p.cluster.Nodes, func(n *cluster.Node) string { return n.Host.System }))
+	return append(lacks, Unmet{Code: diag.OtherArchitecture, About: cluster.Goal{Value: "run the images of backup " + c.Backup.ID},
+		Reason: fmt.Sprintf("%s %s for %s, but the hosts are %s.", words.Few(ids, 8), words.Plural(len(ids), "is", "are"), words.List(platforms), words.List(systems)),
+		Remedy: "Use hosts of the old architecture. Or leave the stored images out, and build those that no registry has on the new hosts: requeen apply" + data.Flags("exclude", ids)})
+}
+
+// olderSystems are the 32-bit systems whose programs a host runs, too.
+var olderSystems = map[string]string{"linux/amd64": "linux/386", "linux/arm64": "linux/arm"}
+
+// canRun reports whether a declared host may run an image of a platform. What is not known may, and so may
+// a host that is not new: it may have run the image in an emulator.
+func (p *planner) canRun(platform string) bool {
+	return platform == "" || slices.ContainsFunc(p.cluster.Nodes, func(n *cluster.Node) bool {
+		system := n.Host.System
+		return system == "" || !n.Fresh() || strings.HasPrefix(platform+"/", system+"/") || strings.HasPrefix(platform+"/", olderSystems[system]+"/")
+	})
+}
+
+func (p *recovering) begunHazard(step int, target *cluster.Node) {
+	if p.cluster.Identity.Replaces == "" {
+		return
+	}
+	p.hazard(diag.SwarmEnds, step, target.Declared.Name, "The hosts are now in another swarm, %s%s. That swarm ends, and its state is moved aside. Approve this only if it was started by mistake (docker swarm init) over the one in the backup, and never if these are the hosts of another cluster",
+		p.cluster.Identity.Replaces, cluster.BegunWords(p.cluster.Observed))
 }
 
 // rungRestore makes a new cluster out of the newest verified backup.
@@ -58,23 +158,6 @@ func (p *recovering) rungRestore() {
 	if target := p.restorable(c, fmt.Sprintf("No declared manager has the swarm's state (%s). Backup %s could be restored", p.gone(), c.Backup.ID)); target != nil {
 		p.restoreSteps(c, target)
 	}
-}
-
-// managedElsewhere says so where the declared managers are workers of a swarm, and tells whether they
-// are. To restore a backup would make a second swarm beside the one that its other managers lead.
-func (p *recovering) managedElsewhere() bool {
-	list := p.cluster.WorkersAlone()
-	if len(list) == 0 {
-		return false
-	}
-	remedy := `Correct the configuration: the nodes that manage the swarm need role = "manager" and their right addresses.`
-	if away := p.cluster.UnseenManagers(); len(away) > 0 {
-		remedy += " Or make " + cluster.Names(away) + " reachable."
-	}
-	p.unmet(Unmet{Code: diag.UndeclaredManager, About: p.goalLeader(),
-		Reason: fmt.Sprintf("%s %s of a swarm, so it may be running with other managers. A restore would make a second swarm.", cluster.Names(list), words.Plural(len(list), "is a worker", "are workers")),
-		Remedy: remedy + " If all its managers are lost for good: requeen plan -restore=latest"})
-	return true
 }
 
 // restorable is the manager that a backup is restored onto, nil where the
@@ -350,4 +433,11 @@ func (p *recovering) movedByHand(since time.Time) (text string) {
 		}
 	}
 	return text
+}
+
+// otherKey tells whether the unlock key at hand is not the one of a backup's time: a
+// fingerprint is enough to know, before anything is fetched.
+func (p *planner) otherKey(b *state.Backup) bool {
+	have := p.in.Here.UnlockKey
+	return b.Autolocked && !b.KeyEscrowed() && have != "" && b.KeySHA256 != "" && have != b.KeySHA256
 }

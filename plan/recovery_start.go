@@ -13,6 +13,44 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// letGoBefore tells whether an engine has to be restarted that the recovery has let go already which holds the others:
+// it can't stop that one again, and the plan is its own.
+func (p *recovering) letGoBefore(n *cluster.Node) bool {
+	return n.State.State == NodeOrphaned && n.Phase(p.mostHeld()) == state.RecoveryLifted
+}
+
+func restartFirst(n *cluster.Node) *Unmet {
+	return &Unmet{Code: diag.NodeDiffers, Node: n.Declared.Name,
+		Reason: fmt.Sprintf("%[1]s's engine runs, but has lost its swarm. The state of %[1]s is complete, and the other managers can start only together with it.", n.Declared.Name),
+		Remedy: fmt.Sprintf("Restart its engine, then plan again. On %s: systemctl restart %s", n.Declared.Name, n.Unit())}
+}
+
+// mayHaveJoined tells of managers that a former recovery holds with a complete state, where the quorum lacks so many:
+// somebody may have joined them by hand, and then they only have to start. Or somebody has put their old state back,
+// with which they must not.
+func (p *recovering) mayHaveJoined(lack int) {
+	var list []*cluster.Node
+	for _, n := range p.cluster.Managers() {
+		if len(n.Host.Service.Holds) > 0 && n.FencedBy() != "" && p.letsGo(n) == "" && starts(p.cluster, n) && !p.cluster.LeftBehind()(n) {
+			list = append(list, n)
+		}
+	}
+	if len(list) < lack {
+		return
+	}
+	for _, n := range list {
+		id, name := n.FencedBy(), n.Declared.Name
+		if joinedWhileHeld(n) {
+			p.stays(n, fmt.Sprintf("Someone joined %s to the swarm by hand, and the interrupted recovery %s still keeps its engine from starting. It can start once it is certain that there is no newer cluster.", name, id),
+				words.Capital(p.ruleOutNewer(n))+". Then plan again.")
+			continue
+		}
+		p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, but the swarm state there is complete. If someone joined %s to the new cluster by hand, it only has to start.", id, name, name),
+			fmt.Sprintf("On %s: find %s/docker-state.json -newer %s. If that prints the file, and nobody copied it there, someone joined %s after that recovery. If not, the state is from before it, and may start only if the new cluster is gone for good. To let it start, type this on %[1]s, and then plan again: rm %[5]s",
+				name, words.Argument(n.Host.SwarmDir.Path), n.Host.Service.Holds[0], name, strings.Join(n.Host.Service.Holds, " ")))
+	}
+}
+
 // rungStart brings back what is there: stopped engines are started, engines that
 // forgot their swarm are restarted, locked managers are unlocked. It is true when
 // nothing higher is to be thought of: it is planned, or it would serve and is not

@@ -6,78 +6,87 @@ import (
 	"net"
 	"slices"
 	"sort"
-	"time"
+	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/internal/newhost"
 )
 
-// patience is for how long no leader must have been seen before a quorum is
-// called lost where the disks don't tell (safety rule 27).
-const patience = 120 * time.Second
-
-// lostForGood tells whether the quorum can be called lost: at once where that is certain,
-// else after patience. Where it can't yet, it says until when to wait.
-func (p *recovering) lostForGood() bool {
-	if stall := p.cluster.Observed.Stall; stall != nil && len(stall.Behind) >= p.cluster.Needed() {
-		p.unmet(Unmet{Code: diag.Stalled, About: p.goalLeader(), Node: stall.Leader,
-			Reason: fmt.Sprintf("The log of %s does not get to %s. They are a quorum without it, so no new cluster is needed.", stall.Leader, words.List(stall.Behind)),
-			Remedy: fmt.Sprintf("Check the network of %s, such as its MTU. Or stop Docker there, so that the others elect a leader.", stall.Leader)})
-		return false
+// recoveryHazards tells what approving the swap means.
+func (p *recovering) recoveryHazards(step int, target *cluster.Node, survivors []*cluster.Node) {
+	r := p.plan.Recovery
+	if r.Rung == RungForce {
+		unread, read, enough := p.unreadLogs(survivors)
+		whole := ""
+		if log := target.Host.SwarmDir.Raft; enough && cluster.Missing(target) != "" && log.Damage == nil && p.backupBeyond(log) == nil {
+			whole = fmt.Sprintf(". Its swarm directory lacks %s, but the log makes up for that: nothing is lost", cluster.Missing(target))
+		}
+		p.hazard(diag.StateReplaced, step, target.Declared.Name, "The new cluster is made from the state of %s alone. %s%s", target.Declared.Name, p.comparison(), whole)
+		if !enough {
+			p.hazard(diag.WritesMayBeLost, step, target.Declared.Name, "Recent changes may be lost. Only %d of %d managers' logs could be read, too few to be sure that %s has everything. Not read: %s",
+				read, p.cluster.Members(), target.Declared.Name, words.List(unread))
+		}
+		p.behindBackup(step, target)
 	}
-	if p.cluster.Condition.Name == Stalled {
-		return !p.waits(fmt.Sprintf("So far %s, but it may still be on its way", p.gone()))
-	}
-	return p.cluster.Lost() || !p.waits(fmt.Sprintf("No leader answers, and electing a new one can take two minutes (%s)", p.gone()))
+	p.unfencedHazards(step)
 }
 
-// waits tells whether it is too early to judge, and says until when.
-func (p *recovering) waits(why string) bool {
-	since := p.cluster.Observed.FirstLookedAt
-	if since.IsZero() {
-		since = p.cluster.Observed.ObservedAt
+func (p *recovering) comparison() string {
+	var parts []string
+	for _, s := range p.plan.Recovery.Survivors {
+		text := fmt.Sprintf("%s: log term %d, index %d", s.Node, s.Term, s.Index)
+		if !s.Chosen {
+			text += fmt.Sprintf("; using it instead would lose %s", s.Loses)
+		}
+		parts = append(parts, text)
 	}
-	until := since.Add(patience)
-	if !p.in.Now.Before(until) {
-		return false
-	}
-	p.plan.UndecidedUntil = until.UTC()
-	p.undecided(fmt.Sprintf("%s. It is too early to call the swarm lost before %s", why, until.UTC().Format("15:04:05 UTC")),
-		"Wait until then; requeen plan does so by itself. Or bring those managers back.")
-	return true
+	return strings.Join(parts, ". ")
 }
 
-// silent waits for engines that run and give no answer: for some time after a
-// quorum was lost an engine answers nobody.
-func (p *recovering) silent() {
-	for _, n := range p.cluster.Managers() {
-		if n.Host.Looked == state.Present && n.Host.Service.Runs() && n.Host.Engine.Answered != state.Present {
-			p.waits(fmt.Sprintf("An engine does not answer for some time after the quorum is lost (%s)", p.gone()))
-			return
+// behindBackup tells of a backup of the same epoch that reaches further.
+func (p *recovering) behindBackup(step int, target *cluster.Node) {
+	log := target.Host.SwarmDir.Raft
+	if c := p.backupBeyond(log); c != nil {
+		b := c.Backup
+		p.hazard(diag.SurvivorBehind, step, target.Declared.Name, "Backup %s in repository %q is newer (log term %d, index %d) than the state of %s (term %d, index %d)",
+			b.ID, c.Repository, b.Raft.Term, b.Raft.Index, target.Declared.Name, log.Term, log.Index)
+		return
+	}
+	p.damagedHazard(step, target)
+}
+
+// backupBeyond is a backup of a log's epoch that reaches further than the log, nil where
+// there is none.
+func (p *recovering) backupBeyond(log *state.RaftReport) *lineage.Candidate {
+	for _, r := range p.cluster.Observed.Repositories {
+		for i := range r.Backups {
+			b := &r.Backups[i]
+			if lineage.Fault(b, p.in.Now) != "" || b.Opening != nil && b.Opening.Damaged || b.SwarmID != p.cluster.Identity.ID || b.Epoch != log.Epoch {
+				continue
+			}
+			// A swarm that was rolled back has gone on in a new term, and lacks what was committed before.
+			if b.Raft.Term > log.Term || b.Raft.Term == log.Term && b.Raft.Index > log.Index || b.Raft.Commit > log.Index {
+				return &lineage.Candidate{Backup: b, Repository: r.Name}
+			}
 		}
 	}
+	return nil
 }
 
-// compared puts the survivors into the plan with what choosing each would lose.
-func (p *recovering) compared(list []*cluster.Node) {
-	best := list[0].Host.SwarmDir.Raft
-	for i, n := range list {
-		r := n.Host.SwarmDir.Raft
-		s := Survivor{Node: n.Declared.Name, NodeID: n.NodeID(), Epoch: r.Epoch, Term: r.Term, Index: r.Index, Commit: r.Commit, Chosen: i == 0}
-		switch {
-		case i == 0:
-		case r.Index < best.Index:
-			s.Loses = fmt.Sprintf("entries %d to %d, which %s has", r.Index+1, best.Index, list[0].Declared.Name)
-		case r.Term < best.Term:
-			s.Loses = fmt.Sprintf("the changes of term %d, which %s has", best.Term, list[0].Declared.Name)
-		default:
-			s.Loses = "nothing"
-		}
-		p.plan.Recovery.Survivors = append(p.plan.Recovery.Survivors, s)
+// damagedHazard tells what is lost where the new cluster is made of a damaged log.
+func (p *recovering) damagedHazard(step int, target *cluster.Node) {
+	log := target.Host.SwarmDir.Raft
+	if log.Damage == nil {
+		return
 	}
+	lost := "Later changes are lost"
+	if log.Damage.Committed > log.Index {
+		lost = fmt.Sprintf("The entries after that, up to %d, were committed and are lost", log.Damage.Committed)
+	}
+	p.hazard(diag.WritesMayBeLost, step, target.Declared.Name, "%s's raft log is damaged and can be read only up to entry %d. %s. No backup is newer", target.Declared.Name, log.Index, lost)
 }
 
 // unreadLogs names the members whose logs were not read to their end and without which it is not
@@ -113,22 +122,6 @@ func (p *recovering) unreadLogs(list []*cluster.Node) (missing []string, count i
 		}
 	}
 	return missing, count, count >= p.cluster.LogsNeeded()
-}
-
-// closedLog says so where a manager has a raft log that could not be read, and tells
-// whether one has: it may reach further than every backup (safety rule 4).
-func (p *recovering) closedLog() bool {
-	found := false
-	for _, n := range p.cluster.Managers() {
-		if !cluster.HoldsUnread(n) {
-			continue
-		}
-		found = true
-		p.unmet(Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Node: n.Declared.Name, Because: n.Cause(cluster.LogProblem),
-			Reason: words.Sentence(fmt.Sprintf("%s has a swarm state that can't be read, and that may be newer than every backup. So no backup is restored over it: %s", n.Declared.Name, words.Clause(n.Host.SwarmDir.RaftProblem.Text))),
-			Remedy: "Fix what the message names, then plan again. If that is impossible, restore a backup, which moves that state aside: requeen plan -restore=latest"})
-	}
-	return found
 }
 
 func (p *recovering) unfencedHazards(step int) {
@@ -238,51 +231,6 @@ func (p *recovering) unfenced(target *cluster.Node, members []state.Member) []Un
 		}
 	}
 	return list
-}
-
-// notReadyToForce says what has to be mended on the survivor's host before its engine is
-// stopped, nil where nothing has (safety rule 25): what shows only then costs the
-// containers that run there.
-func (p *recovering) notReadyToForce(n *cluster.Node) *Unmet {
-	if u := cantStart(n, diag.NotHealthy, p.goalLeader(), cluster.OfDirectory); u != nil && !p.cluster.Swapped(n) {
-		return u
-	}
-	looks := []func(*planner, *cluster.Voter) cluster.Obstacle{noClock, noSwarmMode}
-	if d := n.Host.SwarmDir; d.FreeBytes > 0 || d.TotalBytes > 0 {
-		looks = append(looks, noRoom)
-	}
-	if _, known := n.Host.SwarmDir.RootRoom(); known {
-		looks = append(looks, func(_ *planner, v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRootRoom() })
-	}
-	for _, look := range looks {
-		if o := look(p.planner, &cluster.Voter{Node: n}); o.Code != "" && !p.cluster.Swapped(n) {
-			return &Unmet{Code: o.Code, About: p.goalLeader(), Node: n.Declared.Name, Remedy: remedyThere(o.Code),
-				Reason: words.Sentence(fmt.Sprintf("The quorum can't come back (%s). A new cluster could be made from the state of %s, but that host %s. Its engine is not stopped until this is fixed", p.gone(), n.Declared.Name, o.Text))}
-		}
-	}
-	if m := newhost.LackedAddress(p.cluster.Declared.Cluster, &n.Host); m != nil {
-		return &Unmet{Code: diag.HostUnfit, About: p.goalLeader(), Node: n.Declared.Name, Reason: m.Reason, Remedy: m.Remedy}
-	}
-	return p.withoutCertificate(n)
-}
-
-// withoutCertificate says so where a survivor has lost its node certificate and requeen can't issue
-// another one, nil where it can: the CA is in the log.
-func (p *recovering) withoutCertificate(n *cluster.Node) *Unmet {
-	log, why := n.Host.SwarmDir.Raft, ""
-	switch {
-	case n.Host.SwarmDir.NodeID != "":
-		return nil
-	case log.ExternalCA:
-		why = "the swarm uses an external CA, and only that can issue a new one"
-	case log.RootRotating:
-		why = "the swarm's CA was being replaced, so a new certificate may not be trusted"
-	default:
-		return nil
-	}
-	return &Unmet{Code: diag.NotHealthy, About: p.goalLeader(), Node: n.Declared.Name,
-		Reason: fmt.Sprintf("%s has the swarm's state, but has lost its node certificate: %s.", n.Declared.Name, why),
-		Remedy: "If you have a copy of certificates/swarm-node.crt, put it back in " + n.Host.SwarmDir.Path + " there, then plan again. Otherwise restore a backup, which moves that state aside: " + p.restoreNewest()}
 }
 
 // remedyThere is the remedy for what keeps a recovery from a host. That of the table for a full

@@ -3,8 +3,10 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"slices"
 	"sort"
+	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
@@ -12,6 +14,128 @@ import (
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/schema"
 )
+
+// saveUnsigned says of what a held host holds that it is stored nowhere: unsigned
+// it would be no backup, and a recovery does not wait for a key that may be lost. The
+// set-aside on the host is the copy.
+func (p *planner) saveUnsigned(n *cluster.Node, why string) {
+	p.hazard(diag.NoSignKey, 0, n.Declared.Name, "No safety copy of %s's state is stored in repository %q, because it can't be signed: %s. The only copy stays on %s, moved aside", n.Declared.Name, p.plan.Recovery.Repository, words.Clause(why), n.Declared.Name)
+}
+
+// awaitTimeout is for how long workers are waited for: 13 s were measured at most.
+const awaitTimeout = 30 * time.Second
+
+// awaitWorkers plans the wait for workers that come back by themselves, since a
+// manager has the address that they know. Nothing is done to them: their tasks run
+// on.
+func (p *recovering) awaitWorkers(log *state.RaftReport) {
+	if !p.anyAddressStays(log.Members) {
+		return
+	}
+	joins := map[string]bool{}
+	for _, s := range p.plan.Steps {
+		joins[s.Node] = joins[s.Node] || s.Kind == Join
+	}
+	var list []*cluster.Node
+	for _, n := range p.cluster.Workers() {
+		if n.Fenceable() && n.Host.Service.Runs() && n.Host.SwarmDir.NodeID != "" && !joins[n.Declared.Name] {
+			list = append(list, n)
+		}
+	}
+	if len(list) == 0 {
+		return
+	}
+	s := p.step(list[0], Await, Safe, awaitTimeout, "%s by %s; %s containers keep running. Waits up to %s, then lists any node still missing",
+		cluster.Names(list)+" "+words.Plural(len(list), "reconnects", "reconnect"), words.Plural(len(list), "itself", "themselves"), words.Plural(len(list), "its", "their"), words.Span(awaitTimeout))
+	for _, n := range list[1:] {
+		s.With = append(s.With, n.Declared.Name)
+	}
+}
+
+// rotateTokens makes the join tokens anew where a restore has brought old ones
+// back, which may have been revoked since (safety rule 14), or where it is asked
+// for.
+func (p *recovering) rotateTokens(target *cluster.Node) {
+	want := p.plan.Recovery.Rung == RungRestore
+	if asked := p.cluster.Rules().RotateJoinTokens; asked != nil {
+		want = *asked
+	}
+	if !want {
+		return
+	}
+	p.step(target, RotateJoinTokens, Safe, nodeTimeout, "Replaces both join tokens, because others may know those from the backup's time. To print the new ones: docker swarm join-token")
+}
+
+// saveStep stores what a held host holds, where a repository can be used. Where
+// none can, the set-aside on the host is the only copy, and the run has no lock
+// that others see.
+func (p *recovering) saveStep(n *cluster.Node) {
+	r := p.plan.Recovery
+	if p.in.AsOf != "" {
+		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "The repositories are only read (-as-of), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside", n.Declared.Name)
+		return
+	}
+	if p.in.NoLock {
+		p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository is locked (-lock=false), so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+		return
+	}
+	if r.Repository == "" {
+		if len(p.cluster.Declared.Repositories) > 0 {
+			p.hazard(diag.NoSharedLock, 0, n.Declared.Name, "No repository can be used now, so no safety copy is stored. The only copy of %s's old state stays on it, moved aside, and only the locks on the hosts keep a second run out", n.Declared.Name)
+		}
+		return
+	}
+	if why := p.cannotSign(r.Repository); why != "" {
+		p.saveUnsigned(n, why)
+		return
+	}
+	s := p.step(n, Save, Safe, saveTimeout, "Stores a safety copy of %s's state in %q before anything is changed", n.Declared.Name, r.Repository)
+	s.Repository = r.Repository
+}
+
+// declaredAddresses are those with which the new cluster is made.
+func (p *recovering) declaredAddresses(r *Recovery, n *cluster.Node) {
+	r.Address = net.JoinHostPort(n.Declared.Address, "2377")
+	r.ListenAddr = cmp.Or(p.cluster.Declared.Cluster.ListenAddr, cmp.Or(n.Host.SwarmDir.ListenAddr, cluster.DefaultListen))
+	r.DataPathAddr = cmp.Or(p.cluster.Declared.Cluster.DataPathAddr, n.Host.SwarmDir.DataPathAddr)
+	if _, port, err := net.SplitHostPort(r.ListenAddr); err == nil {
+		r.Address = net.JoinHostPort(n.Declared.Address, port)
+	}
+}
+
+// heldBefore tells whether a former recovery holds a manager, which was cut once it had made
+// its cluster. Only that one can let it go: it stays held, and comes back once this
+// recovery is over.
+func (p *recovering) heldBefore(n *cluster.Node) bool {
+	id := n.FencedBy()
+	if id == "" || id == p.plan.Recovery.ID {
+		return false
+	}
+	p.stays(n, fmt.Sprintf("The interrupted recovery %s keeps the engine of %s from starting, so it can't join with this plan.", id, n.Declared.Name),
+		"Run requeen apply to bring the swarm back, then plan again.")
+	return true
+}
+
+const retainTimeout = 60 * time.Second
+
+// retain plans, before anything is stopped, that the anonymous volumes stay which
+// the new cluster's first word would remove: nil where what it removes could not
+// be found out.
+func (p *recovering) retain(store *state.Store, replaced []string) {
+	if store == nil {
+		return
+	}
+	volumes := map[string]int{}
+	for _, e := range p.endings(store, replaced) {
+		volumes[e.Node] += len(e.AnonymousVolumes)
+	}
+	for _, n := range p.cluster.Nodes {
+		if count := volumes[n.Declared.Name]; count > 0 {
+			p.step(n, Retain, Safe, retainTimeout, "Protects %s, which the new cluster would delete together with their containers. Running containers are not touched",
+				words.Count(count, "anonymous volume", "anonymous volumes"))
+		}
+	}
+}
 
 // takeOver is what force and restore share: fence, swap, start, init, and the
 // managers that come back.
@@ -152,4 +276,98 @@ func (p *recovering) managerGone(n *cluster.Node) {
 		Reason: words.Sentence(fmt.Sprintf("%s. After this plan the swarm has %s, and %s", n.Briefly(),
 			words.Count(m.Managers, "manager", "managers"), stands)),
 		Remedy: fmt.Sprintf("Bring %s back, or declare another node as manager in its place. The next plan joins it.", n.Declared.Name)})
+}
+
+// rejoinWorkers plans the workers that would never find the new cluster: a worker
+// knows the addresses of the managers that there were, and asks no other. Where
+// one of them is a manager again the workers come back by themselves.
+//
+// One whose root CA is another than the cluster's trusts no manager of it, whatever
+// its address (safety rule 13).
+func (p *recovering) rejoinWorkers(log *state.RaftReport) {
+	stays := p.anyAddressStays(log.Members)
+	for _, n := range p.cluster.Workers() {
+		d := n.Host.SwarmDir
+		if !n.Fenceable() || d.Presence != state.Present || d.NodeID == "" || !d.HasKey || !d.HasRootCA {
+			continue
+		}
+		switch {
+		case otherRoot(n, log.RootCASHA256):
+			p.step(n, Fence, Interrupts, holdTimeout, "%s's certificate is from another root CA, which the cluster does not trust. Stops its engine, which ends its containers, and moves its state aside without deleting it", n.Declared.Name)
+			p.joinWorker(n, false)
+			p.replaceEntry(n, d.NodeID)
+		case !stays:
+			p.step(n, Fence, Interrupts, holdTimeout, "%s can't find the new cluster by itself, because all manager addresses have changed. Stops its engine, which ends its containers, so that it can join again", n.Declared.Name)
+			p.joinWorker(n, true)
+		}
+	}
+}
+
+func (p *recovering) joinWorker(n *cluster.Node, keep bool) {
+	at := ""
+	if a := p.plan.Recovery.Address; a != "" {
+		at = " at " + a
+	}
+	reason := n.Declared.Name + " joins" + at + " with its old certificate, and so keeps its node ID and labels."
+	if !keep {
+		reason = n.Declared.Name + " joins" + at + " as a new worker, because its old certificate is not valid in this cluster."
+	}
+	p.add(n, Step{Kind: Join, Recovery: p.plan.Recovery.ID, Risk: Safe, TimeoutSeconds: seconds(joinTimeout),
+		Reason: reason, Join: &JoinAs{Role: schema.RoleWorker, Keep: keep}})
+}
+
+// anyAddressStays tells whether a manager of the new cluster has the address of a
+// manager of the old one.
+func (p *recovering) anyAddressStays(members []state.Member) bool {
+	at := []string{p.plan.Recovery.Address}
+	for _, s := range p.plan.Steps {
+		if s.Kind == Join {
+			at = append(at, net.JoinHostPort(p.cluster.Node(s.Node).Declared.Address, "0"))
+		}
+	}
+	for _, m := range members {
+		for _, a := range at {
+			if cluster.SameHost(m.Addr, state.HostOf(a)) {
+				return true
+			}
+		}
+	}
+	return len(members) == 0
+}
+
+// rotateKey makes the unlock key anew where a restore has brought an old one back,
+// which others may know since (safety rule 14), or where a forced cluster asks for
+// it. Nobody but the engine can choose a key, so it is made only where there is a
+// place for it: a new key that nobody kept locks every manager out for good.
+func (p *planner) rotateKey(target *cluster.Node, survivors []*cluster.Node) {
+	r := p.plan.Recovery
+	want := r.Rung == RungRestore
+	if asked := p.cluster.Rules().RotateUnlockKey; asked != nil {
+		want = *asked
+	}
+	if !want || !r.Autolock && !autolockedBefore(survivors) {
+		return
+	}
+	old, why := "the old key", "as recovery { rotate_unlock_key } says"
+	if r.Rung == RungRestore {
+		old, why = "the key from the backup's time", "because others may know the one from the backup's time"
+	}
+	to, lacking := p.keyTo()
+	if to == nil {
+		p.hazard(diag.UnlockKeyKept, 0, target.Declared.Name, "The unlock key is not replaced, because %s. Anyone who has %s can still unlock the managers", lacking, old)
+		return
+	}
+	s := p.step(target, RotateUnlockKey, Safe, keyTimeout, "Replaces the unlock key, %s. The new key is not printed; it %s. After that, cluster.unlock_key must give the new key", why, keyGoes(to))
+	s.KeyTo = to
+}
+
+// autolockedBefore tells whether what a recovery is made of was of an auto-locked
+// swarm: a prepared directory, which a cut run has put in place, is not sealed.
+func autolockedBefore(survivors []*cluster.Node) bool {
+	for _, s := range survivors {
+		if log := s.Host.SwarmDir.Raft; log != nil && log.Autolock {
+			return true
+		}
+	}
+	return false
 }

@@ -12,20 +12,8 @@ import (
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/internal/newhost"
 	"github.com/requeen/requeen/schema"
 )
-
-// emptyHosts returns the declared hosts that are in no swarm, managers first.
-func (p *planner) emptyHosts() (hosts []*cluster.Node) {
-	for _, n := range slices.Concat(p.cluster.Managers(), p.cluster.Workers()) {
-		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
-		if isUnknown && n.Fresh() && p.wantsNode(n.Declared.Name) {
-			hosts = append(hosts, n)
-		}
-	}
-	return hosts
-}
 
 // joinHosts plans that the empty hosts join, once they have their data.
 func (s *shaping) joinHosts() {
@@ -37,29 +25,6 @@ func (s *shaping) joinHosts() {
 		s.reached[cluster.GoalJoined(n.Declared.Name)] = true
 		s.join(n, n.Declared.Name+" is not in the swarm yet", s.cluster.OldEntries(n))
 	}
-}
-
-// unjoinable says why a host does not join as it is, nil if it can.
-func unjoinable(c *cluster.Cluster, n *cluster.Node) *Unmet {
-	name := n.Declared.Name
-	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
-		return &Unmet{Code: diag.ClockSkew, Remedy: diag.Remedy(diag.ClockSkew),
-			Reason: fmt.Sprintf("The clock of %s is %s off, so the swarm's certificates may not be valid there.", name, words.Span(skew))}
-	}
-	if n.Host.HasLiveRestore() {
-		return &Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
-			Reason: fmt.Sprintf("%s's engine has live-restore turned on, and then it can't join a swarm.", name)}
-	}
-	if m := newhost.LackedAddress(c.Declared.Cluster, &n.Host); m != nil {
-		return &Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
-	}
-	for _, m := range c.Index.ByPlace[cluster.Canonical(n.Declared.Address)] {
-		if !m.Lost() {
-			return &Unmet{Code: diag.NodeDiffers, Remedy: "Correct the wrong address. If the node left a moment ago, wait until docker node ls shows it as down, then plan again.",
-				Reason: fmt.Sprintf("%s's engine is in no swarm, but the swarm sees another node, %s (%s), at its address %s.", name, cmp.Or(m.Hostname, "?"), m.ID, n.Declared.Address)}
-		}
-	}
-	return nil
 }
 
 // join plans that a host joins in its role, at its declared address, and gets the

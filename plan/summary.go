@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
@@ -109,56 +108,6 @@ func (p *planner) findAway() {
 	}
 }
 
-// summarize says what is done for one backup: "stop m2, copy, start, verify
-// into local".
-func (p *planner) summarize(n *cluster.Need) string {
-	var words []string
-	node := ""
-	for _, s := range p.plan.Steps {
-		if !partOf(s, n) {
-			continue
-		}
-		if s.Data != nil {
-			words = append(words, s.Data.Words(s.Kind))
-			continue
-		}
-		word := s.Kind.Word()
-		if s.Node != node {
-			word += " " + s.Node
-			node = s.Node
-		}
-		words = append(words, word)
-	}
-	return strings.Join(words, ", ") + " into " + p.intoWords(n)
-}
-
-// partOf tells whether a step leads to a backup.
-func partOf(s Step, n *cluster.Need) bool {
-	return n.Met && s.Backup == n.Block.Name && s.Run == n.Adopted && s.Kind != CleanUp && !s.OnRepository()
-}
-
-// leftSteps names what is done about cut runs beside a backup.
-func (p *planner) leftSteps(needs []*cluster.Need) string {
-	var words []string
-	for _, s := range p.plan.Steps {
-		part := s.Purpose() != ForBackup
-		for _, n := range needs {
-			part = part || partOf(s, n)
-		}
-		switch {
-		case part:
-		case s.Data != nil:
-			words = append(words, s.Data.Words(s.Kind))
-		default:
-			words = append(words, s.Kind.Word()+" "+s.Node)
-		}
-	}
-	if len(words) == 0 {
-		return ""
-	}
-	return "after an interrupted run: " + strings.Join(words, ", ")
-}
-
 // kept says how near the plan comes to the quorum.
 func (p *planner) kept() string {
 	lowest := p.plan.Steps[0].Margin
@@ -178,51 +127,4 @@ func (p *planner) kept() string {
 		return "no manager is stopped"
 	}
 	return fmt.Sprintf("quorum %d of %d kept with %d to spare", lowest.Quorum, lowest.Managers, lowest.Spare)
-}
-
-// codesOf are the codes of unmet goals, each once.
-func codesOf(list []Unmet) []string {
-	var codes []string
-	for _, u := range list {
-		codes = lists.AppendNew(codes, u.Code)
-	}
-	return codes
-}
-
-// recoverySummary says out of what the swarm is brought back, and names the steps where these are few kinds.
-func (p *planner) recoverySummary() string {
-	r := p.plan.Recovery
-	if r == nil {
-		return ""
-	}
-	var parts []string
-	steps := 0
-	for _, s := range p.plan.Steps {
-		if s.OfRecovery() || s.RestoresData() || s.BringsObjects() {
-			steps++
-		}
-		word := verb(s) + " " + words.List(append([]string{s.Node}, s.With...))
-		if s.OfRecovery() && (len(parts) == 0 || parts[len(parts)-1] != word) {
-			parts = append(parts, word)
-		}
-	}
-	list, in := strings.Join(parts, ", "), ", in "+words.Count(steps, "step", "steps")
-	what := map[Rung]string{
-		RungStart: "1 recovery, with the existing managers: " + list, RungForce: "1 recovery, from the state of " + r.Node + in,
-		RungRestore: "1 recovery, from backup " + r.Backup + in, RungGrow: "nodes come back: " + list,
-	}[r.Rung]
-	m := p.plan.Steps[len(p.plan.Steps)-1].Margin
-	return fmt.Sprintf("%s; then %d of %s, quorum %d", what, m.Up, words.Count(m.Managers, "manager", "managers"), m.Quorum)
-}
-
-// verb says what a step does to the nodes that follow. It is safe to remove the entry from before of a node that is
-// back: the node stays.
-func verb(s Step) string {
-	if s.Kind == RemoveNode && s.Risk == Safe {
-		return "remove the old entry of"
-	}
-	if s.Tie != nil && s.Tie.Home == "" {
-		return "untie"
-	}
-	return s.Kind.Word()
 }

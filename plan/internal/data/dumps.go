@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/requeen/requeen/internal/applications"
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
@@ -18,20 +19,6 @@ import (
 
 func DumpOf(d *schema.Dump) *state.Dump {
 	return &state.Dump{Service: d.Service, Kind: d.Kind, Command: slices.Clone(d.Command), Restore: slices.Clone(d.Restore), SkipsAside: !d.SetAside}
-}
-
-// dumpWords returns a sentence for each dump among sources.
-func dumpWords(sources []document.DataSource) (text string) {
-	for _, s := range sources {
-		switch {
-		case s.Dump == nil || s.LeftOut != "":
-		case s.Dump.Kind != "":
-			text += ". " + s.ID() + " is " + s.Dump.Words()
-		default:
-			text += fmt.Sprintf(". %s is the output of %q in the container of %s", s.ID(), strings.Join(s.Dump.Command, " "), s.Dump.Service)
-		}
-	}
-	return text
 }
 
 func (d Restored) IsDump() bool { return d.Place.Dump != nil }
@@ -181,4 +168,18 @@ func (p *Planner) DumpedVolumes(r Restore) (list []document.VolumeAt) {
 		}
 	}
 	return list
+}
+
+// isOnlyTheHosts reports whether a source is a directory of the host itself, and is not known to hold a
+// service's data. Such a source took along what was mounted from below it.
+func isOnlyTheHosts(b *state.Backup, held state.BackupData) bool {
+	if !applications.IsHostsOwn(held) {
+		return false
+	}
+	isHeldData := func(m state.DataMount) bool {
+		dir := m.Directory()
+		return dir != "" && state.Within(dir, state.SourceSubject(held.Name)) && applications.IsData(dir, "") && !b.Holds(state.DataDirectory+"."+dir)
+	}
+	store := b.Opening.Content()
+	return store == nil || !slices.ContainsFunc(store.Applications, func(a state.Application) bool { return slices.ContainsFunc(a.Mounts, isHeldData) })
 }

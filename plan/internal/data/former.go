@@ -6,10 +6,121 @@ import (
 	"slices"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
 )
+
+// holderOf returns the backup that holds a source of a completed one: its ID and its time.
+func holderOf(b *state.Backup, held state.BackupData) *state.Backup {
+	if held.Earlier == "" {
+		return b
+	}
+	return &state.Backup{ID: held.Earlier, TakenAt: held.TakenAt}
+}
+
+// Holder returns the backup from which c has borrowed a part, or c for the ID "". It prefers the repository of c.
+func (p *Planner) Holder(c *lineage.Candidate, id string) *lineage.Candidate {
+	if id == "" {
+		return c
+	}
+	for _, r := range append([]*state.Repository{p.cluster.Observed.Repository(c.Repository)}, p.cluster.PlacesFirst()...) {
+		if b := lists.Pointer(r.Backups, func(b *state.Backup) bool { return b.ID == id && lineage.Fault(b, p.in.Now) == "" }); b != nil {
+			return &lineage.Candidate{Backup: b, Repository: r.Name}
+		}
+	}
+	return c
+}
+
+// IsOlder reports whether a source comes from an older backup than the restore's own.
+func (r Restore) IsOlder(held state.BackupData) bool {
+	return held.Earlier != "" && held.TakenAt.Before(r.From.Backup.TakenAt)
+}
+
+// earlierHazard names the data of a restore that its backup was made without.
+func (p *Planner) earlierHazard(r Restore) {
+	earlier := slices.DeleteFunc(slices.Clone(r.List), func(d Restored) bool { return !r.IsOlder(d.Held) || d.Held.PassedOver != "" })
+	for _, group := range words.Alike(earlier, func(d Restored) string { return d.Held.Earlier }) {
+		var ids []string
+		for _, d := range group {
+			ids = append(ids, d.Held.ID())
+		}
+		held := group[0].Held
+		p.hazard(diag.OlderHoldsData, 0, "", "Backup %s was made without %s. Uses backup %s (%s old) for %s", r.From.Backup.ID, words.Few(ids, 8),
+			held.Earlier, words.Span(p.in.Now.Sub(held.TakenAt)), words.Plural(len(ids), "it", "them"))
+	}
+}
+
+// waitedForNode reports whether a service had no task at the backup's time because its data or image were away.
+func (r Restore) waitedForNode(a *state.Application) bool {
+	usesEarlier := slices.ContainsFunc(r.List, func(d Restored) bool { return r.IsOlder(d.Held) && Uses(a, &d.Place) }) ||
+		slices.ContainsFunc(r.Images, func(l ImageLoad) bool { return r.IsOlder(l.Held) && l.Held.Image.Reference == a.Image })
+	return usesEarlier && a.Mode == state.ModeReplicated && a.Replicas > 0
+}
+
+// ComesAlong tells what of a backup's data is restored with the swarm. What could not be
+// read when it was made is in no hand's power now: it keeps no swarm down, unless it is
+// asked for by name.
+func (p *Planner) ComesAlong(c *lineage.Candidate) func(id string) bool {
+	return func(id string) bool {
+		staysAsItIs := p.in.Restore == "" && p.isInPlace(c.Backup, *c.Backup.Source(id))
+		return p.in.Wants(id) && !staysAsItIs && (slices.Contains(p.in.Only, id) || !madeWithout(c.Backup, id))
+	}
+}
+
+// madeWithout tells of data that a backup was made without.
+func madeWithout(b *state.Backup, id string) bool {
+	d := b.Source(id)
+	return d != nil && d.Missing
+}
+
+// LackingData tells which declared data a backup that is restored does not hold, as the
+// first one after a recovery does not, and one of another block: services must not start
+// without their data in silence. An older backup that holds it is named.
+func (p *Planner) LackingData(c *lineage.Candidate, target *cluster.Node) {
+	var list []string
+	for _, d := range p.cluster.Sources {
+		id := d.ID()
+		if d.Found || c.Backup.Holds(id) || !p.in.Wants(id) || slices.Contains(list, id) {
+			continue
+		}
+		list = append(list, id)
+		also := ""
+		if other := p.Holding(id, c.Backup, d.Block); other != nil {
+			also = ". Backup " + other.ID + " (" + words.Span(p.in.Now.Sub(other.TakenAt)) + " old) has it. To restore it once the swarm is back: requeen plan -restore=" + other.ID + " -only=" + id
+		}
+		p.hazard(diag.DataNotHeld, 0, target.Declared.Name, "Backup %s does not hold %s. Services that use it start with the data that is there now, or with none%s", c.Backup.ID, id, also)
+	}
+}
+
+// Holding is the newest other backup of a block that holds a source, nil where there is none.
+// Where the first one is a safety copy, which is of no block, it may be of any.
+func (p *Planner) Holding(id string, than *state.Backup, block string) *state.Backup {
+	c := p.builder.NewestUsable(func(b *state.Backup) bool {
+		id := id
+		if listed := than.Source(id); listed != nil && b.CopyOf(*listed) != nil {
+			id = b.CopyOf(*listed).ID()
+		}
+		return b.HoldsAny(id) && b.ID != than.ID && (b.Backup == block || than.Kind == state.KindSafety)
+	})
+	if c == nil {
+		return nil
+	}
+	return c.Backup
+}
+
+// useAnother says which backup to take for data that one was made without.
+func (p *Planner) useAnother(id string, than *state.Backup) string {
+	if other := p.Holding(id, than, than.Backup); other != nil {
+		if listed := than.Source(id); listed != nil {
+			id = other.CopyOf(*listed).ID()
+		}
+		return fmt.Sprintf("Backup %s (%s old) has it: requeen plan -restore=%s -only=%s.", other.ID, words.Span(p.in.Now.Sub(other.TakenAt)), other.ID, id)
+	}
+	return "Use another backup."
+}
 
 // Former relates a restore to the unfinished ones that have its sources or services. Such a restore ends with this
 // one if nothing is left of it, and otherwise keeps its other applications stopped. Former refuses to start an

@@ -1,13 +1,12 @@
 package data
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
+	"github.com/requeen/requeen/internal/database"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -16,20 +15,76 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// GradeIn returns the grade of a source of b, which may be borrowed, in the best of the repositories: a run reads a
-// damaged part from another one.
-func GradeIn(c *cluster.Cluster, b *state.Backup, held state.BackupData) state.Grade {
-	var grades []state.Grade
-	for _, r := range c.Observed.Repositories {
-		o := lists.Pointer(r.Backups, func(o *state.Backup) bool { return o.ID == cmp.Or(held.Earlier, b.ID) })
-		if o != nil && o.Holds(held.ID()) {
-			grades = append(grades, o.Grade(held.ID()))
+func databaseNames(list []state.Database) string {
+	var names []string
+	for _, db := range list {
+		names = lists.AppendNew(names, db.Words())
+	}
+	return words.Few(names, 8)
+}
+
+// lackHazards names what the databases of a restored source come back without. On a destructive step the hazard
+// would need an approval of its own, so it is of no step.
+func (p *Planner) lackHazards(r Restore, held state.BackupData) {
+	replicas := p.Holder(r.From, held.Earlier).Backup.Replicas(held)
+	fillsStandbys := len(replicas) > 0 && !slices.ContainsFunc(replicas, func(o state.Replica) bool {
+		return !slices.ContainsFunc(r.List, func(d Restored) bool { return d.Held.ID() == o.Source })
+	})
+	for _, db := range held.Databases {
+		if db.Lacks == database.Slots && fillsStandbys {
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: "If other consumers had slots, set them up anew.",
+				Text: db.Words() + " gets back only the replication slots of its standbys."}.AsTask(document.TaskOptional))
+		} else if db.Lacks != "" {
+			p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseLacks, Remedy: diag.Remedy(diag.DatabaseLacks),
+				Text: words.Sentence(db.Words() + " comes back without " + db.Lacks)}.AsTask(document.TaskRequired))
 		}
 	}
-	if len(grades) == 0 {
-		return held.Grade()
+}
+
+// standbyWords returns a sentence on the standbys of a restore, "" where no restored server has a replica.
+func (p *Planner) standbyWords(r Restore) string {
+	if !slices.ContainsFunc(r.List, func(d Restored) bool { return len(p.Holder(r.From, d.Held.Earlier).Backup.Replicas(d.Held)) > 0 }) {
+		return ""
 	}
-	return slices.Max(grades)
+	return " Then fills each restored PostgreSQL standby from its primary, makes its slot, and checks that all standbys follow."
+}
+
+// otherVersionHazard warns of a database whose files come back without the image that wrote them.
+func (p *Planner) otherVersionHazard(r Restore, holder *state.Backup, held state.BackupData) {
+	if r.Purpose == Rollback || held.Application == "" {
+		return
+	}
+	was, now := holder.ImageChange(held, func(name string) string {
+		if r.To != nil && state.FindApplication(r.To.Services, name) != nil {
+			return state.FindApplication(r.To.Services, name).Image
+		}
+		if a := p.cluster.Application(name); a != nil {
+			return a.Image
+		}
+		return r.From.Backup.ImageOf(name)
+	})
+	if was != "" {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun, Remedy: "If it does not start, restore the files with their image",
+			Text: fmt.Sprintf("The database in %s was written by %s, and gets %s. Another major version can't start on its files.", held.ID(), was, now),
+		}.AsTask(document.TaskRequired, restoreCommand(holder, "application."+held.Application)))
+	}
+}
+
+// LostDatabasesHazard names the databases that a restore can't bring back, since their files were in no source.
+func (p *Planner) LostDatabasesHazard(b *state.Backup, isRestored func(name string) bool) {
+	lost := slices.DeleteFunc(slices.Clone(b.Homeless), func(db state.Database) bool {
+		return !isRestored(db.Name) || state.NamedBy(p.in.Exclude, "service."+db.Name) || state.NamedBy(p.in.Exclude, state.ContainerPart+"."+db.Name)
+	})
+	if len(lost) > 0 {
+		kind := document.TaskMissing
+		if p.plan.Recovery != nil && p.plan.Recovery.Rung != document.RungRestore { // its container may have survived
+			kind = document.TaskRequired
+		}
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.DatabaseHomeless,
+			Text:   fmt.Sprintf("Backup %s has no data of %s, whose files were in no volume. A new container starts empty.", b.ID, databaseNames(lost)),
+			Remedy: "If an old container still exists, copy the files out of it first. Afterwards mount a named volume at the data directory.",
+			Task:   document.Task{Kind: kind, Instruction: "Mount a named volume at the data directory, and fill the database again."}})
+	}
 }
 
 // gradeHazards reports the faults of a restored copy, and a newer copy that was passed over.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
@@ -188,5 +189,219 @@ func (p *Planner) LoadImageStep(r Restore, load ImageLoad) {
 	}
 	if len(foreign) > 0 {
 		p.hazard(diag.OtherArchitecture, 0, "", "The image %s is for %s, but %s", state.SourceSubject(load.Held.Name), image.Platform, words.Some(foreign))
+	}
+}
+
+// Every new task pulls its tag again, so a registry's tag wins over any image on the node. A service keeps its tag
+// where that still leads to the image that ran, or to no registry. Otherwise the service is pinned.
+
+// ImagePart returns the name of an image for -only and -exclude.
+func ImagePart(reference string) string {
+	return state.DataImage + "." + state.SourceName(reference, "")
+}
+
+// imageChoice is the decision on the image of one service.
+type imageChoice struct {
+	*Planner
+	document.ServiceImage
+	nodes     []*cluster.Node
+	ran       []state.TaskImage
+	stored    []state.BackupData // the images that ran, as far as the backup holds them
+	sharesTag bool               // the backup has another image under the tag, which a node would get
+}
+
+// ChooseImages decides how some services get the images that they ran. It comes before ImageLoads and AdaptStep.
+// The services in required work now, and are not to be stopped for an image that can't be had.
+func (p *Planner) ChooseImages(from *lineage.Candidate, to *Target, services, required []string) {
+	for i := range to.Services {
+		a := &to.Services[i]
+		if !slices.Contains(services, a.Name) || a.Image == "" || p.plan.ImageOf(a.Name).Service != "" {
+			continue
+		}
+		c := imageChoice{Planner: p, nodes: p.expectedNodes(a, to),
+			ServiceImage: document.ServiceImage{Service: a.Name, Reference: a.Image, Repository: from.Repository, Backup: from.Backup.ID}}
+		if len(c.nodes) == 0 {
+			continue
+		}
+		c.Nodes = lists.Map(c.nodes, func(n *cluster.Node) string { return n.Declared.Name })
+		if !state.NamedBy(p.in.Exclude, ImagePart(a.Image)) {
+			c.read(from.Backup)
+		}
+		if len(c.stored) > 0 {
+			c.fromBackup()
+		} else {
+			c.fromRegistry()
+		}
+		c.Required = c.Pull != "" && slices.Contains(required, a.Name)
+		if c.Pull != "" || len(c.IDs)+len(c.Questions) > 0 {
+			p.plan.Images = append(p.plan.Images, c.ServiceImage)
+		}
+	}
+}
+
+// expectedNodes returns the nodes that may run a service, and of those only the ones that do so now, if any does.
+func (p *Planner) expectedNodes(a *state.Application, to *Target) []*cluster.Node {
+	takers := imageTakers(to, []*state.Application{a})
+	if current := lists.Filter(takers, func(n *cluster.Node) bool { return len(runningImages(n, a.Name)) > 0 }); len(current) > 0 {
+		return current
+	}
+	return takers
+}
+
+// runningImages returns the IDs of the images that a service's tasks run on a node.
+func runningImages(n *cluster.Node, service string) []string {
+	if n.Host.Storage == nil {
+		return nil
+	}
+	return n.Host.Storage.RunningImages(service)
+}
+
+// read collects what a backup records and holds of the image.
+func (c *imageChoice) read(b *state.Backup) {
+	c.ran = lists.Filter(b.TaskImages, func(t state.TaskImage) bool { return t.Service == c.Service && t.Reference == c.Reference })
+	all := c.storedImages(b, func(id string) bool { return !state.NamedBy(c.in.Exclude, id) })
+	for _, d := range all {
+		didRun := len(c.ran) == 0 || slices.ContainsFunc(c.ran, func(t state.TaskImage) bool { return t.ID == d.Image.ID })
+		if d.Image.Reference == c.Reference && didRun {
+			c.stored, c.IDs = append(c.stored, d), lists.AppendNew(c.IDs, d.Image.ID)
+		}
+	}
+	for _, t := range c.ran {
+		c.IDs = lists.AppendNew(c.IDs, t.ID, t.Digest)
+	}
+	c.sharesTag = len(c.stored) > 0 && slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return c.isOther(c.variantFor(n, all, c.Reference).Image.ID) })
+}
+
+// ask returns what a registry has answered for a reference, and notes the question for the observer.
+func (c *imageChoice) ask(reference string) state.RegistryAnswer {
+	if state.IsLocalImage(reference) {
+		return state.RegistryAnswer{Has: state.Absent}
+	}
+	c.Questions = lists.AppendNew(c.Questions, reference)
+	return c.cluster.Observed.Registries[reference]
+}
+
+func (c *imageChoice) isOther(id string) bool { return !slices.Contains(c.IDs, id) }
+
+// fromBackup gives a stored image a tag of its own where the registry's would win.
+func (c *imageChoice) fromBackup() {
+	if state.IsPinned(c.Reference) {
+		c.IDs = nil
+		return
+	}
+	image, tag := c.stored[0].Image, c.ask(c.Reference)
+	c.Store = image.Store
+	// A living service may have a newer login than the backup, and get the answer that the plan did not get.
+	mayHaveMoved := tag.Has == state.Unknown && c.in.RollsBack && len(c.ran) > 0
+	isTagTaken := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return hasImage(n, image, nil, false) && !hasImage(n, image, nil, true) })
+	movesTag := c.plan.Move != nil || c.in.Restore != "" && c.in.Wants(c.stored[0].ID())
+	switch {
+	case tag.Has == state.Present && c.isOther(tag.Digest), tag.Has != state.Present && c.sharesTag, mayHaveMoved && state.NamesRegistry(c.Reference):
+		c.Pin = state.LocalTag(c.Reference + "@" + image.ID)
+	case tag.Has != state.Present && isTagTaken && !movesTag:
+		c.IDs = nil
+	}
+}
+
+// fromRegistry pins an image that the backup does not hold by its digest, and finds out whether anybody has it.
+func (c *imageChoice) fromRegistry() {
+	wanted, isConfirmed := c.Reference, false
+	if len(c.ran) > 0 {
+		ran, tag := c.ran[0], c.ask(c.Reference)
+		isConfirmed = tag.Has == state.Present && !c.isOther(tag.Digest)
+		runsOther := slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return slices.ContainsFunc(runningImages(n, c.Service), c.isOther) })
+		mayBeBuilt := ran.Digest == ran.ID // containerd's store has a digest for every image
+		isOnNodes := c.holders(c.Reference, ran.ID) == len(c.nodes)
+		acceptsTag := isOnNodes || !c.in.RollsBack // in a rollback, another image under the tag is the bad release
+		switch digest := c.Reference + "@" + ran.Digest; {
+		case isConfirmed && !runsOther:
+			wanted = digest
+		case tag.Has != state.Present && !runsOther && isOnNodes:
+		case tag.Has != state.Present && mayBeBuilt && acceptsTag:
+			c.IDs = nil
+		default:
+			wanted, c.Pin = digest, digest
+		}
+	}
+	isObserved := !slices.ContainsFunc(c.nodes, func(n *cluster.Node) bool { return n.Host.Storage == nil && !n.Fresh() })
+	if holders := c.holders(wanted, ""); isObserved && holders < len(c.nodes) {
+		c.Pull = wanted
+		c.Gone = holders == 0 && !isConfirmed && c.ask(wanted).Has == state.Absent
+	} else if holders == 0 && !isConfirmed && state.IsPinned(wanted) {
+		c.ask(wanted) // for the forecast
+	}
+}
+
+// holders counts the nodes on which a reference leads to the image with an ID, or for "" to any image.
+func (c *imageChoice) holders(reference, id string) int {
+	return lists.Count(c.nodes, func(n *cluster.Node) bool {
+		return hasImage(n, &state.BackupImage{Reference: reference, ID: id}, nil, id != "")
+	})
+}
+
+// pinLoads returns the loads that give pinned services their local tags. They replace nothing.
+func (p *Planner) pinLoads(to *Target, held []state.BackupData) (list []ImageLoad) {
+	pinned := lists.Filter(p.plan.Images, func(image document.ServiceImage) bool {
+		return state.IsLocalImage(image.Pin) && state.FindApplication(to.Services, image.Service) != nil
+	})
+	for _, group := range words.Alike(pinned, func(image document.ServiceImage) string { return image.Pin }) {
+		image, names := group[0], lists.Map(group, func(image document.ServiceImage) string { return image.Service })
+		takers := imageTakers(to, lists.Map(names, func(name string) *state.Application { return state.FindApplication(to.Services, name) }))
+		takers = lists.Filter(takers, func(n *cluster.Node) bool { return !hasImage(n, &state.BackupImage{Reference: image.Pin}, nil, false) })
+		variants := lists.Filter(held, func(d state.BackupData) bool {
+			return d.Image.Reference == image.Reference && slices.Contains(image.IDs, d.Image.ID)
+		})
+		for _, d := range variants {
+			if nodes := lists.Filter(takers, func(n *cluster.Node) bool { return p.variantFor(n, variants, image.Reference).Name == d.Name }); len(nodes) > 0 {
+				list = append(list, ImageLoad{Held: d, Nodes: nodes, Waiting: names, Fills: true, Tag: image.Pin})
+			}
+		}
+	}
+	return list
+}
+
+func pinHazard(image document.ServiceImage) document.Hazard {
+	return document.Hazard{Code: diag.ServiceAdapted,
+		Text:   fmt.Sprintf("Service %s gets the image %s, because its tag may lead to another image than the one that it ran.", image.Service, image.Pin),
+		Remedy: "The next deployment gives it whatever " + image.Reference + " is then."}
+}
+
+func goneWords(image document.ServiceImage) string {
+	return "its image " + image.Pull + " is not in the backup, on its nodes or in a registry"
+}
+
+// GoneImages refuses to stop a service for an image that nobody has, and warns of the other services without images.
+func (p *Planner) GoneImages(goal cluster.Goal) *cluster.Unmet {
+	var reasons, parts []string
+	for _, image := range p.plan.Images {
+		text := "Service " + image.Service + " could not start: " + goneWords(image) + "."
+		switch {
+		case image.Gone && image.Required && image.Pin != "":
+			reasons, parts = append(reasons, text), append(parts, ImagePart(image.Reference))
+		case image.Gone && image.Required:
+			reasons, parts = append(reasons, text), append(parts, "service."+image.Service)
+		case image.Gone:
+			p.hazard(diag.ServiceWontRun, 0, "", "%s", text)
+		}
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	remedy := diag.Remedy(diag.ImageGone)
+	if p.plan.Move == nil {
+		remedy = "Push the image to its registry again, or name another backup. To keep the current image, also on restored data, add" + Flags("exclude", parts)
+	}
+	return &cluster.Unmet{Code: diag.ImageGone, About: goal, Reason: strings.Join(reasons, " "), Remedy: remedy}
+}
+
+// goneImageHazard warns of a container whose image nobody has.
+func (p *Planner) goneImageHazard(b *state.Backup, c Container, work document.ContainerWork) {
+	isStored := slices.ContainsFunc(b.Data, func(d state.BackupData) bool {
+		return d.Image != nil && !d.Missing && d.Image.Reference == c.Held.Image
+	})
+	if !isStored && p.cluster.Observed.Registries[work.ImageKey()].Has == state.Absent {
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.ServiceWontRun,
+			Text:   fmt.Sprintf("Container %s can't be made: the image that it ran as %s is not in the backup, on %s or in a registry.", c.Held.Name, c.Held.Image, c.Node.Declared.Name),
+			Remedy: "Load that image on the node, or name another backup. To restore the rest, add" + Flags("exclude", []string{work.Source})})
 	}
 }

@@ -18,6 +18,24 @@ import (
 	"github.com/requeen/requeen/schema"
 )
 
+// resticLack is why restic can't restore a source on a node. A stream is read by requeen's machine, and n may be
+// nil for one.
+func (p *Planner) resticLack(b *state.Backup, held state.BackupData, n *cluster.Node) state.ResticLack {
+	here := p.cluster.Observed.Restic
+	switch snapshot := b.SnapshotOf(held); {
+	case snapshot.ID == "":
+		return state.ResticLack{}
+	case snapshot.Stream || n == nil:
+		return here.LackHere()
+	}
+	return here.LackOn(&n.Host)
+}
+
+// resticRefusal returns a lack as the refusal of a source. Its reason names no source, so that it is said once.
+func resticRefusal(id string, lack state.ResticLack) *dataRefusal {
+	return &dataRefusal{id: id, code: diag.ResticMissing, node: lack.Node, reason: "The backup is incremental, but " + lack.Reason, remedy: words.Sentence(lack.Remedy)}
+}
+
 // Restored is a volume or directory of a backup with the place that the
 // configuration gives it now. Quiesce of its Place has every service that uses the place.
 type Restored struct {
@@ -155,9 +173,6 @@ func (p *Planner) exclusionRefusals(b *state.Backup, list []Restored) (refusals 
 	return refusals
 }
 
-// MostParts is how many parts of a backup a message lists.
-const MostParts = 20
-
 // refusedData returns one refusal with all its causes, and one flag that leaves all of them out.
 func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	var ids, reasons, remedies []string
@@ -174,27 +189,6 @@ func refusedData(b *state.Backup, list []dataRefusal) *cluster.Unmet {
 	without := words.Plural(len(list), "it (its", "them (their")
 	return &cluster.Unmet{Code: list[0].code, About: cluster.Goal{Value: "restore " + words.Some(ids) + " from backup " + b.ID}, Node: node, Reason: strings.Join(reasons, " "),
 		Remedy: strings.Join(remedies, " ") + " To go on without " + without + " services then keep the current data, or start with none):" + Flags("exclude", ids)}
-}
-
-// PartsOf are the parts of a backup, as -only names them.
-func PartsOf(b *state.Backup) []string {
-	parts := []string{PartSwarm}
-	for _, d := range b.Data {
-		parts = append(parts, d.ID())
-		for _, db := range d.Databases {
-			parts = lists.AppendNew(parts, state.DatabasePart+"."+db.Name)
-		}
-	}
-	for _, c := range b.Containers {
-		parts = append(parts, c.ID())
-	}
-	return parts
-}
-
-// Holds reports whether a backup lists a wanted source or container.
-func Holds(b *state.Backup, wanted func(id string) bool) bool {
-	return slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return wanted(d.ID()) }) ||
-		slices.ContainsFunc(b.Containers, func(c state.BackupContainer) bool { return wanted(c.ID()) })
 }
 
 // restorableData is where one volume or directory goes beside the others, or why it can't.

@@ -12,9 +12,6 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
-// PartSwarm names the swarm itself among the parts of a backup.
-const PartSwarm = "swarm"
-
 // Request is what a plan was asked for.
 type Request struct {
 	Now       time.Time

@@ -8,32 +8,12 @@ import (
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
-
-// Parts plans a restore into a living swarm, unless it stops a service whose database is in an
-// anonymous volume that it does not restore.
-func (p *Planner) Parts() {
-	before := len(p.plan.Steps)
-	p.restorePartsAsked()
-	var stopped []string
-	for _, s := range p.plan.Steps[before:] {
-		if s.Kind == document.Quiesce && s.DataRestore != nil {
-			stopped = append(stopped, s.DataRestore.Services...)
-		}
-	}
-	slices.Sort(stopped)
-	for _, service := range slices.Compact(stopped) {
-		if db := p.cluster.AnonymousDatabaseOf(service); db != nil && !p.restoresAnonymous(db) {
-			p.plan.Steps, p.plan.Rollback, p.plan.Comparisons = p.plan.Steps[:before], nil, nil
-			p.unmet(cluster.Unmet{Code: diag.DataUnfit, About: cluster.Goal{Value: "restore data of backup " + p.in.Restore},
-				Reason: "The service " + db.Reason() + ".", Remedy: db.Remedy() + "."})
-		}
-	}
-}
 
 // restoresAnonymous reports whether a step restores the volume that holds a database.
 func (p *Planner) restoresAnonymous(db *cluster.AnonymousDatabase) bool {
@@ -153,73 +133,6 @@ func (p *Planner) DataSummary() string {
 	return "data from backup " + backup + ": " + strings.Join(parts, ", ")
 }
 
-// withDatabaseSources returns parts with each database.NAME replaced by the sources that hold such a database
-// in the backup that is asked for. For latest, that is the newest one that has such a database.
-// services are those whose databases are named, by source.
-func (p *Planner) withDatabaseSources(parts []string) (list []string, services map[string][]string) {
-	services = map[string][]string{}
-	for _, part := range parts {
-		var held []state.BackupData
-		if strings.HasPrefix(part, state.DatabasePart+".") {
-			held = p.heldDatabases(part)
-		}
-		if len(held) == 0 {
-			list = append(list, part)
-		}
-		for _, d := range held {
-			list = append(list, d.ID())
-			for _, db := range d.Databases {
-				if state.NamedBy([]string{part}, state.DatabasePart+"."+db.Name) {
-					services[d.ID()] = append(services[d.ID()], db.Name)
-				}
-			}
-		}
-	}
-	return list, services
-}
-
-func (p *Planner) heldDatabases(part string) []state.BackupData {
-	c := p.NewestUsable(func(b *state.Backup) bool {
-		held := databasesNamed(b, part)
-		hasOtherSource := slices.ContainsFunc(held, func(d state.BackupData) bool { return d.Replaces != "" && d.Replaces != d.ID() })
-		mayLackOthers := b.IsPartial() && strings.ContainsAny(part, "*?[")
-		return len(held) > 0 && !hasOtherSource && !mayLackOthers
-	})
-	if p.in.Restore != "latest" && p.in.Restore != "" {
-		c, _ = p.backupByID(p.in.Restore)
-	}
-	if c == nil {
-		return nil
-	}
-	return databasesNamed(c.Backup, part)
-}
-
-// databasesNamed returns the sources of a backup that database.NAME means: the dump of that label, else those with
-// the files of that service's database, else its dumps. A pattern also means the dumps of other services.
-func databasesNamed(b *state.Backup, part string) []state.BackupData {
-	isNamed := func(name string) bool { return state.NamedBy([]string{part}, state.DatabasePart+"."+name) }
-	if d := b.Source(part); d != nil {
-		return []state.BackupData{*d}
-	}
-	var list []state.BackupData
-	isCopied := map[string]bool{}
-	for _, d := range b.Data {
-		named := slices.DeleteFunc(slices.Clone(d.Databases), func(db state.Database) bool { return !isNamed(db.Name) })
-		for _, db := range named {
-			isCopied[db.Name] = true
-		}
-		if len(named) > 0 {
-			list = append(list, d)
-		}
-	}
-	for _, d := range b.Data {
-		if d.Dump != nil && (isNamed(d.Name) || isNamed(d.Dump.Service)) && !isCopied[d.Dump.Service] {
-			list = append(list, d)
-		}
-	}
-	return list
-}
-
 // refusesTwoVersions says why nothing is restored into a swarm that is forked or split, and tells whether it is.
 func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	is := p.cluster.Condition
@@ -228,4 +141,127 @@ func (p *Planner) refusesTwoVersions(goal cluster.Goal) bool {
 	}
 	p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: words.Sentence(is.Reason), Remedy: p.cluster.ByHand()})
 	return true
+}
+
+// goodCopies finds the restored sources in a backup. asApplications names their applications instead, for a plan that
+// also restores services: newer data may need a newer release.
+func goodCopies(list []data.Restored, asApplications bool) partsIn {
+	return func(b *state.Backup) (parts []string) {
+		for _, d := range list {
+			switch held := b.CopyOf(d.Held); {
+			case held == nil || !b.HoldsWhole(held.ID()):
+			case asApplications && held.Application != "":
+				parts = lists.AppendNew(parts, ApplicationPrefix+held.Application)
+			default:
+				parts = lists.AppendNew(parts, held.ID())
+			}
+		}
+		return parts
+	}
+}
+
+// restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
+// data first, so that no service begins without them, then of single objects.
+func (p *Planner) restorePartsAsked() {
+	if !slices.ContainsFunc(p.in.Only, IsObject) {
+		p.restoreDataAsked()
+		return
+	}
+	if p.swarm.IsBusy() {
+		return
+	}
+	goal := cluster.Goal{Value: "bring back " + words.Some(p.in.Only) + " from backup " + p.in.Restore}
+	through := p.cluster.Through()
+	switch {
+	case p.in.Restore == "latest" && p.RefusesClock(goal), p.refusesTwoVersions(goal):
+		return
+	case !p.cluster.Usable() || through == nil:
+		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
+			Remedy: "Bring the swarm back first: requeen plan"})
+		return
+	case p.in.NoLock:
+		p.unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
+		return
+	case slices.ContainsFunc(p.in.Only, isApplication):
+		p.rollBack(goal, through)
+		return
+	}
+	withData := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != data.PartSwarm && !IsObject(part) })
+	parts, u := p.partsToUse(goal)
+	if u == nil && p.in.Restore == "latest" && slices.Contains(p.in.Only, PartMissing) {
+		parts, u = p.partsWithMissing(goal, parts)
+	}
+	if u != nil {
+		p.unmet(*u)
+		return
+	}
+	from := p.candidateOf(parts)
+	if p.meansLatest() {
+		from = p.completed(from, true)
+	}
+	if !withData && p.in.Restore == "latest" {
+		p.UsesOneBranch(from.Backup, p.OtherBranch())
+	}
+	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
+	if u := b.addGoneInner(); u != nil {
+		p.unmet(*u)
+		return
+	}
+	b.choose()
+	r, u := b.chooseData()
+	for _, o := range b.updated {
+		if withData { // they would be back before the release that they belong to
+			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
+		}
+	}
+	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
+	asksForStack := p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isStack) && !slices.Contains(p.in.Only, PartMissing)
+	if u == nil && !b.refused && hasNoWork && asksForStack { // a later backup may hide the loss of some of its services
+		_, u = p.partsWithMissing(goal, parts)
+	}
+	if u == nil && !b.refused {
+		b.warnOfStacks(r)
+		b.warnOfDangling()
+		b.compareAsked(r, b.asked)
+	}
+	switch {
+	case u != nil:
+		p.unmet(*u)
+	case b.refused:
+	case hasNoWork:
+		for _, h := range p.earlierLosses {
+			p.unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
+		}
+		if len(p.earlierLosses) == 0 {
+			b.nothingToDo()
+		}
+	default:
+		b.steps(r)
+		p.plan.Hazards = append(p.plan.Hazards, p.earlierLosses...)
+		b.warnOfDependencies(r)
+		b.warnOfPanels(r)
+		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
+	}
+}
+
+// ObjectsSummary names what comes back.
+func (p *Planner) ObjectsSummary() string {
+	var made []string
+	backup := ""
+	for _, s := range p.plan.Steps {
+		if s.Objects == nil || s.Kind == document.AwaitServices {
+			continue
+		}
+		backup = s.Objects.Backup
+		n := len(s.Objects.Objects)
+		if s.Kind == document.UpdateService {
+			made = append(made, "restore service "+s.Objects.Objects[0].Name)
+			continue
+		}
+		made = append(made, "create "+words.Count(n, s.Objects.Kind, s.Objects.Kind+"s"))
+	}
+	if len(made) == 0 {
+		return ""
+	}
+	return "from backup " + backup + ": " + strings.Join(made, ", ")
 }

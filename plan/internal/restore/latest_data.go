@@ -136,30 +136,6 @@ func (p *Planner) newestBefore(b *state.Backup, has lineage.Want) *lineage.Candi
 	})
 }
 
-// deletedEarlier warns of data that an older backup holds, and that were gone before this one was made.
-func (p *Planner) deletedEarlier(b *state.Backup) {
-	var ids []string
-	lists := func(d state.BackupData) bool {
-		return slices.ContainsFunc(b.Data, func(o state.BackupData) bool { return state.SourceSubject(o.Name) == state.SourceSubject(d.Name) })
-	}
-	deleted := func(o *state.Backup) []state.BackupData {
-		return slices.DeleteFunc(slices.Clone(o.Data), func(d state.BackupData) bool {
-			isData := d.Found && !d.Missing && d.Kind != state.DataImage
-			return !isData || lists(d) || p.cluster.Presence(o, d) != state.Absent
-		})
-	}
-	older := p.newestBefore(b, func(o *state.Backup) bool { return len(deleted(o)) > 0 })
-	if older == nil || len(p.earlierLosses) > 0 {
-		return
-	}
-	for _, d := range deleted(older.Backup) {
-		ids = append(ids, d.ID())
-	}
-	p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-		Text:   fmt.Sprintf("%s %s gone before backup %s was made, and %s not restored.", words.Few(ids, 8), words.Plural(len(ids), "was", "were"), b.ID, words.Plural(len(ids), "is", "are")),
-		Remedy: "If that is what you miss: requeen plan -restore=" + older.Backup.ID + " -only=missing"})
-}
-
 // latestData are the parts that are asked for by name out of the latest backup, where they
 // are data alone: the latest is the newest backup that holds them then. A swarm is never
 // taken further back for the sake of its data.
@@ -244,4 +220,57 @@ func (p *Planner) heldApart(sources []string) string {
 		parts = append(parts, fmt.Sprintf("%s is in %s", id, c.Backup.ID))
 	}
 	return "no backup holds all of them. Restore one after the other: " + strings.Join(parts, ", ")
+}
+
+// RefusesPartial reports whether a backup of some applications is asked for the swarm, for all that is missing, or for
+// a service of another application, and says so. It has their specs, but not their data.
+func (p *Planner) RefusesPartial(goal cluster.Goal, b *state.Backup, asked []state.Spec) bool {
+	isOfAnother := func(s state.Spec) bool { return isService(s) && !state.Includes(b.Only, ownerOf(s)) }
+	asksForMore := p.wantsPart(data.PartSwarm) || slices.Contains(p.in.Only, PartMissing) || slices.ContainsFunc(asked, isOfAnother)
+	if !b.IsPartial() || !asksForMore {
+		return false
+	}
+	p.unmet(cluster.Unmet{Code: diag.BackupPartial, About: goal,
+		Reason: fmt.Sprintf("Backup %s holds the data of %s only. Other applications would come back without theirs.", b.ID, words.List(b.Only)),
+		Remedy: "Name a backup of all applications, such as -restore=latest. Or restore what this one holds: requeen plan -restore=" + b.ID + data.Flags("only", b.Only)})
+	return true
+}
+
+// partsIn returns what to name in -only to take from a backup what a plan takes from an older one.
+type partsIn func(*state.Backup) []string
+
+// newerPartialHazards names the backups of some applications that latest, or a time, has passed over although their
+// data are newer. They are not mixed in: those data may belong to a later release than the restored services.
+func (p *Planner) newerPartialHazards(restored *state.Backup, parts partsIn) {
+	var named []string
+	isUnnamed := func(part string) bool { return !slices.Contains(named, part) }
+	for p.meansLatest() {
+		c := p.NewestUsable(func(b *state.Backup) bool {
+			isNewer := b.Epoch == restored.Epoch && b.TakenAt.After(restored.TakenAt)
+			return b.IsPartial() && isNewer && p.timed.admits(b) && slices.ContainsFunc(parts(b), isUnnamed)
+		})
+		if c == nil {
+			return
+		}
+		id, only := c.Backup.ID, lists.Filter(parts(c.Backup), isUnnamed)
+		named = append(named, only...)
+		p.plan.Hazards = append(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
+			Text:   fmt.Sprintf("Backup %s (%s old) holds newer data of %s. This plan does not restore them.", id, words.Span(p.in.Now.Sub(c.Backup.TakenAt)), words.List(only)),
+			Remedy: fmt.Sprintf("Keep it from being pruned: requeen backup pin %s. After this plan: requeen apply -restore=%[1]s%s", id, data.Flags("only", only))})
+	}
+}
+
+// withNewerSources returns a backup that also lists the sources which only newer partial backups have.
+func (p *Planner) withNewerSources(whole *state.Backup) *state.Backup {
+	all := *whole
+	isNew := func(d state.BackupData) bool { return all.Source(d.ID()) == nil && all.CopyOf(d) == nil }
+	for {
+		c := p.NewestUsable(func(b *state.Backup) bool {
+			return b.IsPartial() && b.TakenAt.After(whole.TakenAt) && slices.ContainsFunc(b.Data, isNew)
+		})
+		if c == nil {
+			return &all
+		}
+		all.Data = slices.Concat(all.Data, lists.Filter(c.Backup.Data, isNew))
+	}
 }

@@ -1,296 +1,191 @@
 package restore
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/requeen/requeen/internal/cluster"
 	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/specdiff"
 	"github.com/requeen/requeen/internal/state"
 	"github.com/requeen/requeen/internal/words"
 	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// PartMissing names, among the parts of a backup, every object, volume, directory and image that the living
-// swarm lacks.
-const PartMissing = "missing"
+// objectsBack are the single objects that a plan brings back.
+type objectsBack struct {
+	*Planner
+	parts   *state.Parts
+	from    *lineage.Candidate
+	to      *data.Target
+	goal    cluster.Goal
+	through *cluster.Node // the manager by which the swarm is told
+	asked   []state.Spec  // by name, not by a service that needs them
+	made    []objectMade
+	updated []objectMade
+	refused bool
+	stay    []string // the parts that keep another value than in the backup, which is told
+	// withData tells that data are asked for, too.
+	withData bool
+	lacks    []string // say which containers do not come back
 
-// ObjectKinds are the kinds of objects that come back by themselves, in the order of their
-// needs.
-var ObjectKinds = []string{"network", "config", "secret", "service"}
-
-// IsObject tells whether a part is about single objects of the swarm: secret.NAME, stack.NAME,
-// application.NAME or missing.
-func IsObject(part string) bool {
-	kind, _, named := strings.Cut(part, ".")
-	return part == PartMissing || named && (kind == "stack" || isApplication(part) || slices.Contains(ObjectKinds, kind))
+	connections []document.Connection
 }
 
-// Renamed takes a part apart that gives an object another name: secret.old=new.
-func Renamed(part string) (pattern, as string) {
-	pattern, as, _ = strings.Cut(part, "=")
-	return pattern, as
+// objectMade is an object that is made, or a service that is updated.
+type objectMade struct {
+	state.Spec
+	as      string           // the name that it gets, "" for its own
+	by      string           // the service that it comes along with
+	changes []specdiff.Field // of a service that is there
+	now     state.Spec       // that service
+	// subnets are those that a network gets in place of its own; otherSubnet lets the swarm choose one.
+	subnets     []string
+	otherSubnet bool
+	home        string // the ID of the node on which a new service starts
 }
 
-// names tells whether a pattern names an object, by itself, its stack or its application.
-func names(pattern string, s state.Spec) bool {
-	if isApplication(pattern) {
-		return ownerOf(s) != "" && state.NamedBy([]string{pattern}, ApplicationPrefix+ownerOf(s))
+// choose decides what becomes of each object that is asked for.
+func (b *objectsBack) choose() {
+	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
+	if b.RefusesPartial(b.goal, b.from.Backup, b.asked) {
+		b.refused = true
+		return
 	}
-	return state.NamedBy([]string{pattern}, s.Part()) || s.Stack() != "" && state.NamedBy([]string{pattern}, "stack."+s.Stack())
+	for _, s := range b.asked {
+		b.take(s, newName(b.in.Only, s), "")
+	}
+	b.placed()
+	b.portsFit()
+	b.reportOtherValues()
 }
 
-// excluded tells whether somebody wants an object to stay away.
-func excluded(exclude []string, s state.Spec) bool {
-	return slices.ContainsFunc(exclude, func(pattern string) bool { return names(pattern, s) })
+func (b *objectsBack) nothingToDo() {
+	b.AllThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
+	if len(b.asked) == 0 {
+		b.AllThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
+	}
+	if b.in.Restore == "latest" {
+		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
+	}
 }
 
-// SecretsToCompare are the secrets of a backup that are asked for, or that a service refers to which
-// is, each with the name of the living one whose value decides what becomes of it.
-func SecretsToCompare(only, exclude []string, parts *state.Parts) map[string]string {
-	names := map[string]string{}
-	asked, _ := askedObjects(only, exclude, parts)
-	for _, s := range asked {
-		if s.Kind == "secret" {
-			names[s.Name] = s.Name
-			if as := newName(only, s); find(parts.Live, "secret."+as) != nil {
-				names[s.Name] = as
-			}
+func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
+	b.refused = true
+	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
+	if !slices.ContainsFunc(b.plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
+		b.unmet(u)
+	}
+}
+
+// take plans one object; by is the service that refers to it, "" where it was asked for.
+func (b *objectsBack) take(s state.Spec, as, by string) {
+	taken := func(o objectMade) bool { return o.Part() == s.Part() && o.as == as }
+	if slices.ContainsFunc(b.made, taken) || slices.ContainsFunc(b.updated, taken) {
+		return
+	}
+	name := s.Name
+	if as != "" {
+		name = as
+	}
+	there := counterpart(b.parts.Live, s, name)
+	if why := s.Fields["unreadable"].Value; why != "" {
+		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
+		return
+	}
+	if s.Kind == "service" && !b.withData && b.waitsForData(s.Name) {
+		b.refuse(s, "Finish that restore first: requeen apply without -restore.", "Service %s waits for its data, which an interrupted restore is to bring back", s.Name)
+		return
+	}
+	if there == nil {
+		if i := slices.IndexFunc(b.parts.Live, func(o state.Spec) bool { return o.Kind == s.Kind && strings.EqualFold(o.Name, name) }); i >= 0 {
+			b.refuse(s, "Remove that one, or leave this one out: -exclude="+s.Part()+".", "The swarm has a %s %s, and can't have %s beside it: names must differ in more than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
+			return
 		}
-		for _, need := range s.Needs {
-			if name, secret := strings.CutPrefix(need, "secret."); secret && names[name] == "" {
-				names[name] = name
-			}
+		b.refuseEmptyStart(s)
+		made := objectMade{Spec: s, as: as, by: by}
+		if s.Kind == "network" && !b.networkFits(&made) {
+			return
+		}
+		b.made = append(b.made, made)
+		b.bringAlong(s)
+		return
+	}
+	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.isAdaptation(f.Path, *there, s) })
+	subnets := otherSubnets(*there, s)
+	switch {
+	case s.Kind == "network" && len(changes)+len(subnets) > 0 && (by != "" || len(changes) == 0 || !b.named(s)): // it got others where its own were taken
+		b.keepNetwork(*there, slices.Concat(changes, subnets))
+	case s.Kind == "network" && len(changes) > 0:
+		b.stay = append(b.stay, there.Part())
+		b.refuse(s, fmt.Sprintf("Leave it as it is (-exclude=%s). Or remove it once nothing uses it (docker network rm %s), then plan again.", s.Part(), s.Name),
+			"Network %s already exists and differs from the one in the backup (%s). An existing network can't be changed%s", s.Name, inNetwork(slices.Concat(changes, subnets)), inUse(b.users(there.Part())))
+	case len(changes) == 0:
+	case s.Kind == "service" && there.Fields["mode"] != s.Fields["mode"]:
+		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: -exclude="+s.Part()+".",
+			"Service %s is %s now and was %s in the backup, and the mode of a service can't be changed", name, there.Fields["mode"].Value, s.Fields["mode"].Value)
+	case s.Kind == "service":
+		if there.Fields["replicas"].Value == "0" || b.letGo(*there, s) {
+			b.refuseEmptyStart(s)
+		}
+		b.updated = append(b.updated, objectMade{Spec: s, changes: changes, now: *there})
+		b.bringAlong(s)
+	case by != "" || !b.named(s): // see reportOtherValues
+	default:
+		b.refuse(s, fmt.Sprintf("To restore the old one under another name: -only=%s=%s_old. Then point the service to it.", s.Part(), name),
+			"A %s %s already exists with another value, and a %s can't be changed%s", s.Kind, name, s.Kind, inUse(b.users(s.Kind+"."+name)))
+	}
+}
+
+// named tells whether an object is asked for by itself.
+func (b *objectsBack) named(s state.Spec) bool {
+	return slices.ContainsFunc(b.in.Only, func(part string) bool {
+		pattern, _ := Renamed(part)
+		return state.NamedBy([]string{pattern}, s.Part())
+	})
+}
+
+// waitsForData tells whether a data restore that was cut keeps a service at rest.
+func (b *objectsBack) waitsForData(name string) bool {
+	return slices.ContainsFunc(b.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
+		_, recorded := r.Services[name] // it may have been removed meanwhile
+		return recorded || slices.Contains(r.Waiting, name)
+	})
+}
+
+// users are the living services that refer to an object.
+func (b *objectsBack) users(part string) (names []string) {
+	for _, s := range b.parts.Live {
+		if slices.Contains(s.Needs, part) {
+			names = append(names, s.Name)
 		}
 	}
 	return names
 }
 
-// newName is the name that an object is to get, "" for its own.
-func newName(only []string, s state.Spec) string {
-	for _, part := range only {
-		if pattern, as := Renamed(part); as != "" && names(pattern, s) {
-			return as
+// bringAlong takes what a service refers to, and says what of it can't be as it was.
+func (b *objectsBack) bringAlong(s state.Spec) {
+	for _, need := range s.Needs {
+		held, there := find(b.parts.Held, need), find(b.parts.Live, need)
+		switch {
+		case held != nil && excluded(b.in.Exclude, *held) && counterpart(b.parts.Live, *held, held.Name) == nil:
+			b.refuse(s, "Create another one of that name first, or leave the service out, too: -exclude="+s.Part(), "Service %s needs %s, which -exclude leaves out and the swarm lacks", s.Name, need)
+		case held != nil:
+			b.take(*held, "", s.Name)
+		case there == nil:
+			b.refuse(s, "Create it first, or leave the service out: -exclude="+s.Part(), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
 		}
 	}
-	return ""
-}
-
-// askedObjects are the objects that are asked for by name, and the patterns that name none.
-func askedObjects(only, exclude []string, parts *state.Parts) (list []state.Spec, nothing []string) {
-	for _, part := range only {
-		pattern, _ := Renamed(part)
-		found := !IsObject(part) || pattern == PartMissing || isApplication(part) // which may have only containers
-		for _, s := range parts.Held {
-			if !slices.Contains(ObjectKinds, s.Kind) || (!names(pattern, s) && (pattern != PartMissing || counterpart(parts.Live, s, s.Name) != nil)) {
-				continue
-			}
-			found = true
-			if !excluded(exclude, s) && find(list, s.Part()) == nil {
-				list = append(list, s)
-			}
-		}
-		if !found {
-			nothing = append(nothing, part)
-		}
+	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
+		b.hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
+	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
+			Text:   "Service " + s.Name + " had finished, and gets 0 replicas so that no task runs again.",
+			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
+	} else if s.Finished {
+		b.hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
 	}
-	return list, nothing
-}
-
-func find(list []state.Spec, part string) *state.Spec {
-	for i := range list {
-		if list[i].Part() == part {
-			return &list[i]
-		}
-	}
-	return nil
-}
-
-// counterpart is what a living swarm has in the place of an object that is to have a name. It has one ingress network,
-// whatever that is called.
-func counterpart(live []state.Spec, s state.Spec, name string) *state.Spec {
-	at := slices.IndexFunc(live, func(o state.Spec) bool { return o.Kind == s.Kind && o.Fields["ingress"].Value != "" })
-	if s.Fields["ingress"].Value != "" && at >= 0 {
-		return &live[at]
-	}
-	return find(live, s.Kind+"."+name)
-}
-
-// restorePartsAsked plans the restore of parts into a swarm that lives: of the applications'
-// data first, so that no service begins without them, then of single objects.
-func (p *Planner) restorePartsAsked() {
-	if !slices.ContainsFunc(p.in.Only, IsObject) {
-		p.restoreDataAsked()
-		return
-	}
-	if p.swarm.IsBusy() {
-		return
-	}
-	goal := cluster.Goal{Value: "bring back " + words.Some(p.in.Only) + " from backup " + p.in.Restore}
-	through := p.cluster.Through()
-	switch {
-	case p.in.Restore == "latest" && p.RefusesClock(goal), p.refusesTwoVersions(goal):
-		return
-	case !p.cluster.Usable() || through == nil:
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal, Reason: "No manager answers for the swarm, so nothing can be restored into it.",
-			Remedy: "Bring the swarm back first: requeen plan"})
-		return
-	case p.in.NoLock:
-		p.unmet(cluster.Unmet{Code: diag.LockNeeded, About: goal, Reason: "Changing objects of the swarm needs the cluster's lock, which -lock=false does not take.", Remedy: diag.Remedy(diag.LockNeeded)})
-		return
-	case slices.ContainsFunc(p.in.Only, isApplication):
-		p.rollBack(goal, through)
-		return
-	}
-	withData := slices.ContainsFunc(p.in.Only, func(part string) bool { return part != data.PartSwarm && !IsObject(part) })
-	parts, u := p.partsToUse(goal)
-	if u == nil && p.in.Restore == "latest" && slices.Contains(p.in.Only, PartMissing) {
-		parts, u = p.partsWithMissing(goal, parts)
-	}
-	if u != nil {
-		p.unmet(*u)
-		return
-	}
-	from := p.candidateOf(parts)
-	if p.meansLatest() {
-		from = p.completed(from, true)
-	}
-	if !withData && p.in.Restore == "latest" {
-		p.UsesOneBranch(from.Backup, p.OtherBranch())
-	}
-	b := &objectsBack{Planner: p, parts: parts, from: from, to: p.data.LiveTarget(from.Backup), goal: goal, through: through, withData: withData}
-	if u := b.addGoneInner(); u != nil {
-		p.unmet(*u)
-		return
-	}
-	b.choose()
-	r, u := b.chooseData()
-	for _, o := range b.updated {
-		if withData { // they would be back before the release that they belong to
-			b.refuse(o.Spec, "Restore the service first (-only="+o.Part()+"), then its data. Or roll its application back: -only="+ApplicationPrefix+ownerOf(o.Spec), "Service %s differs from the backup, and its data can't be restored in the same plan", o.Name)
-		}
-	}
-	hasNoWork := len(b.made)+len(b.updated)+len(r.List)+len(r.Images)+len(r.Containers)+len(b.lacks) == 0
-	asksForStack := p.in.Restore == "latest" && slices.ContainsFunc(p.in.Only, isStack) && !slices.Contains(p.in.Only, PartMissing)
-	if u == nil && !b.refused && hasNoWork && asksForStack { // a later backup may hide the loss of some of its services
-		_, u = p.partsWithMissing(goal, parts)
-	}
-	if u == nil && !b.refused {
-		b.warnOfStacks(r)
-		b.warnOfDangling()
-		b.compareAsked(r, b.asked)
-	}
-	switch {
-	case u != nil:
-		p.unmet(*u)
-	case b.refused:
-	case hasNoWork:
-		for _, h := range p.earlierLosses {
-			p.unmet(cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: h.Text, Remedy: h.Remedy})
-		}
-		if len(p.earlierLosses) == 0 {
-			b.nothingToDo()
-		}
-	default:
-		b.steps(r)
-		p.plan.Hazards = append(p.plan.Hazards, p.earlierLosses...)
-		b.warnOfDependencies(r)
-		b.warnOfPanels(r)
-		p.newerPartialHazards(from.Backup, goodCopies(r.List, len(b.services()) > 0))
-	}
-}
-
-// candidateOf returns the backup that was opened.
-func (p *Planner) candidateOf(parts *state.Parts) *lineage.Candidate {
-	backups := p.cluster.Observed.Repository(parts.Repository).Backups
-	at := slices.IndexFunc(backups, func(b state.Backup) bool { return b.ID == parts.Backup })
-	return &lineage.Candidate{Backup: &backups[at], Repository: parts.Repository}
-}
-
-// opened is what was read of a backup, or why it was not.
-func (p *Planner) opened(goal cluster.Goal, c *lineage.Candidate) (*state.Parts, *cluster.Unmet) {
-	parts := p.cluster.Observed.PartsOf(c.Repository, c.Backup.ID)
-	switch {
-	case parts == nil:
-		p.plan.Opens = &document.BackupAt{Repository: c.Repository, ID: c.Backup.ID}
-		return nil, &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: "Backup " + c.Backup.ID + " was not opened, so its content can't be compared with the running swarm.",
-			Remedy: "Plan without -state, on a machine that can reach the hosts."}
-	case parts.Problem != nil:
-		return parts, &cluster.Unmet{Code: diag.BackupUnfit, About: goal, Reason: words.Sentence(fmt.Sprintf("Backup %s could not be compared with the running swarm: %s", c.Backup.ID, parts.Problem.Text)),
-			Remedy: words.Sentence(cmp.Or(parts.Problem.Remedy, diag.Remedy(diag.BackupUnfit)))}
-	}
-	return parts, nil
-}
-
-// holdsNot names what no object of a backup is called, with the names that are near.
-func (p *Planner) holdsNot(goal cluster.Goal, parts *state.Parts, nothing []string) *cluster.Unmet {
-	if len(nothing) == 0 {
-		return nil
-	}
-	remedy := "To see what a backup holds: requeen backup show"
-	if near := near(nothing[0], parts.Held); len(near) > 0 {
-		remedy = "It has " + words.Few(near, 8) + ". " + remedy
-	}
-	return &cluster.Unmet{Code: diag.PartUnfit, About: goal, Reason: fmt.Sprintf("Backup %s does not hold %s. Nothing is changed.", parts.Backup, words.List(nothing)), Remedy: remedy}
-}
-
-// near are the parts that may have been meant: of the same kind, those that share most with the
-// name come first.
-func near(part string, held []state.Spec) []string {
-	kind, name, _ := strings.Cut(part, ".")
-	var list []string
-	for _, s := range held {
-		id := s.Part()
-		if kind == "stack" {
-			id = "stack." + s.Stack()
-		}
-		if strings.HasPrefix(id, kind+".") && id != "stack." && !slices.Contains(list, id) {
-			list = append(list, id)
-		}
-	}
-	slices.SortStableFunc(list, func(a, b string) int {
-		return shared(name, strings.TrimPrefix(b, kind+".")) - shared(name, strings.TrimPrefix(a, kind+"."))
-	})
-	return list
-}
-
-// shared counts the pairs of letters that two names have in common.
-func shared(a, b string) (n int) {
-	a, b = strings.ToLower(a), strings.ToLower(b)
-	for i := 0; i+2 <= len(a); i++ {
-		if strings.Contains(b, a[i:i+2]) {
-			n++
-		}
-	}
-	return n
-}
-
-// createTimeout is the time in which a step makes its objects: hundreds take seconds.
-const createTimeout = 10 * time.Minute
-
-// ObjectsSummary names what comes back.
-func (p *Planner) ObjectsSummary() string {
-	var made []string
-	backup := ""
-	for _, s := range p.plan.Steps {
-		if s.Objects == nil || s.Kind == document.AwaitServices {
-			continue
-		}
-		backup = s.Objects.Backup
-		n := len(s.Objects.Objects)
-		if s.Kind == document.UpdateService {
-			made = append(made, "restore service "+s.Objects.Objects[0].Name)
-			continue
-		}
-		made = append(made, "create "+words.Count(n, s.Objects.Kind, s.Objects.Kind+"s"))
-	}
-	if len(made) == 0 {
-		return ""
-	}
-	return "from backup " + backup + ": " + strings.Join(made, ", ")
 }

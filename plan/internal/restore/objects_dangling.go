@@ -14,6 +14,50 @@ import (
 	"github.com/requeen/requeen/plan/document"
 )
 
+// alike gathers the names of those of which the same is true, so that it is said once for hundreds.
+type alike struct {
+	what  []string // in the order in which it was found
+	names map[string][]string
+}
+
+func (a *alike) add(what, name string) {
+	if a.names == nil {
+		a.names = map[string][]string{}
+	}
+	if a.names[what] == nil {
+		a.what = append(a.what, what)
+	}
+	a.names[what] = append(a.names[what], name)
+}
+
+// Services begin a sentence.
+func Services(names []string) string {
+	return words.Plural(len(names), "Service ", "Services ") + words.Few(names, 8)
+}
+
+// clusterVolumes warns of services whose cluster volume was removed since the backup. The swarm accepts
+// them, and finds no node.
+func (b *objectsBack) clusterVolumes() {
+	has := func(list []state.Spec, source string) bool {
+		return slices.ContainsFunc(list, func(v state.Spec) bool {
+			return v.Kind == state.KindClusterVolume && (v.Name == source || "group:"+v.Fields["group"].Value == source)
+		})
+	}
+	var gone alike
+	for _, s := range slices.Concat(b.made, b.updated) {
+		for _, source := range s.ClusterVolumes {
+			if has(b.parts.Held, source) && !has(b.parts.Live, source) {
+				gone.add(source, s.Name)
+			}
+		}
+	}
+	for _, source := range gone.what {
+		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.NotAsItWas,
+			Text:   fmt.Sprintf("%s will not start: the swarm no longer has the cluster volume %s.", Services(gone.names[source]), source),
+			Remedy: "No backup has its data. Create it on a manager: docker volume create --driver PLUGIN NAME"})
+	}
+}
+
 // warnOfDangling reports the services that still refer to a deleted secret or config after the plan, if the service
 // or that object was asked for.
 func (b *objectsBack) warnOfDangling() {

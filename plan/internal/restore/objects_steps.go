@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
 	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/specdiff"
@@ -16,146 +15,8 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// objectsBack are the single objects that a plan brings back.
-type objectsBack struct {
-	*Planner
-	parts   *state.Parts
-	from    *lineage.Candidate
-	to      *data.Target
-	goal    cluster.Goal
-	through *cluster.Node // the manager by which the swarm is told
-	asked   []state.Spec  // by name, not by a service that needs them
-	made    []objectMade
-	updated []objectMade
-	refused bool
-	stay    []string // the parts that keep another value than in the backup, which is told
-	// withData tells that data are asked for, too.
-	withData bool
-	lacks    []string // say which containers do not come back
-
-	connections []document.Connection
-}
-
-// objectMade is an object that is made, or a service that is updated.
-type objectMade struct {
-	state.Spec
-	as      string           // the name that it gets, "" for its own
-	by      string           // the service that it comes along with
-	changes []specdiff.Field // of a service that is there
-	now     state.Spec       // that service
-	// subnets are those that a network gets in place of its own; otherSubnet lets the swarm choose one.
-	subnets     []string
-	otherSubnet bool
-	home        string // the ID of the node on which a new service starts
-}
-
-// choose decides what becomes of each object that is asked for.
-func (b *objectsBack) choose() {
-	b.asked, _ = askedObjects(b.in.Only, b.in.Exclude, b.parts)
-	if b.RefusesPartial(b.goal, b.from.Backup, b.asked) {
-		b.refused = true
-		return
-	}
-	for _, s := range b.asked {
-		b.take(s, newName(b.in.Only, s), "")
-	}
-	b.placed()
-	b.portsFit()
-	b.reportOtherValues()
-}
-
-func (b *objectsBack) nothingToDo() {
-	b.AllThere = fmt.Sprintf("the swarm already has all of it, as in backup %s", b.parts.Backup)
-	if len(b.asked) == 0 {
-		b.AllThere = fmt.Sprintf("the swarm lacks nothing that backup %s holds", b.parts.Backup)
-	}
-	if b.in.Restore == "latest" {
-		b.AllThere += ". If something was lost before that backup was made, name an older one (requeen backup list)"
-	}
-}
-
-func (b *objectsBack) refuse(s state.Spec, remedy, format string, args ...any) {
-	b.refused = true
-	u := cluster.Unmet{Code: diag.PartUnfit, About: cluster.Goal{Value: "bring back " + s.Part() + " from backup " + b.parts.Backup}, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy}
-	if !slices.ContainsFunc(b.plan.Unmet, func(o cluster.Unmet) bool { return o.Reason == u.Reason }) { // several services may need it
-		b.unmet(u)
-	}
-}
-
-// take plans one object; by is the service that refers to it, "" where it was asked for.
-func (b *objectsBack) take(s state.Spec, as, by string) {
-	taken := func(o objectMade) bool { return o.Part() == s.Part() && o.as == as }
-	if slices.ContainsFunc(b.made, taken) || slices.ContainsFunc(b.updated, taken) {
-		return
-	}
-	name := s.Name
-	if as != "" {
-		name = as
-	}
-	there := counterpart(b.parts.Live, s, name)
-	if why := s.Fields["unreadable"].Value; why != "" {
-		b.refuse(s, "Leave it out: -exclude="+s.Part()+".", "The backup's entry for the service can't be read: %s", words.Clause(why))
-		return
-	}
-	if s.Kind == "service" && !b.withData && b.waitsForData(s.Name) {
-		b.refuse(s, "Finish that restore first: requeen apply without -restore.", "Service %s waits for its data, which an interrupted restore is to bring back", s.Name)
-		return
-	}
-	if there == nil {
-		if i := slices.IndexFunc(b.parts.Live, func(o state.Spec) bool { return o.Kind == s.Kind && strings.EqualFold(o.Name, name) }); i >= 0 {
-			b.refuse(s, "Remove that one, or leave this one out: -exclude="+s.Part()+".", "The swarm has a %s %s, and can't have %s beside it: names must differ in more than upper and lower case", s.Kind, b.parts.Live[i].Name, name)
-			return
-		}
-		b.refuseEmptyStart(s)
-		made := objectMade{Spec: s, as: as, by: by}
-		if s.Kind == "network" && !b.networkFits(&made) {
-			return
-		}
-		b.made = append(b.made, made)
-		b.bringAlong(s)
-		return
-	}
-	changes := slices.DeleteFunc(differences(*there, s), func(f specdiff.Field) bool { return b.isAdaptation(f.Path, *there, s) })
-	subnets := otherSubnets(*there, s)
-	switch {
-	case s.Kind == "network" && len(changes)+len(subnets) > 0 && (by != "" || len(changes) == 0 || !b.named(s)): // it got others where its own were taken
-		b.keepNetwork(*there, slices.Concat(changes, subnets))
-	case s.Kind == "network" && len(changes) > 0:
-		b.stay = append(b.stay, there.Part())
-		b.refuse(s, fmt.Sprintf("Leave it as it is (-exclude=%s). Or remove it once nothing uses it (docker network rm %s), then plan again.", s.Part(), s.Name),
-			"Network %s already exists and differs from the one in the backup (%s). An existing network can't be changed%s", s.Name, inNetwork(slices.Concat(changes, subnets)), inUse(b.users(there.Part())))
-	case len(changes) == 0:
-	case s.Kind == "service" && there.Fields["mode"] != s.Fields["mode"]:
-		b.refuse(s, "Remove it (docker service rm "+name+") and plan again, or leave it out: -exclude="+s.Part()+".",
-			"Service %s is %s now and was %s in the backup, and the mode of a service can't be changed", name, there.Fields["mode"].Value, s.Fields["mode"].Value)
-	case s.Kind == "service":
-		if there.Fields["replicas"].Value == "0" || b.letGo(*there, s) {
-			b.refuseEmptyStart(s)
-		}
-		b.updated = append(b.updated, objectMade{Spec: s, changes: changes, now: *there})
-		b.bringAlong(s)
-	case by != "" || !b.named(s): // see reportOtherValues
-	default:
-		b.refuse(s, fmt.Sprintf("To restore the old one under another name: -only=%s=%s_old. Then point the service to it.", s.Part(), name),
-			"A %s %s already exists with another value, and a %s can't be changed%s", s.Kind, name, s.Kind, inUse(b.users(s.Kind+"."+name)))
-	}
-}
-
-// named tells whether an object is asked for by itself.
-func (b *objectsBack) named(s state.Spec) bool {
-	return slices.ContainsFunc(b.in.Only, func(part string) bool {
-		pattern, _ := Renamed(part)
-		return state.NamedBy([]string{pattern}, s.Part())
-	})
-}
-
-// waitsForData tells whether a data restore that was cut keeps a service at rest.
-func (b *objectsBack) waitsForData(name string) bool {
-	return slices.ContainsFunc(b.cluster.PendingRestores(), func(r *cluster.PendingRestore) bool {
-		_, recorded := r.Services[name] // it may have been removed meanwhile
-		return recorded || slices.Contains(r.Waiting, name)
-	})
-}
+// createTimeout is the time in which a step makes its objects: hundreds take seconds.
+const createTimeout = 10 * time.Minute
 
 func changed(f specdiff.Field) string {
 	switch {
@@ -167,16 +28,6 @@ func changed(f specdiff.Field) string {
 		return f.Path + ": " + f.Was + " goes"
 	}
 	return f.Path + ": " + f.Was + " becomes " + f.Is
-}
-
-// users are the living services that refer to an object.
-func (b *objectsBack) users(part string) (names []string) {
-	for _, s := range b.parts.Live {
-		if slices.Contains(s.Needs, part) {
-			names = append(names, s.Name)
-		}
-	}
-	return names
 }
 
 // inUse names who uses an object.
@@ -205,30 +56,6 @@ func differences(now, held state.Spec) []specdiff.Field {
 		list = append(list, specdiff.Field{Path: part, Was: "the reference to the deleted one"})
 	}
 	return list
-}
-
-// bringAlong takes what a service refers to, and says what of it can't be as it was.
-func (b *objectsBack) bringAlong(s state.Spec) {
-	for _, need := range s.Needs {
-		held, there := find(b.parts.Held, need), find(b.parts.Live, need)
-		switch {
-		case held != nil && excluded(b.in.Exclude, *held) && counterpart(b.parts.Live, *held, held.Name) == nil:
-			b.refuse(s, "Create another one of that name first, or leave the service out, too: -exclude="+s.Part(), "Service %s needs %s, which -exclude leaves out and the swarm lacks", s.Name, need)
-		case held != nil:
-			b.take(*held, "", s.Name)
-		case there == nil:
-			b.refuse(s, "Create it first, or leave the service out: -exclude="+s.Part(), "Service %s needs %s, which neither the backup nor the swarm has", s.Name, need)
-		}
-	}
-	if strings.HasSuffix(s.Fields["mode"].Value, "-job") {
-		b.hazard(diag.WorkRepeats, 0, "", "Job %s runs again as soon as it is restored", s.Name)
-	} else if s.Finished && s.Fields["mode"].Value == state.ModeReplicated {
-		b.plan.Hazards = append(b.plan.Hazards, document.Hazard{Code: diag.ServiceAdapted,
-			Text:   "Service " + s.Name + " had finished, and gets 0 replicas so that no task runs again.",
-			Remedy: "To run it again: docker service scale " + s.Name + "=1"})
-	} else if s.Finished {
-		b.hazard(diag.WorkRepeats, 0, "", "Service %s had finished, and runs again as soon as it is restored", s.Name)
-	}
 }
 
 // steps bring all of it back: data, images and what services refer to come before them.

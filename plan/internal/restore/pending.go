@@ -15,27 +15,6 @@ import (
 	"github.com/requeen/requeen/plan/internal/data"
 )
 
-// Continue plans what is left of restores of data that were cut.
-func (p *Planner) Continue() {
-	if !p.cluster.Usable() || p.swarm.IsBusy() {
-		return
-	}
-	for _, r := range p.cluster.PendingRestores() {
-		if p.plan.Recovery == nil {
-			p.goOnRestore(r)
-			continue
-		}
-		remedy := "Run requeen apply to bring the nodes back, then plan again."
-		if slices.ContainsFunc(r.Sources, func(source string) bool { return !p.wantsPart(source) }) {
-			remedy = "This plan brings the nodes back first. After that, leave the data out again, or they are restored: requeen apply" + data.Flags("exclude", p.in.Exclude)
-		} else if r.Backup != "" && len(r.Sources) > 0 && len(r.Newer) == 0 {
-			remedy += " To restore the data now, without waiting for them: requeen plan -restore=" + r.Backup + data.Flags("only", r.Sources)
-		}
-		p.unmet(cluster.Unmet{Code: diag.NotHealthy, About: goal(r), Remedy: remedy,
-			Reason: "A restore of their data was interrupted. This plan brings nodes back, and restores no data at the same time."})
-	}
-}
-
 // goal is that whoever a restore is about has its data.
 func goal(r *cluster.PendingRestore) cluster.Goal {
 	return cluster.Goal{Value: "the data of " + cmp.Or(data.Who(r), cmp.Or(words.List(r.Sources), "the restore "+r.ID)) + " are back"}

@@ -109,3 +109,8 @@ func (p *Planner) hazard(code string, step int, node, format string, args ...any
 }
 
 func seconds(d time.Duration) int { return int(d / time.Second) }
+
+// wantsApplication reports whether -only names an application, and -exclude does not.
+func (p *Planner) wantsApplication(name string) bool {
+	return name != "" && p.in.request().Names(ApplicationPrefix+name)
+}

@@ -172,3 +172,38 @@ func (p *Planner) restoresSource(held state.BackupData) bool {
 		return s.Kind == document.RestoreVolume && s.DataRestore.Kind == held.Kind && s.DataRestore.Name == held.Name
 	})
 }
+
+// UnfinishedFrom returns the backup with the applications of a recovery that is not known to have ended, nil
+// where there is none. A recovery ends with the first backup of its cluster, and not before its data are back.
+func (p *Planner) UnfinishedFrom() *lineage.Candidate {
+	if !p.cluster.Usable() || p.cluster.Observed.Swarm.Epoch == "" {
+		return nil
+	}
+	if r := p.recoveryRestore(); r != nil {
+		if c, _ := p.backupByID(r.Backup); c != nil && p.ProtectsApplications(c.Backup) {
+			return c
+		}
+	}
+	if c := p.NewestUsable(p.ProtectsApplications); c != nil && c.Backup.Epoch != p.cluster.Observed.Swarm.Epoch {
+		return c
+	}
+	return nil
+}
+
+// recoveryRestore returns the restore of data that the swarm's recovery has not ended, nil where there is none.
+func (p *Planner) recoveryRestore() *cluster.PendingRestore {
+	for _, r := range p.cluster.PendingRestores() {
+		if r.ID == p.cluster.Observed.Swarm.Epoch {
+			return r
+		}
+	}
+	return nil
+}
+
+// lacksTask reports whether a service is to have a task, and none runs on a node that is ready.
+func (p *Planner) lacksTask(a state.Application) bool {
+	return a.IsToRun() && !slices.ContainsFunc(a.Tasks, func(t state.PlannedTask) bool {
+		n := p.cluster.EntryOf(t.NodeID)
+		return t.Running && n != nil && n.Ready()
+	})
+}

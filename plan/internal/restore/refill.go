@@ -29,12 +29,6 @@ type refill struct {
 	unmet   *cluster.Unmet // why the data can't come
 }
 
-// ProtectsApplications reports whether a backup is of a block that has applications, and holds all of them.
-func (p *Planner) ProtectsApplications(b *state.Backup) bool {
-	block := p.cluster.Declared.Backup(b.Backup)
-	return block != nil && block.Applications != nil && !b.IsPartial()
-}
-
 // PlanRefill finds out what the empty hosts get. Each source comes from its own newest backup,
 // because backups go on while a node is lost. A backup that is due waits until the data are back.
 func (p *Planner) PlanRefill(needs, wanted []*cluster.Need) {

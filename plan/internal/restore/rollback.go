@@ -115,11 +115,6 @@ func (b *rollback) refuseRollback(code, remedy, format string, args ...any) {
 	b.unmet(cluster.Unmet{Code: code, About: b.goal, Reason: words.Sentence(fmt.Sprintf(format, args...)), Remedy: remedy})
 }
 
-// partFlags returns the flags that name parts of a backup.
-func partFlags(only, exclude []string) []string {
-	return slices.Concat(lists.Map(only, func(part string) string { return "-only=" + part }), lists.Map(exclude, func(part string) string { return "-exclude=" + part }))
-}
-
 // describe says in the plan what is rolled back, and which backup is made first.
 func (b *rollback) describe(r data.Restore) {
 	d := &document.Rollback{ID: r.ID, Backup: b.parts.Backup, Applications: b.names, Parts: partFlags(b.only, b.exclude)}

@@ -2,101 +2,13 @@ package restore
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/requeen/requeen/internal/cluster"
-	"github.com/requeen/requeen/internal/cluster/lineage"
-	"github.com/requeen/requeen/internal/diag"
 	"github.com/requeen/requeen/internal/lists"
 	"github.com/requeen/requeen/internal/state"
-	"github.com/requeen/requeen/internal/words"
-	"github.com/requeen/requeen/plan/document"
 	"github.com/requeen/requeen/plan/internal/data"
 )
-
-// This file finds the parts of a backup that application.NAME stands for.
-
-// ApplicationPrefix begins the name of a stack, a Compose project, or a service or container on its own.
-const ApplicationPrefix = "application."
-
-func isApplication(part string) bool { return strings.HasPrefix(part, ApplicationPrefix) }
-
-// ownerOf returns the application of an object, "" for none.
-func ownerOf(s state.Spec) string {
-	if s.Kind == "service" {
-		return cmp.Or(s.Stack(), s.Name)
-	}
-	return s.Stack()
-}
-
-func isService(s state.Spec) bool { return s.Kind == "service" }
-
-// wantsApplication reports whether -only names an application, and -exclude does not.
-func (p *Planner) wantsApplication(name string) bool {
-	return name != "" && p.in.request().Names(ApplicationPrefix+name)
-}
-
-// latestOfApplications returns the newest backup without a doubtful copy of the applications' data, else the newest.
-// The blocks that take most of them count. What an old backup holds never makes it the better one.
-func (p *Planner) latestOfApplications() (*lineage.Candidate, string) {
-	takesApplications := func(b *state.Backup) bool {
-		block := p.cluster.Declared.Backup(b.Backup)
-		return block != nil && block.Applications != nil || slices.ContainsFunc(b.Data, func(d state.BackupData) bool { return d.Found })
-	}
-	takesData := func(b *state.Backup) bool {
-		block := p.cluster.Declared.Backup(b.Backup)
-		return block != nil && len(block.Data) > 0
-	}
-	good := func(takes lineage.Want) lineage.Want {
-		return func(b *state.Backup) bool { return takes(b) && len(p.flawedCopies(b)) == 0 }
-	}
-	c, why := p.latest(p.selector, good(takesApplications), takesApplications, good(takesData), takesData)
-	if c == nil && why == "" {
-		return p.NewestBackup(false)
-	}
-	if c != nil {
-		p.warnOfPassedOver(c.Backup)
-	}
-	return p.FirstCopy(c), why
-}
-
-// flawedCopies returns the IDs of the applications' sources that are missing or doubtful in a backup.
-func (p *Planner) flawedCopies(b *state.Backup) (ids []string) {
-	for _, held := range b.Data {
-		isOthersLoss := b.Grade(held.ID()) == state.GradeSuspect && held.For(p.wantsApplication).Grade().IsTrusted()
-		if b.Grade(held.ID()).IsTrusted() || isOthersLoss || state.NamedBy(p.in.Exclude, held.ID()) {
-			continue
-		}
-		place, _ := p.cluster.PlaceOf(b, held) // a manifest names no application of a declared source
-		if slices.ContainsFunc(slices.Concat([]string{held.Application}, held.OtherApplications, place.Applications), p.wantsApplication) {
-			ids = append(ids, held.ID())
-		}
-	}
-	return ids
-}
-
-// warnOfPassedOver names the newest backup that latest has passed over for its data.
-func (p *Planner) warnOfPassedOver(used *state.Backup) {
-	newer := lists.Pointer(p.choice.Newer, func(c *lineage.Candidate) bool { return len(p.flawedCopies(c.Backup)) > 0 })
-	if newer == nil {
-		return
-	}
-	p.plan.Hazards = lists.AppendNew(p.plan.Hazards, document.Hazard{Code: diag.OlderHoldsData,
-		Text: fmt.Sprintf("Uses backup %s (%s old). The newer %s has no good copy of %s.",
-			used.ID, words.Span(p.in.Now.Sub(used.TakenAt)), newer.Backup.ID, words.Some(p.flawedCopies(newer.Backup))),
-		Remedy: "To use that one anyway: -restore=" + newer.Backup.ID})
-}
-
-// heldApplications returns the names of the backup's applications, sorted. A partial one has the specs of others too.
-func (b *objectsBack) heldApplications() []string {
-	names := lists.Map(lists.Filter(b.parts.Held, isService), ownerOf)
-	for _, c := range b.from.Backup.Containers {
-		names = append(names, c.Application)
-	}
-	return lists.Filter(lists.Set(names), func(name string) bool { return state.Includes(b.from.Backup.Only, name) })
-}
 
 // limitToHeld keeps a pattern from the applications that the backup does not hold, and returns those that it names.
 func (b *objectsBack) limitToHeld() []string {
@@ -108,30 +20,6 @@ func (b *objectsBack) limitToHeld() []string {
 	}
 	return lists.Filter(held, b.wantsApplication)
 }
-
-// unknownApplications refuses the patterns that name no application of the backup.
-func (b *objectsBack) unknownApplications() *cluster.Unmet {
-	held := b.heldApplications()
-	unknown := lists.Filter(b.in.Only, func(part string) bool {
-		return isApplication(part) && !slices.ContainsFunc(held, func(name string) bool { return state.NamedBy([]string{part}, ApplicationPrefix+name) })
-	})
-	if len(unknown) == 0 {
-		return nil
-	}
-	has := "It has no application at all."
-	if len(held) > 0 {
-		has = "It has " + words.Few(held, MostApplications) + "."
-	}
-	remedy := "Name one of those, or another backup: requeen backup list"
-	typed := strings.TrimPrefix(unknown[0], ApplicationPrefix)
-	if similar := lists.Filter(held, func(name string) bool { return strings.Contains(name, typed) }); len(similar) > 0 {
-		remedy = "Did you mean -only=" + ApplicationPrefix + strings.Join(similar, " or -only="+ApplicationPrefix) + "?"
-	}
-	return &cluster.Unmet{Code: diag.PartUnfit, About: b.goal, Reason: fmt.Sprintf("Backup %s does not hold %s. %s", b.parts.Backup, words.List(unknown), has), Remedy: remedy}
-}
-
-// MostApplications is how many names of applications a message lists.
-const MostApplications = 50
 
 // heldUsers returns the services and containers of the backup that are rolled back. A container has its image and mounts.
 func (b *objectsBack) heldUsers() (users []*state.Application) {
@@ -197,29 +85,6 @@ func (b *rollback) expandApplications() {
 	}
 	b.in.Only, b.in.Exclude = slices.Concat(b.in.Only, ids), exclude
 	b.resetData()
-}
-
-// liveContainer is a container outside the swarm with its node.
-type liveContainer struct {
-	*state.LocalContainer
-	node *cluster.Node
-}
-
-func (c liveContainer) id() string { return state.ContainerID(c.Name, c.node.Declared.Name) }
-
-// liveContainers returns the containers outside the swarm, of the nodes that were observed.
-func (p *Planner) liveContainers() (list []liveContainer) {
-	for _, n := range p.cluster.Nodes {
-		if n.Host.Storage == nil {
-			continue
-		}
-		for i := range n.Host.Storage.Containers {
-			if c := &n.Host.Storage.Containers[i]; c.IsStandalone() {
-				list = append(list, liveContainer{c, n})
-			}
-		}
-	}
-	return list
 }
 
 // addedServices returns the services of some applications that the backup lacks, and that are meant to have tasks.

@@ -1,0 +1,211 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/requeen/requeen/internal/cluster"
+	"github.com/requeen/requeen/internal/diag"
+	"github.com/requeen/requeen/internal/lists"
+	"github.com/requeen/requeen/internal/state"
+	"github.com/requeen/requeen/internal/words"
+	"github.com/requeen/requeen/plan/internal/newhost"
+	"github.com/requeen/requeen/schema"
+)
+
+func (p *planner) unlockReason(name string) string {
+	from := "cluster.unlock_key"
+	if p.cluster.Observed.Swarm != nil && p.cluster.Observed.Swarm.UnlockKeyKnown {
+		from = "a running manager"
+	}
+	return fmt.Sprintf("The swarm is auto-locked. Unlocks %s with the key from %s, so that it takes part again", name, from)
+}
+
+func noRoom(_ *planner, v *cluster.Voter) cluster.Obstacle { return v.Node.LacksRoom() }
+
+func noClock(_ *planner, v *cluster.Voter) cluster.Obstacle {
+	skew := v.Node.Host.ClockSkew
+	switch {
+	case skew > cluster.MaxSkew:
+		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " ahead of this machine's"}
+	case skew < -cluster.MaxSkew:
+		return cluster.Obstacle{Code: diag.ClockSkew, Text: "has a clock that is " + words.Span(skew) + " behind this machine's"}
+	}
+	return cluster.Obstacle{}
+}
+
+func noSwarmMode(_ *planner, v *cluster.Voter) cluster.Obstacle {
+	if v.Node.Host.HasLiveRestore() {
+		return cluster.Obstacle{Code: diag.LiveRestore, Text: "has live-restore turned on, and then an engine does not start in swarm mode"}
+	}
+	return cluster.Obstacle{}
+}
+
+func (p *planner) noKey(goal cluster.Goal, n *cluster.Node) *Unmet {
+	return &Unmet{Code: diag.NoUnlockKey, About: goal, Node: n.Declared.Name,
+		Reason: fmt.Sprintf("The swarm is auto-locked, and its unlock key is not known: no running manager gives it, and cluster.unlock_key is %s. Without the key, %s can't come back after its engine has stopped.",
+			keyWord(p.cluster.Declared.Cluster.UnlockKey), n.Declared.Name),
+		Remedy: diag.Remedy(diag.NoUnlockKey) + p.keyBeside()}
+}
+
+func keyWord(s schema.Secret) string {
+	if s.Set() {
+		return "set to a value that is not known here"
+	}
+	return "not set"
+}
+
+// outsidersEnd tells of containers outside the swarm, beside those of so many tasks.
+func (p *planner) outsidersEnd(step int, n *cluster.Node, tasks int) {
+	others := n.Host.Engine.Containers - tasks
+	if others > 0 && n.Host.Service.NoClient {
+		p.plan.Hazards = append(p.plan.Hazards, Hazard{Code: diag.TasksOnManager, Step: step, Node: n.Declared.Name,
+			Text: fmt.Sprintf("%s on %s when its engine stops. Those without a restart policy stay down, because the host has no docker program to start them again.",
+				words.Count(others, "container outside the swarm ends", "containers outside the swarm end"), n.Declared.Name),
+			Remedy: "Install docker-ce-cli there, or give those containers the restart policy unless-stopped."})
+		return
+	}
+	if others > 0 {
+		p.hazard(diag.TasksOnManager, step, n.Declared.Name, "%s on %s when its engine stops. Those that were run with --rm are lost. The others are started again with the engine",
+			words.Count(others, "container outside the swarm ends", "containers outside the swarm end"), n.Declared.Name)
+	}
+}
+
+// lacksHelper reports whether there is no program for the node's system.
+func (p *planner) lacksHelper(n *cluster.Node) bool {
+	return p.in.HelperSystems != nil && !slices.Contains(p.in.HelperSystems, n.Host.System)
+}
+
+// isKnownToLackHelper reports whether the node's system was observed, and there is no program for it.
+func (p *planner) isKnownToLackHelper(n *cluster.Node) bool {
+	return n != nil && n.Host.System != "" && p.lacksHelper(n)
+}
+
+// helperNeed returns a clause without its subject: what the node needs, and why that is missing.
+func (p *planner) helperNeed(n *cluster.Node) string {
+	why := p.in.HelperLacks[n.Host.System].Reason
+	if why == "" {
+		why = fmt.Sprintf("only that for %s is available", cmp.Or(words.List(p.in.HelperSystems), "nothing"))
+	}
+	return fmt.Sprintf("needs the requeen program for %s, and %s", cmp.Or(n.Host.System, "its system, which is not known"), why)
+}
+
+func (p *planner) helperRemedy(n *cluster.Node) string {
+	return cmp.Or(p.in.HelperLacks[n.Host.System].Remedy, diag.Remedy(diag.HelperMissing))
+}
+
+func (p *planner) helperUnmet(goal cluster.Goal, n *cluster.Node) Unmet {
+	return Unmet{Code: diag.HelperMissing, About: goal, Node: n.Declared.Name,
+		Reason: words.Sentence(n.Declared.Name + " " + p.helperNeed(n)), Remedy: p.helperRemedy(n)}
+}
+
+// isUnrelayed reports whether the node's engine is reached through the program, and there is none.
+func (p *planner) isUnrelayed(n *cluster.Node) bool {
+	return p.isKnownToLackHelper(n) && n.Declared.Connection.Become != ""
+}
+
+// othersEnd tells of containers that are not the swarm's and end with a survivor's
+// engine: those of tasks are among the endings. Forcing the engine as it runs would
+// save no task: it removes those of the swarm all the same, and waits for an election
+// (docs/background/engine-versions.md).
+func (p *planner) othersEnd(step int, n *cluster.Node) {
+	if n.Host.ContainersLooked != state.Present {
+		return // which is told
+	}
+	tasks := lists.Count(n.Host.Containers, isUp)
+	p.outsidersEnd(step, n, tasks)
+}
+
+// emptyHosts returns the declared hosts that are in no swarm, managers first.
+func (p *planner) emptyHosts() (hosts []*cluster.Node) {
+	for _, n := range slices.Concat(p.cluster.Managers(), p.cluster.Workers()) {
+		isUnknown := n.Entry == nil && n.Doubt == nil && len(n.Rivals) == 0
+		if isUnknown && n.Fresh() && p.wantsNode(n.Declared.Name) {
+			hosts = append(hosts, n)
+		}
+	}
+	return hosts
+}
+
+// unjoinable says why a host does not join as it is, nil if it can.
+func unjoinable(c *cluster.Cluster, n *cluster.Node) *Unmet {
+	name := n.Declared.Name
+	if skew := n.Host.ClockSkew.Abs(); skew > cluster.MaxSkew {
+		return &Unmet{Code: diag.ClockSkew, Remedy: diag.Remedy(diag.ClockSkew),
+			Reason: fmt.Sprintf("The clock of %s is %s off, so the swarm's certificates may not be valid there.", name, words.Span(skew))}
+	}
+	if n.Host.HasLiveRestore() {
+		return &Unmet{Code: diag.LiveRestore, Remedy: diag.Remedy(diag.LiveRestore),
+			Reason: fmt.Sprintf("%s's engine has live-restore turned on, and then it can't join a swarm.", name)}
+	}
+	if m := newhost.LackedAddress(c.Declared.Cluster, &n.Host); m != nil {
+		return &Unmet{Code: diag.HostUnfit, Reason: m.Reason, Remedy: m.Remedy}
+	}
+	for _, m := range c.Index.ByPlace[cluster.Canonical(n.Declared.Address)] {
+		if !m.Lost() {
+			return &Unmet{Code: diag.NodeDiffers, Remedy: "Correct the wrong address. If the node left a moment ago, wait until docker node ls shows it as down, then plan again.",
+				Reason: fmt.Sprintf("%s's engine is in no swarm, but the swarm sees another node, %s (%s), at its address %s.", name, cmp.Or(m.Hostname, "?"), m.ID, n.Declared.Address)}
+		}
+	}
+	return nil
+}
+
+// keyGoes says where the key goes, as the end of a sentence.
+func keyGoes(to *KeyTo) string {
+	if to.Command != "" {
+		return "goes to the standard input of this command, on the machine that runs requeen: `" + to.Command + "`"
+	}
+	return fmt.Sprintf("is written to %s, encrypted for the recipients of repository %q", to.File, to.Repository)
+}
+
+// keyTo is where a rotated unlock key goes, nil with the reason where there is no
+// place. In clear it is written nowhere, so a file needs a repository with
+// recipients: the one that the recovery uses, else another.
+func (p *planner) keyTo() (to *KeyTo, lacking string) {
+	declared := p.cluster.Rules().UnlockKeyTo
+	switch {
+	case declared.Command != "":
+		return &KeyTo{Command: declared.Command}, ""
+	case declared.File == "":
+		return nil, "recovery { unlock_key_to } is not set"
+	}
+	var names []string
+	if p.plan.Recovery != nil {
+		names = append(names, p.plan.Recovery.Repository)
+	}
+	for _, r := range p.cluster.Declared.Repositories {
+		names = append(names, r.Name)
+	}
+	for _, name := range names {
+		if r := p.cluster.Declared.Repository(name); r != nil && !r.Plaintext && len(r.Recipients) > 0 {
+			return &KeyTo{File: within(p.cluster.Declared.Dir, declared.File), Repository: name}, ""
+		}
+	}
+	return nil, "no repository has recipients for whom the key's file could be encrypted"
+}
+
+// within gives a path relative to the directory where it lies in it, so that the
+// plan is the same in another checkout.
+func within(dir, path string) string {
+	rel, err := filepath.Rel(dir, path)
+	if dir == "" || err != nil || rel == ".." || strings.HasPrefix(rel, "../") {
+		return path
+	}
+	return rel
+}
+
+// keyBeside says where the unlock key of a backup's time lies, where it is kept with the backups: the
+// managers may be sealed with it still, and a restore would go back to that time. It is "" without one.
+func (p *planner) keyBeside() string {
+	c := p.restores.NewestUsable((*state.Backup).KeyEscrowed)
+	if c == nil {
+		return ""
+	}
+	b := c.Backup
+	at := slices.IndexFunc(b.Stored, func(o state.StoredObject) bool { return strings.HasPrefix(o.Name, state.EscrowObject) })
+	return fmt.Sprintf(" The key of %s is stored with backup %s, in %s/%s of repository %q. To print it: age -d -i IDENTITY %s | zstd -d | tar -xO",
+		words.Time(b.TakenAt), b.ID, b.Cluster, b.ID, c.Repository, b.Stored[at].Name)
+}
